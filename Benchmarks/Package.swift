@@ -17,13 +17,15 @@ let package = Package(
         .executableTarget(
             name: "Bench", dependencies: ["Model", "ContainerNetwork"], path: "Sources/Bench",
             swiftSettings: [.unsafeFlags(["-warnings-as-errors"])]),
-        .target(name: "Model", path: "Rooms/Model", exclude: ["Threads"], swiftSettings: strict),
+        .target(name: "Model", path: "Rooms/Model", exclude: ["Programs", "Threads"], swiftSettings: strict),
         .target(name: "Threads", path: "Rooms/Model/Threads", swiftSettings: strict),
+        .target(name: "Programs", dependencies: ["CLinux"], path: "Rooms/Model/Programs", swiftSettings: strict),
         .target(name: "CLinux", path: "Rooms/Network/CLinux"),
         .systemLibrary(name: "CNetlink", path: "Rooms/Network/CNetlink", pkgConfig: "libnl-route-3.0"),
         .systemLibrary(name: "CNftables", path: "Rooms/Network/CNftables", pkgConfig: "libnftables"),
         .target(
-            name: "ContainerNetwork", dependencies: ["Model", "Threads", "CLinux", "CNetlink", "CNftables"],
+            name: "ContainerNetwork",
+            dependencies: ["Model", "Programs", "Threads", "CLinux", "CNetlink", "CNftables"],
             path: "Rooms/Network", exclude: ["CLinux", "CNetlink", "CNftables"], swiftSettings: strict),
     ],
     swiftLanguageModes: [.v6]
