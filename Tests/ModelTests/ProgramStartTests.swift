@@ -26,7 +26,7 @@ import Testing
 
     @Test func `what a program writes is bounded, and its end is told`() throws {
         let outcome = try #require(try shell("echo abcdef; exit 3").run(bytesMax: 4, within: .seconds(30)))
-        #expect(outcome == ProgramStart.Outcome(status: 3, output: Array("abcd".utf8)))
+        #expect(outcome.status == 3 && outcome.text == "abcd")
         let killed = try #require(try shell("kill -9 $$").run(bytesMax: 4, within: .seconds(30)))
         #expect(killed.status == 128 + SIGKILL)
         let fault = #expect(throws: ProgramFault.self) { try ProgramStart("/nowhere", []).begin() }
