@@ -63,7 +63,8 @@ extension BlackBox {
             try await eventually("who says so comes to the next version, and nobody else") {
                 let url = "http://shop.example.com/"
                 let chosen = try await Self.ask(daemon, url, "-H", "X-Canary: always").stdout
-                return try await chosen.contains("hello 2.0") && Self.ask(daemon, url).stdout.contains("hello 1.0")
+                let usual = try await Self.ask(daemon, url).stdout
+                return chosen.contains("hello 2.0") && usual.contains("hello 1.0")
             }
             try await daemon.cli(["route", "rm"] + canary + ["--yes"]).checked()
             try await daemon.cli(
@@ -199,7 +200,7 @@ extension BlackBox {
 
                 try await eventually("its requests are counted") {
                     let seen = try await daemon.json("metrics", "shop.example.com", "--name", "requests_per_second")
-                    let points = seen["series"].array.first?["points"].array ?? []
+                    let points = seen["series"].array.flatMap { $0["points"].array }
                     return points.contains { if case .number(let value)? = $0.array.last { value > 0 } else { false } }
                 }
                 try await daemon.cli("app", "autoscale", "shop", "--max", "4", "--requests", "1000").checked()

@@ -51,7 +51,8 @@ import Testing
         #expect(match.fields.map(\.value) == [.beginning("text/"), .exactly("a*b&c=1"), .any, .exactly("always")])
         let (one, two) = (try HeaderMatch("x=1"), try HeaderMatch("x=1&y"))
         #expect(two.isTried(before: one) && !one.isTried(before: two), "who says more comes first")
-        #expect(one.isTried(before: try HeaderMatch("a=*1")) && one.isTried(before: try HeaderMatch("a")))
+        let (ending, present) = (try HeaderMatch("a=*1"), try HeaderMatch("a"))
+        #expect(one.isTried(before: ending) && one.isTried(before: present))
     }
 
     @Test func `services that share a route are others, and one of them gets something`() throws {
