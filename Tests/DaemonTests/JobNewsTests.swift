@@ -96,7 +96,11 @@ import Testing
                 logs: LocalLogs(
                     own: "n", state: ground.state, runtime: runtime,
                     requests: RequestLog(dataDirectory: directory.path)), files: Files())
-            let said = try await progress.look()
+            // A look does not wait long for files.
+            let said: [SaidProgress] = try await eventually("the file is read") {
+                let said = try await progress.look()
+                return said.count >= 2 ? said : nil
+            }
             #expect(said.map(\.job) == [first, second])
             #expect(said.map { JobProgress($0.line)?.percent } == [70, 20])
             #expect(said.first.flatMap { JobProgress($0.line)?.text } == "/state of t1")

@@ -55,7 +55,7 @@ extension BlackBox {
                 // On a node that will be lost, and nowhere else.
                 try await first.cli(
                     "app", "deploy", "said", "--image", image, "--constraint", "node.hostname == node3", "--no-wait",
-                    "--", "sh", "-c", "echo last words; exec sleep 1000000"
+                    "--stop-timeout", "1s", "--", "sh", "-c", "echo last words; exec sleep 1000000"
                 ).checked()
                 try await Sessions.reach("hello", through: second, in: cluster)
                 try await Volumes.move(image, in: cluster)
