@@ -304,6 +304,12 @@ struct BalanceChain: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// Of the container, or what is called outside.
     private static let port = "meta l4proto . th dport"
 
+    /// The same in a set of ranges. There nftables 1.0.6 has the one byte of `meta l4proto` turned round, which newer kernels
+    /// refuse. A first packet of IPv6 with further headers is found in no such set.
+    private static func rangePort(_ family: RuleFamily) -> String {
+        "\(family == .v4 ? "ip protocol" : "ip6 nexthdr") . th dport"
+    }
+
     /// What another node let through may be known there already and not here: dropped, it comes again a second later, as clients do
     /// by themselves. Whoever is refused was refused there at once.
     private static let refusal = ["iifname \"\(OverlayDevice.name)\" drop", "goto refuse"]
@@ -312,7 +318,7 @@ struct BalanceChain: Hashable, Comparable, Sendable, CustomStringConvertible {
         let (key, outside) = ("\(number) . \(family.header) saddr", "iifname != \"\(LinkName.prefix)*\"")
         let callers = ["\(key) @callers accept", "\(key) . \(Self.port) @port_callers accept"]
         let clients = [
-            "\(outside) \(key) @clients accept", "\(outside) \(key) . \(Self.port) @port_clients accept",
+            "\(outside) \(key) @clients accept", "\(outside) \(key) . \(Self.rangePort(family)) @port_clients accept",
         ]
         return callers + (family == .v4 ? clients : []) + Self.refusal
     }
@@ -321,7 +327,7 @@ struct BalanceChain: Hashable, Comparable, Sendable, CustomStringConvertible {
         let (key, outside) = ("\(number) . \(family.header) daddr", "oifname != \"\(LinkName.prefix)*\"")
         return [
             "\(key) @goals return", "\(key) . \(Self.port) @port_goals return", "\(outside) \(key) @ranges return",
-            "\(outside) \(key) . \(Self.port) @port_ranges return",
+            "\(outside) \(key) . \(Self.rangePort(family)) @port_ranges return",
         ] + Self.refusal
     }
 
