@@ -50,6 +50,7 @@ extension Validation {
         spec.placement = placement(spec.placement, field("placement"), &faults)
         spec.capabilitiesAdd = capabilities(spec.capabilitiesAdd, field("capabilities_add"), &faults)
         spec.capabilitiesDrop = capabilities(spec.capabilitiesDrop, field("capabilities_drop"), &faults)
+        spec.reloadSignal = reloadSignal(spec.reloadSignal, field("reload_signal"), &faults)
         if let text = spec.stopSignal {
             if let signal = SignalName.normalised(text) {
                 spec.stopSignal = signal

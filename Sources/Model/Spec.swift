@@ -15,7 +15,7 @@ public struct AppSpec: Hashable, Codable, Sendable {
 /// One service of an app: what every replica of it is.
 ///
 /// A task is replaced when anything here changes but `replicas`, `endpointMode`, `aliases`, `dependsOn`, `networks`,
-/// `confined`, `update`, `rollback`, `beforeRelease`, `balance` and ports in ingress mode (`taskFields`).
+/// `confined`, `update`, `rollback`, `beforeRelease`, `balance`, `reloadSignal` and ports in ingress mode (`taskFields`).
 public struct ServiceSpec: Hashable, Codable, Sendable {
     public var name: String
     /// As the user wrote it: `nginx`, `registry:5000/team/app:1.2`, `app@sha256:…`.
@@ -43,6 +43,8 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
     public var capabilitiesDrop: [String]
     /// Signal name (`SIGTERM`); nil takes the image's, else SIGTERM.
     public var stopSignal: String?
+    /// Signal name. Its containers stay when files have new versions, and are sent this; nil for new tasks then.
+    public var reloadSignal: String?
     /// Between the stop signal and SIGKILL, 0...3,600,000.
     public var stopTimeoutMilliseconds: Int
     /// Nil for any node that takes tasks.
@@ -165,6 +167,7 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
         var copy = self
         copy.replicas = 0
         copy.ports = ports.filter { $0.mode == .host }
+        copy.reloadSignal = nil
         copy.endpointMode = .vip
         copy.aliases = nil
         copy.dependsOn = nil
@@ -231,6 +234,7 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
         capabilitiesAdd = try c.decodeIfPresent([String].self, forKey: .capabilitiesAdd) ?? []
         capabilitiesDrop = try c.decodeIfPresent([String].self, forKey: .capabilitiesDrop) ?? []
         stopSignal = try c.decodeIfPresent(String.self, forKey: .stopSignal)
+        reloadSignal = try c.decodeIfPresent(String.self, forKey: .reloadSignal)
         stopTimeoutMilliseconds = try c.decodeIfPresent(Int.self, forKey: .stopTimeoutMilliseconds) ?? 10_000
         placement = try c.decodeIfPresent(Placement.self, forKey: .placement)
         mode = try c.decodeIfPresent(ServiceMode.self, forKey: .mode)

@@ -11,6 +11,6 @@ extension ServiceSpec {
             || secrets != nil || configs != nil || options != nil || aliases != nil || dependsOn != nil
             || networks != nil || confined != nil || update != nil || rollback != nil || identity != nil
             || resources.reservedDevices != nil || isNewToOthers
-        return needsFifth ? .level5 : .first
+        return needsFifth || reloadSignal != nil ? .level5 : .first
     }
 }

@@ -27,6 +27,7 @@ struct DeployTests {
         "0.5", "--memory", "256m", "--reserve-cpu", "0.25", "--reserve-memory", "64m", "--pids", "100", "--restart",
         "on-failure", "--user", "1000:1000", "--workdir", "/w", "--hostname", "h", "--entrypoint", "/bin/sh", "--label",
         "tier=front", "--read-only", "--cap-add", "net_admin", "--cap-drop", "all", "--stop-signal", "quit",
+        "--reload-signal", "hup",
         "--stop-timeout", "1m30s", "--no-new-privileges", "--endpoint-mode", "dnsrr", "--constraint",
         "node.labels.zone == eu", "--spread",
         "rack", "--toleration", "slow", "--max-per-node", "2", "--health-http", "/healthz", "--secret", "db",
@@ -45,7 +46,7 @@ struct DeployTests {
             ["app", "deploy", "web"] + Self.everyFlag, daemon: daemon, options: Self.surroundings)
         #expect(result.status == 0, "\(result.err)")
         let request = try #require(try daemon.written.first)
-        let expected = ServiceSpec(
+        var expected = ServiceSpec(
             name: "web", image: "nginx:1.27", replicas: 3, entrypoint: ["/bin/sh"], command: ["-c", "echo --image x"],
             environment: ["A": "1", "B": "2", "TOKEN": "secret"], user: "1000:1000", workingDirectory: "/w",
             hostname: "h", labels: ["tier": "front"],
@@ -78,6 +79,7 @@ struct DeployTests {
             update: UpdateRules(parallelism: 2), identity: .viewer,
             beforeRelease: ReleaseCommand(command: ["migrate", "the tables"], timeoutMilliseconds: 1_200_000),
             balance: .source)
+        expected.reloadSignal = "hup"
         #expect(request.services == [expected])
     }
 

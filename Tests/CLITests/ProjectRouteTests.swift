@@ -163,6 +163,7 @@ import Testing
                   update_mode: blue-green
                   keep_old: 1m
                   balance: source
+                  reload_signal: HUP
             """)
         #expect(plan.refused.isEmpty, "\(plan.refused)")
         let services = Dictionary(plan.services.map { ($0.name, $0) }, uniquingKeysWith: { $1 })
@@ -173,6 +174,7 @@ import Testing
         let again = try Self.plan(try JSONText.yaml(ComposeExport(app: "shop", plan.services).file))
         #expect(Set(again.services.map(\.beforeRelease)) == Set(plan.services.map(\.beforeRelease)))
         #expect(Set(again.services.map(\.update)) == Set(plan.services.map(\.update)))
+        #expect(services["api"]?.reloadSignal == "SIGHUP" && again.services.contains { $0.reloadSignal == "SIGHUP" })
         #expect(services["api"]?.balance == .source)
         #expect(Set(again.services.map(\.balance)) == Set(plan.services.map(\.balance)))
     }

@@ -37,6 +37,25 @@ import Testing
         }
     }
 
+    @Test func `it comes from a command, unless that fails, says nothing or too much, or does not end`() async throws {
+        var same = Self.view(usedBy: ["web"])
+        same.unchanged = true
+        let daemon = FakeDaemon().on(Self.put, .ok(same))
+        for (command, text) in [
+            ("printf sesame; exit 3", "ended with 3"), ("echo", "printed nothing"),
+            ("while :; do printf %1000s sesame; done", "more than 512000"),
+        ] {
+            let result = await hivemind("secret", "set", "db", "--from-command", command, daemon: daemon)
+            #expect(result.status == 1 && result.err.contains(text) && !result.err.contains("sesame"), "\(result)")
+        }
+        #expect(daemon.requests.isEmpty)
+        let result = await hivemind("secret", "set", "db", "--from-command", "printf sesame", daemon: daemon)
+        #expect(result.status == 0 && result.err.contains("nothing was changed"), "\(result)")
+        #expect(try sent(daemon) == "sesame" && !(result.out + result.err).contains("sesame"))
+        let slow = SecretSource(command: "exec /bin/sleep 60 >&-", environment: [:], limit: .milliseconds(50))
+        #expect(throws: CLIError.self) { try slow.read() }
+    }
+
     @Test func `after a secret of a domain the domain is what one looks at next`() async {
         var spec = WebRouteSpec(app: "web")
         spec.certificate = "db"

@@ -50,6 +50,7 @@ import Testing
         spec.rollback = UpdateRules(parallelism: 0)
         spec.identity = .viewer
         spec.balance = .source
+        spec.reloadSignal = "SIGHUP"
         return spec
     }
 

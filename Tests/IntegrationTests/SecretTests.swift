@@ -69,6 +69,34 @@ extension BlackBox {
                 try await daemon.cli("config", "set", "greeting", "good day\n").checked()
                 try await page("open barleygood day\nopen barley\n1234 444\n")
 
+                // With a signal its container stays.
+                let reloading = """
+                    take() { [ "$(cat /run/secrets/live)" != bad ] || exit 3; cat /run/secrets/live >/tmp/seen; }
+                    trap take HUP; take; while :; do /bin/busybox sleep 1 & wait $!; done
+                    """
+                func live(_ value: String) async throws -> ShellOutput {
+                    try await daemon.cli(["secret", "set", "live", "--from-command", "printf \(value)"])
+                }
+                func seen(_ text: String) async throws {
+                    try await eventually("it has read it") {
+                        try await daemon.cli("exec", "live", "--", "cat", "/tmp/seen").stdout == text
+                    }
+                }
+                try await live("the-first").checked()
+                try await daemon.cli(
+                    "app", "deploy", "live", "--image", image, "--secret", "live", "--reload-signal", "HUP",
+                    "--no-healthcheck", "--stop-timeout", "1s", "--", "/bin/sh", "-c", reloading
+                ).checked()
+                let staying = try #require(try await daemon.waitRunning("live", 1).first)
+                try await live("next").checked()
+                try await seen("next")
+                #expect(try await daemon.runningTasks("live").map(\.pid) == [staying.pid])
+                #expect(try await live("next").checked().stderr.contains("nothing was changed"))
+                #expect(try await live("bad").status == 8)
+                try await seen("next")
+                #expect(try await daemon.runningTasks("live").map(\.id) == [staying.id])
+                try await daemon.delete("live")
+
                 // Nowhere in clear but in memory and, for the variable, in containerd's record.
                 let sealed = try await daemon.cli("query", "select * from secret_versions").checked().stdout
                 let shown = try await daemon.cli("service", "info", "web", "-o", "json").checked().stdout

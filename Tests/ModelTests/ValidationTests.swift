@@ -248,7 +248,7 @@ import Testing
             { $0.ports[0].hostAddress = IPAddress("127.0.0.1") },
             { $0.mounts[0].source = .volume("data-{replica}") }, { $0.options = ContainerOptions(shmSize: 1 << 20) },
             { $0.aliases = ["web_1"] }, { $0.dependsOn = [ServiceDependency(service: "db")] },
-            { $0.identity = .viewer }, { $0.balance = .random },
+            { $0.identity = .viewer }, { $0.balance = .random }, { $0.reloadSignal = "SIGHUP" },
         ]
         for change in changes {
             var changed = service

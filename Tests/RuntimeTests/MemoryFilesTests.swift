@@ -17,10 +17,10 @@ struct MemoryFilesTests {
         let path = "\(files.directory("abc.0"))/0"
         try Data("old".utf8).write(to: URL(fileURLWithPath: path))
         let before = try FileManager.default.attributesOfItem(atPath: path)[.systemFileNumber] as? Int
+        try files.rewrite(0, of: "abc.0", Array("longer".utf8))
         try files.rewrite(0, of: "abc.0", Array("new".utf8))
         #expect(try String(contentsOfFile: path, encoding: .utf8) == "new")
         #expect(try FileManager.default.attributesOfItem(atPath: path)[.systemFileNumber] as? Int == before)
-        #expect(throws: RuntimeError.self) { try files.rewrite(0, of: "abc.0", Array("longer".utf8)) }
         #expect(throws: RuntimeError.self) { try files.rewrite(0, of: "abc.1", Array("new".utf8)) }
     }
 }

@@ -95,6 +95,7 @@ final class Machine {
                 containers[id] = container
             }
             return [(after(5...60), .stopped(task, id))]
+        case .reload(let request, let index): return [(after(1...20), .reloaded(request.container, index: index))]
         case .pause(_, let id, let isPaused):
             containers[id]?.isPaused = isPaused
             return [(after(1...20), .paused(id, isPaused))]

@@ -280,6 +280,7 @@ final class SimulatedNode {
                 report(.exited(id, status), after: 0...20)
             }
             report(.stopped(task, id), after: 5...60)
+        case .reload(let request, let index): report(.reloaded(request.container, index: index), after: 1...20)
         case .pause(_, let id, let isPaused):
             containers[id]?.observed.isPaused = isPaused
             report(.paused(id, isPaused), after: 1...20)

@@ -186,6 +186,7 @@ import Testing
                     limits: NamespaceQuota(cpuMillis: 500, memoryBytes: 1 << 40, apps: 0, tasks: 5, volumes: 1))),
             .removeQuota(QuotaChange(namespace: "team")),
             .pauseTasks(PauseTasks(tasks: ["t"], paused: true)),
+            .reloadTasks(ReloadTasks(tasks: ["t"], generation: 2)),
             .changeService(ChangeService(app: key, service: "web", action: .stop)),
             .passReleaseCommand(PassReleaseCommand(app: key, service: "web", task: "t")),
             .switchTraffic(SwitchTraffic(app: key, rollout: "deploy-1")),
@@ -218,7 +219,7 @@ import Testing
         }
         let ranges: [ClosedRange<UInt8>] = [
             1...25, 30...33, 35...36, 40...41, 46...46, 55...56, 60...62, 70...71, 80...88, 90...94, 100...110,
-            112...134,
+            112...134, 140...140,
         ]
         #expect(kinds == Set(ranges.joined().map { [0, $0] }))
     }

@@ -76,6 +76,7 @@ struct Loss: Hashable, Sendable {
         "capabilitiesAdd": "--cap-add", "capabilitiesDrop": "--cap-drop", "stopSignal": "--stop-signal",
         "stopTimeoutMilliseconds": "--stop-timeout", "cpuMillis": "--cpu", "memoryBytes": "--memory",
         "pidsMax": "--pids", "reservedCpuMillis": "--reserve-cpu", "reservedMemoryBytes": "--reserve-memory",
+        "reloadSignal": "--reload-signal",
         "reservedDevices": "--gpus or --reserve-device",
         "constraints": "--constraint", "spread": "--spread", "tolerations": "--toleration",
         "maxReplicasPerNode": "--max-per-node", "health": "health check", "update": "pace of releases",

@@ -20,10 +20,11 @@ struct ServiceChange: Sendable {
         given = Self.normalised(made)
         blank = ServiceSpec(name: made.name, image: made.image)
         let isReachedAsBefore: Bool = options.endpointMode == nil && options.balance == nil
+        let namesNoSignal: Bool = options.reloadSignal == nil
         isEmpty =
             options.image == nil && options.replicas == nil && options.mode == nil && options.restart == nil
             && isReachedAsBefore && options.pids == nil && options.stopTimeout == nil && made == blank
-            && times?.isEmpty ?? true
+            && namesNoSignal && times?.isEmpty ?? true
     }
 
     /// For a service whose image may stay.
@@ -71,6 +72,7 @@ struct ServiceChange: Sendable {
         if options.restart != nil { spec.restart = given.restart }
         if options.endpointMode != nil { spec.endpointMode = given.endpointMode }
         if options.balance != nil { spec.balance = given.balance }
+        if options.reloadSignal != nil { spec.reloadSignal = given.reloadSignal }
         if options.memory != nil { spec.resources.memoryBytes = given.resources.memoryBytes }
         if options.reserveMemory != nil { spec.resources.reservedMemoryBytes = given.resources.reservedMemoryBytes }
         if options.pids != nil { spec.resources.pidsMax = given.resources.pidsMax }

@@ -130,6 +130,7 @@ struct KubeExport: Sendable {
         if spec.endpointMode == .vip, spec.replicas > 1 || spec.isGlobal {
             lose(spec, "its name leads to the addresses of its replicas, not to one that stays")
         }
+        if let signal = spec.reloadSignal { lose(spec, "no \(signal) is sent when its files change") }
         if let balance = spec.balance { lose(spec, "connections are not balanced by `\(balance.rawValue)`") }
         var names = [spec.name]
         for alias in spec.aliases ?? [] {

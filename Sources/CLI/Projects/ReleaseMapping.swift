@@ -5,12 +5,15 @@ internal import Model
 /// How releases of one service come in, and connections to it, as far as Compose has no word for it:
 /// `x-hivemind: {before_release: …}` and its like.
 struct ReleaseMapping: Sendable {
-    static let keys = ["before_release", "before_release_timeout", "update_mode", "keep_old", "balance"]
+    static let keys = [
+        "before_release", "before_release_timeout", "update_mode", "keep_old", "balance", "reload_signal",
+    ]
 
     private(set) var findings: [KeyFinding] = []
     private var command: ReleaseCommand?
     private var rules = UpdateRules()
     private var balance: BalanceMode?
+    private var reloadSignal: String?
 
     init(_ service: Project.Service) {
         guard let map = service.extensions[RouteMapping.key]?.map else { return }
@@ -22,6 +25,11 @@ struct ReleaseMapping: Sendable {
                 case "before_release": command = ReleaseCommand(command: try Self.words(value, name))
                 case "before_release_timeout": timeout = (try Self.time(value, name), value.place)
                 case "keep_old": rules.keepOldMilliseconds = try Self.time(value, name)
+                case "reload_signal":
+                    guard let signal = SignalName.normalised(Self.word(value) ?? "") else {
+                        throw CLIError.usage("there is no such signal", hint: "write a name like SIGHUP, or a number")
+                    }
+                    reloadSignal = signal
                 case "balance":
                     guard let mode = BalanceMode(rawValue: value.text ?? "") else {
                         throw CLIError.usage("there is no such mode", hint: "write round-robin, random or source")
@@ -52,6 +60,7 @@ struct ReleaseMapping: Sendable {
         "before_release": "runs once before a release that replaces its tasks",
         "before_release_timeout": "then the command has failed", "update_mode": "is how a release comes in",
         "keep_old": "so long the old tasks run on", "balance": "is how a connection comes to a replica",
+        "reload_signal": "is sent when its files have new versions",
     ]
 
     /// A list is taken as it is, a text split as `command` is.
@@ -76,6 +85,7 @@ struct ReleaseMapping: Sendable {
     func apply(to spec: inout ServiceSpec) {
         spec.beforeRelease = command
         spec.balance = balance
+        spec.reloadSignal = reloadSignal
         guard !rules.isEmpty else { return }
         spec.update = (spec.update ?? UpdateRules()).merged(with: rules)
     }
@@ -92,6 +102,7 @@ struct ReleaseMapping: Sendable {
         entries["update_mode"] = spec.update?.mode.map { .text($0.rawValue) }
         entries["keep_old"] = spec.update?.keepOldMilliseconds.map(time)
         entries["balance"] = spec.balance.map { .text($0.rawValue) }
+        entries["reload_signal"] = spec.reloadSignal.map { .text($0) }
         return entries
     }
 }

@@ -151,6 +151,7 @@ enum AppText {
         block.add("name", Format.name(service.name, service.app, service.namespace))
         block.add("mode", service.endpointMode.rawValue)
         block.add("balancing", service.spec.balance?.rawValue)
+        block.add("reload signal", service.spec.reloadSignal)
         block.add("address", service.vip?.description)
         block.add("endpoints", service.endpoints.map(\.description).joined(separator: ", "))
         block.add("ports", Format.ports(service.ports))

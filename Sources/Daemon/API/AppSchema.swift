@@ -227,6 +227,7 @@ enum AppSchema {
         Field(
             "attach", words(AttachMode.self),
             "Who attaches talks to its program: once and without a log, or by a `console` that stays open."),
+        Field("reload_signal", .text(), "As SIGHUP: tasks stay when their files have new versions, and are sent it."),
         Field("stop_signal", .text(), "As SIGTERM; the image's without it."),
         Field(
             "stop_timeout_milliseconds", .number(0...Int64(Validation.stopTimeoutMillisecondsMax)),

@@ -112,6 +112,17 @@ final class Agent: Service {
                 try await self.effects.runtime.pause(container, isFrozen)
                 self.report(.paused(container, isFrozen))
             }
+        case .reload(let request, let index):
+            let container = request.container
+            await attempt("reload", task: request.task, failed: { .reloadFailed(container, $0) }) {
+                for (place, content) in try await self.files.contents(for: request) {
+                    try await self.effects.runtime.rewrite(file: place, of: container, content)
+                }
+                if let signal = request.service.reloadSignal {
+                    _ = try await self.effects.runtime.signal(container, signal)
+                }
+                self.report(.reloaded(container, index: index))
+            }
         case .discard(let containers):
             for container in containers {
                 await attempt("discard", task: container.parts?.task, failed: { _ in nil }) {

@@ -27,7 +27,7 @@ extension NodeBackend {
     }
 
     /// The secret, when it says that already: a new version would replace the tasks of its apps for nothing. A node without the
-    /// cluster's key cannot tell.
+    /// cluster's key asks one that has it.
     private func present(_ key: ObjectKey, _ data: SecretBytes) async throws -> Written<SecretView>? {
         let newest = try await state.read { view -> SecretVersionRow? in
             guard let version = try view.secrets(namespace: key.namespace, name: key.name).first?.version else {
@@ -35,9 +35,21 @@ extension NodeBackend {
             }
             return try view.secret(key, version: version)
         }
-        guard let newest, let known = try? SecretResponder(state: state, files: seal.files).open(newest), known == data
-        else { return nil }
-        return Written(value: try await secret(key), created: false, index: newest.version, operation: nil)
+        guard let newest else { return nil }
+        let responder = SecretResponder(state: state, files: seal.files)
+        let known: SecretBytes
+        do {
+            known = try await seal.open(
+                .secret(SecretCall(secret: key, version: newest.version, candidate: data)), result: \.secret,
+                here: { try responder.open(newest) })
+        } catch is ClusterSeal.Fault {
+            // Nobody opens it, as after a restore with another key: it is written anew.
+            return nil
+        }
+        guard known == data else { return nil }
+        var view = try await secret(key)
+        view.unchanged = true
+        return Written(value: view, created: false, index: newest.version, operation: nil)
     }
 
     func deleteSecret(_ key: ObjectKey) async throws -> UInt64 {

@@ -41,7 +41,7 @@ extension Change {
             .raiseLevel, .setNetwork, .putRegistryLogin, .putSecret, .putJob, .startJob, .putCron, .fireCron,
             .putNotifyTarget, .putWebRoute, .putWebCertificate, .setACME, .setWebFronts, .putNetworkPolicy,
             .setNetworkDefault, .changeEgress, .putExternalService, .pauseTasks, .putQuota, .renameApp, .recordDevices,
-            .recordNodeKey, .passReleaseCommand, .switchTraffic, .putLogTarget:
+            .recordNodeKey, .passReleaseCommand, .switchTraffic, .putLogTarget, .reloadTasks:
             false
         }
     }

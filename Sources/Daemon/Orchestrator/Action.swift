@@ -11,6 +11,8 @@ public enum Action: Hashable, Sendable {
     case stop(TaskID, ContainerID, signal: String?, timeoutMilliseconds: Int)
     /// Freezes the processes of a container, or lets them go on.
     case pause(TaskID, ContainerID, Bool)
+    /// Gives a container that runs the files it would start with now, then its service's signal. `index` comes back with the answer.
+    case reload(StartRequest, index: UInt64)
     /// Asks whether a container answers; also while it is told to stop.
     case probe(TaskID, ProbeRequest)
     /// Removes containers of earlier attempts.
@@ -62,6 +64,8 @@ public enum Observation: Hashable, Sendable {
     /// Its processes are frozen, or go on.
     case paused(ContainerID, Bool)
     case pauseFailed(ContainerID, Bool, Reason)
+    case reloaded(ContainerID, index: UInt64)
+    case reloadFailed(ContainerID, Reason)
     /// Its servers have answered, or the time for it is over.
     case idle(ContainerID)
     /// A process of it was ended for want of memory.

@@ -38,6 +38,8 @@ struct Health: Hashable, Sendable {
     private var calmPause = Self.calmPauseMilliseconds
     private var partlySince: Timestamp?
     private var isAsking = false
+    /// Answers to come until one is of the time since `doubt`.
+    private var answersAwaited = 0
     /// Of the next question; nil when there is nothing left to ask.
     private var due: Timestamp?
 
@@ -91,12 +93,24 @@ struct Health: Hashable, Sendable {
         due = due.map { $0 + -milliseconds }
     }
 
+    /// It was changed, and has not been asked since.
+    var isInDoubt: Bool { answersAwaited > 0 }
+
+    /// It was changed: it is asked in a moment, whatever its interval.
+    mutating func doubt(now: Timestamp) {
+        guard due != nil else { return }
+        answersAwaited = isAsking ? 2 : 1
+        due = now + Self.doubtPauseMilliseconds
+    }
+
     /// Its answer does not count; it is asked again.
     mutating func forgetQuestion() { isAsking = false }
 
     mutating func observe(_ result: ProbeResult, now: Timestamp) -> Verdict {
         guard isAsking else { return .same }
         isAsking = false
+        answersAwaited = max(0, answersAwaited - 1)
+        defer { if isInDoubt { due = now + Self.doubtPauseMilliseconds } }
         let before = (isReady, reason)
         switch readiness {
         case .running: return .same

@@ -25,12 +25,14 @@ extension NodeReconciler {
             if case .up = local.phase, local.replacing == nil {
                 if let due = local.health?.wakeAt, !local.isResting { wake(due) }
                 if let due = local.freeze.wakeAt { wake(due) }
+                if let due = local.fileSwap.wakeAt(local.row.reload), !local.isResting { wake(due) }
             }
             // What the log does not know yet. Sent again until it does.
-            if local.status != local.row.status || local.incident != nil {
-                output.reports.append(
-                    TaskReport(
-                        task: id, status: local.status, health: local.taskHealth, incident: local.incident))
+            if local.status != local.row.status || local.incident != nil || local.reloaded != nil {
+                var report = TaskReport(
+                    task: id, status: local.status, health: local.taskHealth, incident: local.incident)
+                report.reloaded = local.reloaded
+                output.reports.append(report)
             }
             locals[id] = local
         }
@@ -67,12 +69,8 @@ extension NodeReconciler {
                 let hasFault = local.status.state < .running && local.status.reason != nil
                 local.retryAt = hasFault ? now + Self.arrivingMilliseconds : nil
                 local.status.state = max(local.status.state, .preparing)
-                output.actions.append(
-                    .start(
-                        StartRequest(
-                            task: local.row.id, attempt: local.attempt, app: local.row.app, service: local.row.ownSpec,
-                            address: local.host?.address ?? local.row.address, networkOf: local.host?.task,
-                            discard: local.leftovers)))
+                local.fileSwap = FileSwap(has: local.row.reload?.index)
+                output.actions.append(.start(local.request))
             }
         case .starting:
             if stops, !local.cancelling {
@@ -120,7 +118,7 @@ extension NodeReconciler {
             advance(&local, now: now, &output)
         } else if local.replacing == nil, let isFrozen = local.freeze.next(wanted: local.row.isPaused, now: now) {
             output.actions.append(.pause(local.row.id, local.container, isFrozen))
-        } else if local.replacing == nil, let reason = lostNetwork(of: local) {
+        } else if local.replacing == nil, let reason = lostNetwork(of: local) ?? local.reasonToBeginAnew {
             local.replacing = reason
             local.status.ready = false
             local.status.reason = reason
@@ -128,6 +126,9 @@ extension NodeReconciler {
                 .stop(
                     local.row.id, local.container, signal: local.row.spec.stopSignal,
                     timeoutMilliseconds: local.row.spec.stopTimeoutMilliseconds))
+        } else if local.replacing == nil, !local.isResting, let index = local.fileSwap.next(local.row.reload, now: now)
+        {
+            output.actions.append(.reload(local.request, index: index))
         } else if local.replacing == nil, !local.isResting,
             let (question, timeout) = local.health?.question(now: now)
         {

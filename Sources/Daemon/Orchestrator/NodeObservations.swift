@@ -13,6 +13,7 @@ extension NodeReconciler {
             local.retryAt = local.retryAt.map { $0 + -milliseconds }
             local.health?.clockWasSetBack(by: milliseconds)
             local.freeze.clockWasSetBack(by: milliseconds)
+            local.fileSwap.clockWasSetBack(by: milliseconds)
             return local
         }
         deletingVolumes = deletingVolumes.mapValues { state in
@@ -46,6 +47,17 @@ extension NodeReconciler {
                 $0.freeze.failed(isFrozen, Self.shortened(reason), now: now)
                 if case .up = $0.phase, $0.replacing == nil { $0.showHealth() }
             }
+        case .reloaded(let container, let index):
+            edit(container) {
+                $0.fileSwap.succeeded(index)
+                $0.health?.doubt(now: now)
+                if case .up = $0.phase, $0.replacing == nil { $0.showHealth() }
+            }
+        case .reloadFailed(let container, let reason):
+            edit(container) {
+                $0.fileSwap.failed(Self.shortened(reason), now: now)
+                if case .up = $0.phase, $0.replacing == nil { $0.showHealth() }
+            }
         case .idle(let container):
             edit(container) { if case .finishing = $0.phase { actions.append(Self.stop(&$0)) } }
         case .stopped(_, let container): edit(container) { Self.stopped(&$0, now: now) }
@@ -65,6 +77,7 @@ extension NodeReconciler {
         local.cancelling = false
         local.retryAt = nil
         local.leftovers = []
+        local.fileSwap.started(now: now)
         local.isUp(
             started, since: clock,
             Health(started.readiness, startedAt: started.startedAt, isKnownReady: started.isListening, now: now))

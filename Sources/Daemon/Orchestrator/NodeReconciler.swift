@@ -39,6 +39,8 @@ public struct NodeReconciler: Sendable {
         var health: Health?
         /// Of the same container.
         var freeze = Freeze()
+        /// Of the same container.
+        var fileSwap = FileSwap()
         /// The last one, of any of its containers.
         var incident: TaskIncident?
         /// Where its container, or the next one, has its network from; nil for one with its own.
@@ -74,7 +76,7 @@ public struct NodeReconciler: Sendable {
         mutating func showHealth() {
             guard row.goal == .run, let health else { return status.ready = false }
             status.ready = health.isReady && !isResting
-            status.reason = freeze.isFrozen ? Freeze.reason : freeze.trouble ?? health.reason
+            status.reason = freeze.isFrozen ? Freeze.reason : freeze.trouble ?? fileSwap.trouble ?? health.reason
         }
 
         /// It is asked nothing, and gets no traffic.
@@ -144,6 +146,10 @@ public struct NodeReconciler: Sendable {
                     local.status.ready = false
                 }
                 let isTold = local.row.isPaused != row.isPaused
+                // Its new files may be what it lacked.
+                if isAdopted, local.row.reload?.index != row.reload?.index, case .waiting = local.phase {
+                    local.phase = .waiting(until: now)
+                }
                 local.row = row
                 if isTold, case .up = local.phase, local.replacing == nil { local.showHealth() }
                 locals[id] = local

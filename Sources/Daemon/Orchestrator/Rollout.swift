@@ -48,7 +48,7 @@ public struct Rollout: Sendable {
     /// Oldest first.
     private let tasksByService: [String: [TaskRow]]
     /// Tasks whose failure the rules of their service put up with: the release goes on as if they were well.
-    private var forgiven: Set<TaskID> = []
+    var forgiven: Set<TaskID> = []
 
     init(picture: AppPicture, now: Timestamp) {
         var seen = picture
@@ -115,7 +115,7 @@ public struct Rollout: Sendable {
 
     func isStable(_ task: TaskRow) -> Bool {
         if task.isCompleted || isRestingWell(task) || forgiven.contains(task.id) { return true }
-        guard task.status.state == .running, task.status.ready, let started = task.status.startedAt else {
+        guard task.status.state == .running, task.status.ready, let started = task.runsSince else {
             return false
         }
         return isAhead(started) || now - started >= monitorMilliseconds(task.spec)
@@ -131,7 +131,9 @@ public struct Rollout: Sendable {
 
     /// Since when a task is in the state it has told of. The log's time comes first: it is one for all nodes.
     func since(_ task: TaskRow) -> Timestamp? {
-        [picture.health[task.id]?.since, task.status.startedAt].compactMap { $0 }.first { !isAhead($0) }
+        let told = [picture.health[task.id]?.since, task.status.startedAt].compactMap { $0 }.first { !isAhead($0) }
+        guard let reloaded = task.reload?.doneAt ?? task.reload?.askedAt, !isAhead(reloaded) else { return told }
+        return max(told ?? reloaded, reloaded)
     }
 
     /// It has answered for long enough to tell that the release is good.
@@ -207,6 +209,8 @@ public struct Rollout: Sendable {
 
     func converge(_ service: ServiceRow, _ step: inout Step) {
         if picture.isComing(service) { return runBeside(service, &step) }
+        let waiting = reloadable(service)
+        if !waiting.isEmpty { return reload(waiting, of: service, &step) }
         if let nodes = picture.globals[service.name] { return converge(service, on: nodes, &step) }
         if service.spec.hasReplicaVolumes, !service.removed { return convergeByNumber(service, &step) }
         // Lost with their node, unless they write a volume there: it is where they are, and they come back with it.
@@ -426,7 +430,7 @@ public struct Rollout: Sendable {
             judged.allSatisfy({
                 $0.goal == .stop || picture.down.contains($0.node) || hasProved($0)
                     // The release had no part in it.
-                    || picture.closed[$0.node] != nil && $0.createdAt < rollout.startedAt
+                    || picture.closed[$0.node] != nil && $0.renewedAt < rollout.startedAt
             })
         else { return nil }
         if isSwitching { return .switchTraffic(SwitchTraffic(app: picture.app.key, rollout: rollout.id)) }
@@ -459,7 +463,7 @@ public struct Rollout: Sendable {
         }
         wakes += picture.services.compactMap(pauseEnd)
         for task in picture.tasks where task.goal == .run {
-            guard let started = task.status.startedAt else { continue }
+            guard let started = task.runsSince else { continue }
             if task.status.ready, !isStable(task) {
                 wakes.append(started + monitorMilliseconds(task.spec))
             } else if task.status.ready, runningRollout != nil, let at = provedAt(task), at > now {

@@ -24,7 +24,7 @@ extension Rollout {
             for service in picture.services {
                 var failures = fresh(service).compactMap(failure)
                 if let retryAt = picture.guide?.retryAt {
-                    let earlier = failures.filter { $0.task.createdAt < retryAt }
+                    let earlier = failures.filter { $0.task.renewedAt < retryAt }
                     if !earlier.isEmpty {
                         judgement.change = .stopTasks(
                             StopTasks(tasks: earlier.map(\.task.id), reason: Reason(.replaced, "it is tried again")))
@@ -63,7 +63,7 @@ extension Rollout {
         // A canary that another one follows is judged as long as it is out.
         let isCanary = share(of: service) != nil
         return tasks(of: service).filter {
-            $0.generation == service.generation && $0.goal == .run && (isCanary || $0.createdAt >= rollout.startedAt)
+            $0.generation == service.generation && $0.goal == .run && (isCanary || $0.renewedAt >= rollout.startedAt)
         }
     }
 
@@ -82,6 +82,7 @@ extension Rollout {
     }
 
     private func failure(_ task: TaskRow) -> Failure? {
+        if let reason = reloadFault(task) { return Failure(reason: reason, task: task) }
         if !task.isPaused, let patience = task.spec.health?.patienceMilliseconds, !task.status.ready,
             task.status.pid != nil, picture.health[task.id]?.state ?? .starting == .starting,
             let started = since(task), now - started > patience
@@ -100,7 +101,8 @@ extension Rollout {
             if picture.services.count > 1 { reason.message = "service `\(task.service)`: \(reason.message)" }
             return Failure(reason: reason, task: task)
         }
-        guard !task.isPaused, task.status.restarts >= Self.restartsUntilCrashLoop, !hasProved(task),
+        let restarts = task.status.restarts - (task.reload?.restarts ?? 0)
+        guard !task.isPaused, restarts >= Self.restartsUntilCrashLoop, !hasProved(task),
             !lacksCompany(task)
         else { return nil }
         let cause = task.status.reason?.message ?? "ended again and again"
@@ -126,7 +128,7 @@ extension Rollout {
 
     /// It could not go on before devices that were lent were back, and then begins a task with them.
     func progressAt(of rollout: RolloutRow) -> Timestamp {
-        let begun = picture.services.lazy.flatMap(fresh).map(\.createdAt).max()
+        let begun = picture.services.lazy.flatMap(fresh).map(\.renewedAt).max()
         return [rollout.progressAt, picture.lentUntil, begun].compactMap(\.self).max() ?? rollout.progressAt
     }
 

@@ -39,7 +39,7 @@ extension Rollout {
             return nil
         }
         let last = tasks(of: service).filter {
-            $0.goal == .run && $0.generation == service.generation && $0.createdAt >= rollout.startedAt
+            $0.goal == .run && $0.generation == service.generation && $0.renewedAt >= rollout.startedAt
         }.compactMap(since).max()
         guard let last else { return nil }
         let end = last + (monitorMilliseconds(service.spec) + delay)

@@ -51,7 +51,23 @@ final class GivenFiles: Sendable {
                 files.append(ContainerFile(kind: kind, spec: spec, content: content))
             }
         }
+        // A task that stays over many versions holds only those it has.
+        let used = Set(request.service[.secret].map { Key(name: $0.name, version: $0.version ?? 0) })
+        held.withLock { held in
+            let kept = held[request.task]?.filter { used.contains($0.key) }
+            held[request.task] = kept
+        }
         return files
+    }
+
+    /// What may be written anew in a container that runs, by its place among `files(for:)`. The token is renewed by itself.
+    func contents(for request: StartRequest) async throws -> [(place: Int, content: SecretBytes)] {
+        var bare = request
+        bare.service.identity = nil
+        let first = request.service.identity == nil ? 0 : Self.tokenPlace + 1
+        let given = try await files(for: bare)
+        return given.indices.filter { given[$0].spec.target != nil && !given[$0].spec.isExecutable }
+            .map { (place: first + $0, content: given[$0].content) }
     }
 
     func forget(_ task: TaskID) { held.withLock { $0[task] = nil } }

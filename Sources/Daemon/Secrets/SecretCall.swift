@@ -7,6 +7,8 @@ internal import Store
 struct SecretCall: Codable, Sendable {
     var secret: ObjectKey
     var version: UInt64
+    /// Asks only whether it says this, for a write: the answer is the same again, or empty.
+    var candidate: SecretBytes?
 }
 
 struct SecretResponder: Sendable {
@@ -19,6 +21,7 @@ struct SecretResponder: Sendable {
             guard let node = try view.nodes().first(where: { $0.member == member }),
                 try !view.meta().configuration.membership.removed.contains(member)
             else { return nil }
+            if call.candidate != nil { return try view.secret(call.secret, version: call.version) }
             let isNeeded = try view.livingTasks(node: node.id).contains { task in
                 task.app.namespace == call.secret.namespace
                     && task.spec[.secret].contains { $0.name == call.secret.name && $0.version == call.version }
@@ -35,7 +38,8 @@ struct SecretResponder: Sendable {
                 .forbidden,
                 "member \(member) has no task, route or backup with secret `\(call.secret)`, as far as is known here")
         }
-        return NodeAnswer(secret: try open(row))
+        let value = try open(row)
+        return NodeAnswer(secret: call.candidate == nil || call.candidate == value ? value : SecretBytes([]))
     }
 
     /// - Throws: `Problem` without a key, `DaemonError` with another than it was sealed with.

@@ -54,6 +54,8 @@ public struct SecretView: Hashable, Codable, Sendable {
     public var usedBy: [String]
     /// Those that are kept, newest first.
     public var versions: [Version]
+    /// In the answer to a write of what it says already: no version was made. Else nil.
+    public var unchanged: Bool?
 
     public init(
         name: String, namespace: String, version: UInt64, updatedAt: Timestamp, usedBy: [String], versions: [Version]

@@ -81,7 +81,7 @@ public protocol Runtime: Sendable {
     /// ended.
     func pause(_ id: ContainerID, _ paused: Bool) async throws
 
-    /// Gives a file of a running container other content of the same length.
+    /// Gives a file of a running container other content. Whoever reads it meanwhile may see parts of both.
     /// - Parameter place: among those it was made with.
     func rewrite(file place: Int, of id: ContainerID, _ content: SecretBytes) async throws
 

@@ -103,6 +103,7 @@ public enum Change: Hashable, Sendable {
     case putExternalService(PutExternalService)
     case removeExternalService(ExternalServiceChange)
     case pauseTasks(PauseTasks)
+    case reloadTasks(ReloadTasks)
     case changeService(ChangeService)
     case guideRollout(GuideRollout)
     case putQuota(PutQuota)
@@ -121,7 +122,7 @@ public enum Change: Hashable, Sendable {
         switch self {
         case .setNetwork, .putRegistryLogin, .removeRegistryLogin: .level5
         case .stopApp, .startApp, .rollBackApp, .guideRollout, .passReleaseCommand, .switchTraffic: .level5
-        case .putSecret, .deleteSecret: .level5
+        case .putSecret, .deleteSecret, .reloadTasks: .level5
         case .beginVolumeMove, .stepVolumeMove, .putVolumeBackup, .recordVolumeBackup: .level5
         case .putWeights, .changeWeights: .level5
         case .putBackupPlace, .putVolumeProof: .level5
@@ -407,6 +408,8 @@ public struct TaskReport: Hashable, Codable, Sendable {
     public var health: TaskHealth?
     /// The last one; kept from feature level 5 on.
     public var incident: TaskIncident?
+    /// `TaskReload.index`, once its container has those files; from feature level 5 on.
+    public var reloaded: UInt64?
 
     public init(task: TaskID, status: TaskStatus, health: TaskHealth? = nil, incident: TaskIncident? = nil) {
         self.task = task

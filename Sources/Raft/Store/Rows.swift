@@ -283,6 +283,8 @@ public struct TaskRow: Hashable, Sendable {
     public var devices: [String] = []
     /// It runs beside another release and gets no traffic.
     public var isQuiet = false
+    /// Nil for one that has the generation it began with.
+    public var reload: TaskReload?
     /// Of its service.
     public var spec: ServiceSpec
 
@@ -505,10 +507,12 @@ extension TaskRow {
     ///   - devices: whether any task has some: else looking for them, task by task, is for nothing.
     ///   - quiet: whether any runs beside another release.
     static func select(at level: FeatureLevel, devices: Bool = true, quiet: Bool = true) -> String {
-        guard level >= .level5 else { return "\(columns), NULL, 0, NULL, 0 \(origin)" }
+        guard level >= .level5 else { return "\(columns), NULL, 0, NULL, 0, NULL \(origin)" }
         return """
             \(columns), r.replica, p.task IS NOT NULL AND t.goal = 'run', \(devices ? ownDevices : "NULL"),
-                \(quiet ? "q.service IS NOT NULL" : "0") \(origin)
+                \(quiet ? "q.service IS NOT NULL" : "0"),
+                l.asked_index, l.asked_at, l.restarts, l.was_ready, l.done_at \(origin)
+                LEFT JOIN task_reloads l ON l.task = t.id
                 LEFT JOIN task_replicas r ON r.task = t.id LEFT JOIN paused_tasks p ON p.task = t.id
                 \(quiet ? quietOnes : "")
             """
@@ -546,7 +550,7 @@ extension TaskRow {
             isMoving: (row[25] as Int) != 0, replica: row[26],
             isPaused: (row[27] as Int) != 0,
             devices: (row[28] as String?)?.split(separator: " ").map(String.init).sorted() ?? [],
-            isQuiet: (row[29] as Int) != 0, spec: spec)
+            isQuiet: (row[29] as Int) != 0, reload: TaskReload(row: row), spec: spec)
     }
 }
 

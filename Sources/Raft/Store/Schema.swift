@@ -92,6 +92,7 @@ enum Schema {
         (WebTables.statements, WebTables.tables), (AutoscalerTable.statements, AutoscalerTable.tables),
         (PolicyTables.statements, PolicyTables.tables), (VolumeTables.statements, VolumeTables.tables),
         (PauseTable.statements, PauseTable.tables), (StoppedServices.statements, StoppedServices.tables),
+        (ReloadTable.statements, ReloadTable.tables),
         (RolloutGuideTable.statements, RolloutGuideTable.tables), (QuotaTable.statements, QuotaTable.tables),
         (FormerNameTable.statements, FormerNameTable.tables), (DeviceTables.statements, DeviceTables.tables),
         (ReleaseStepTables.statements, ReleaseStepTables.tables),

@@ -121,6 +121,12 @@ struct ServiceOptions: ParsableArguments {
         help: ArgumentHelp("Signal that asks to stop, by name or number (default the image's).", valueName: "signal"))
     var stopSignal: String?
 
+    @Option(
+        help: ArgumentHelp(
+            "Swap new versions of secrets and configs into tasks that run and send this, or none.", valueName: "signal")
+    )
+    var reloadSignal: String?
+
     @Option(help: ArgumentHelp("Time to stop before it is killed (default 10s).", valueName: "duration"))
     var stopTimeout: String?
 
@@ -144,7 +150,7 @@ struct ServiceOptions: ParsableArguments {
         let replicas = try checkedReplicas()
         let directory = terminal.workingDirectory
         let ports: [PortSpec] = try (port + docker.publish).flatMap { try PortParser.ports($0) }
-        return ServiceSpec(
+        var made = ServiceSpec(
             name: name,
             image: image,
             replicas: replicas,
@@ -174,6 +180,8 @@ struct ServiceOptions: ParsableArguments {
             configs: config.isEmpty ? nil : try config.map { try FileParser.config($0) },
             balance: balance == .roundRobin ? nil : balance
         )
+        made.reloadSignal = reloadSignal == "none" ? nil : reloadSignal
+        return made
     }
 
     private func checkedReplicas() throws(CLIError) -> Int {

@@ -4,7 +4,7 @@ internal import Model
 
 struct SecretSet: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "set", abstract: "Write a secret from a file, standard input or the terminal.",
+        commandName: "set", abstract: "Write a secret from a file, a command, input or the terminal.",
         discussion: """
             At most 500 KiB of any bytes, kept as they are: the line end that `echo` writes
             belongs to the secret, the Enter that ends what you type on the terminal does
@@ -12,12 +12,13 @@ struct SecretSet: AsyncParsableCommand {
 
             Apps that use it get the new version at once, one task after the other, and go
             back to the one before when they do not get well with it; then this ends with
-            8.
+            8. A value that it has already changes nothing.
 
             Examples:
               hivemind secret set db-password
               hivemind secret set tls.key --file key.pem
               openssl rand -hex 32 | hivemind secret set session-key
+              hivemind secret set db --from-command 'vault kv get -field=pw secret/db'
             """)
 
     @OptionGroup var secret: NameArgument
@@ -27,6 +28,9 @@ struct SecretSet: AsyncParsableCommand {
         name: [.customShort("f"), .long], help: ArgumentHelp("Read it from a file.", valueName: "path"),
         completion: .file())
     var file: String?
+    @Option(
+        help: ArgumentHelp("Take what a shell command prints on this machine within a minute.", valueName: "command"))
+    var fromCommand: String?
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
@@ -39,6 +43,9 @@ struct SecretSet: AsyncParsableCommand {
                 "a secret is not given as an argument, which others on this machine can see",
                 hint: "leave it out to be asked for it, or use --file or standard input")
         }
+        guard fromCommand == nil || file == nil && value.isEmpty else {
+            throw CLIError.usage("--from-command does not go with --file or `-`", hint: "leave one of them out")
+        }
         let name = try secret.required("secret"), timeout = try wait.deadline()
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
@@ -47,7 +54,9 @@ struct SecretSet: AsyncParsableCommand {
         let answer: Answer<SecretView> = try await client.send(
             "PUT", "/v1/secrets/\(Client.escape(name))", body: PutSecretRequest(content))
         let apps = answer.value.versions.first?.usedBy ?? []
-        if !wait.isNotWaiting {
+        if answer.value.unchanged == true {
+            output.note("it has this value already: nothing was changed")
+        } else if !wait.isNotWaiting {
             let watch = NewVersionWatch(
                 client: client, output: output, timeout: timeout, started: started, kind: "secret")
             for app in apps { try await watch.follow(app, answer.value.version) }
@@ -74,6 +83,7 @@ struct SecretSet: AsyncParsableCommand {
     }
 
     private func read(_ name: String, _ terminal: Terminal) throws -> [UInt8] {
+        if let fromCommand { return try SecretSource(command: fromCommand, environment: terminal.variables()).read() }
         if file != nil || !terminal.isInputTTY {
             let file = file ?? "-"
             return try terminal.readFile(

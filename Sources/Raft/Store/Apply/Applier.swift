@@ -129,6 +129,7 @@ final class Applier {
         case .putExternalService(let change): try putExternalService(change)
         case .removeExternalService(let change): try removeExternalService(change)
         case .pauseTasks(let change): try pauseTasks(change)
+        case .reloadTasks(let change): try reloadTasks(change)
         case .changeService(let change): try changeService(change)
         case .guideRollout(let change): try guideRollout(change)
         case .putQuota(let change): try putQuota(change)

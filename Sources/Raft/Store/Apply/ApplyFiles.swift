@@ -163,7 +163,7 @@ extension Applier {
         }.map { Problem(.conflict, "\(kind.rawValue) `\(key)` is used by \($0.text)", hint: $0.hint) }
     }
 
-    /// A release of its own for each app that has an older version, so that its tasks are replaced one by one, and it goes
+    /// A release of its own for each app that has an older version, so that its tasks are replaced or reloaded one by one, and it goes
     /// back to what it had when they do not get well with it.
     private func giveNewest(_ kind: FileKind, _ key: ObjectKey) throws {
         let uses = try FileUse.all(kind, namespace: key.namespace, db).filter { $0.name == key.name }

@@ -44,6 +44,7 @@ extension Applier {
         try db.run("DELETE FROM task_incidents WHERE task = ?", [task.raw])
         try db.run("DELETE FROM task_replicas WHERE task = ?", [task.raw])
         try db.run("DELETE FROM paused_tasks WHERE task = ?", [task.raw])
+        try db.run("DELETE FROM task_reloads WHERE task = ?", [task.raw])
         try db.run("DELETE FROM task_devices WHERE task = ?", [task.raw])
     }
 }

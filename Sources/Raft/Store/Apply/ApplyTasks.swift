@@ -190,6 +190,7 @@ extension Applier {
                     task.goal == .stop ? nil : report.health, of: task.id,
                     isNew: status.container != task.status.container)
             }
+            if keepsHealth, let asked = report.reloaded { try recordReload(asked, of: task) }
             if status == task.status { continue }
             let ended = status.state.isTerminal
             try db.run(

@@ -37,18 +37,14 @@ final class MemoryFiles: Sendable {
         }
     }
 
-    /// In one write over the old content, which has the same length: a container sees this very file and no other one.
+    /// In one write over the old content, so that it is never empty: a container sees this very file and no other one.
     func rewrite(_ place: Int, of id: ContainerID, _ bytes: [UInt8]) throws(RuntimeError) {
         let path = "\(directory(id))/\(place)"
         let file = open(path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC)
         guard file >= 0 else { throw TaskFiles.failure("open", path) }
         defer { close(file) }
-        var status = stat()
-        guard fstat(file, &status) == 0, status.st_size == bytes.count else {
-            throw RuntimeError(.internal, "`\(path)` has another length than what is to be written there")
-        }
         let count = bytes.withUnsafeBytes { pwrite(file, $0.baseAddress, $0.count, 0) }
-        guard count == bytes.count else { throw TaskFiles.failure("write", path) }
+        guard count == bytes.count, ftruncate(file, off_t(count)) == 0 else { throw TaskFiles.failure("write", path) }
     }
 
     /// No error when there is nothing.
