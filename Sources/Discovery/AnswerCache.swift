@@ -9,12 +9,14 @@ struct AnswerCache {
     /// Together with `entriesMax` bounds the memory: 6 MiB.
     static let entryBytesMax = 1500
 
-    struct Key: Hashable {
+    struct Key: Hashable, Sendable {
         /// Lower case, with type and class.
         var question: [UInt8]
         /// Nil without EDNS; servers answer differently with it and with the DO bit.
         var wantsDNSSEC: Bool?
         var checkingDisabled: Bool
+        /// Who was asked; nil for the servers of the host.
+        var servers: [SocketAddress]?
     }
 
     private struct Entry {

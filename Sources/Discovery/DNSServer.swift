@@ -5,7 +5,7 @@ internal import NIOPosix
 internal import Synchronization
 
 /// The node's name server: answers `hive.internal` and the bare names of containers from the table published last,
-/// forwards every other name to the host's nameservers. UDP and TCP.
+/// forwards every other name to the host's nameservers, or to those of the container that asks. UDP and TCP.
 ///
 /// Until the first `publish` names of the zone and single labels get SERVFAIL, which clients try again.
 public final class DNSServer: NameService, Sendable {
@@ -39,7 +39,10 @@ public final class DNSServer: NameService, Sendable {
         group = eventLoopGroup
     }
 
-    public func publish(_ table: NameTable) async { responder.publish(table) }
+    public func publish(_ table: NameTable) async {
+        upstream.publish(table.clients)
+        responder.publish(table)
+    }
 
     public func searchDomains() async -> [String] { await upstream.searchDomains() }
 

@@ -54,7 +54,8 @@ extension Responder {
 extension Upstream {
     /// As `answer`, for a name of ours that stands for `host`.
     func follow(
-        _ query: DNSQuery, to host: DNSName, _ packet: ByteBuffer, overTCP: Bool, channel: any Channel
+        _ query: DNSQuery, to host: DNSName, _ packet: ByteBuffer, from client: UInt32?, overTCP: Bool,
+        channel: any Channel
     ) -> EventLoopFuture<ByteBuffer> {
         var question = ByteBuffer()
         question.write(host)
@@ -62,7 +63,7 @@ extension Upstream {
         let limit = Responder.limit(query, overTCP: overTCP), allocator = channel.allocator
         let request = Request(
             question: Array(question.readableBytesView), flags: query.flags, edns: query.edns, overTCP: overTCP,
-            limit: limit)
+            limit: limit, client: client)
         return ask(request, on: channel.eventLoop).map { found in
             Responder.followed(query, packet, to: host, found, allocator, limit: limit)
         }

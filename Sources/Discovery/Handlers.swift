@@ -16,12 +16,12 @@ extension SocketAddress {
 extension Upstream {
     /// The whole answer to a client's packet, SERVFAIL included; ready on `channel`'s loop.
     func answer(
-        _ query: DNSQuery, _ packet: ByteBuffer, overTCP: Bool, channel: any Channel
+        _ query: DNSQuery, _ packet: ByteBuffer, from client: UInt32?, overTCP: Bool, channel: any Channel
     ) -> EventLoopFuture<ByteBuffer> {
         let start = packet.readerIndex + DNSQuery.headerLength
         let request = Request(
             question: packet.getBytes(at: start, length: query.questionLength) ?? [], flags: query.flags,
-            edns: query.edns, overTCP: overTCP, limit: Responder.limit(query, overTCP: overTCP))
+            edns: query.edns, overTCP: overTCP, limit: Responder.limit(query, overTCP: overTCP), client: client)
         let failure = Responder.refusal(query, packet, DNSRcode.serverFailure, channel.allocator)
         return ask(request, on: channel.eventLoop).map { answer in
             guard var answer else { return failure }
@@ -58,10 +58,12 @@ final class DatagramHandler: ChannelInboundHandler {
         case .answer(let answer):
             context.write(wrapOutboundOut(AddressedEnvelope(remoteAddress: client, data: answer)), promise: nil)
         case .forward(let query):
-            let answer = upstream.answer(query, envelope.data, overTCP: false, channel: context.channel)
+            let answer = upstream.answer(
+                query, envelope.data, from: client.ipv4Value, overTCP: false, channel: context.channel)
             send(answer, to: client, context.channel)
         case .follow(let query, let host):
-            let answer = upstream.follow(query, to: host, envelope.data, overTCP: false, channel: context.channel)
+            let answer = upstream.follow(
+                query, to: host, envelope.data, from: client.ipv4Value, overTCP: false, channel: context.channel)
             send(answer, to: client, context.channel)
         }
     }
@@ -123,9 +125,11 @@ final class StreamHandler: ChannelInboundHandler {
         case .drop: context.close(promise: nil)
         case .answer(let answer): context.write(wrapOutboundOut(Self.framed(answer)), promise: nil)
         case .forward(let query):
-            send(upstream.answer(query, packet, overTCP: true, channel: context.channel), context.channel)
+            send(upstream.answer(query, packet, from: client, overTCP: true, channel: context.channel), context.channel)
         case .follow(let query, let host):
-            send(upstream.follow(query, to: host, packet, overTCP: true, channel: context.channel), context.channel)
+            send(
+                upstream.follow(query, to: host, packet, from: client, overTCP: true, channel: context.channel),
+                context.channel)
         }
     }
 

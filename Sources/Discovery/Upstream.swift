@@ -4,7 +4,7 @@ internal import NIOCore
 internal import NIOPosix
 internal import Synchronization
 
-/// Asks the nameservers of the host for names that are not ours.
+/// Asks the nameservers of the host, or those that a container has for itself, for names that are not ours.
 ///
 /// Each try has a socket of its own, hence a port and an id nobody can guess. A question goes the way it came: by TCP
 /// if the client asked by TCP; a cut UDP answer is passed on and the client comes back by TCP.
@@ -33,6 +33,8 @@ final class Upstream: Sendable {
         var overTCP: Bool
         /// The most bytes the client takes.
         var limit: Int
+        /// Who asks; nil when that is no IPv4 address.
+        var client: UInt32?
     }
 
     private struct State {
@@ -42,16 +44,19 @@ final class Upstream: Sendable {
         /// When each server that gave no answer is tried again beside the others.
         var silent: [SocketAddress: NIODeadline] = [:]
         var outstanding = 0
+        /// Of the containers that have servers of their own.
+        var clients: [UInt32: (overUDP: [SocketAddress], overTCP: [SocketAddress])] = [:]
+        /// All of those.
+        var named: Set<SocketAddress> = []
 
-        /// Those that answer first, each group as the file has them.
-        var order: [SocketAddress] {
-            let servers = configuration.servers
-            return servers.filter { silent[$0] == nil } + servers.filter { silent[$0] != nil }
+        /// Those that answer first, each group as it is given.
+        func order(_ servers: [SocketAddress]) -> [SocketAddress] {
+            servers.filter { silent[$0] == nil } + servers.filter { silent[$0] != nil }
         }
 
         /// Silent ones whose turn has come.
-        mutating func due(at now: NIODeadline, next: NIODeadline) -> [SocketAddress] {
-            let due = silent.filter { $0.value <= now }.map(\.key)
+        mutating func due(of servers: [SocketAddress], at now: NIODeadline, next: NIODeadline) -> [SocketAddress] {
+            let due = silent.filter { $0.value <= now && servers.contains($0.key) }.map(\.key)
             for server in due { silent[server] = next }
             return due
         }
@@ -61,6 +66,7 @@ final class Upstream: Sendable {
     private let limits: Limits
     private let state = Mutex(State())
     private let cache = Mutex(AnswerCache())
+    private let shared = SharedQuestions()
 
     init(path: String, limits: Limits = Limits()) {
         self.path = path
@@ -68,6 +74,24 @@ final class Upstream: Sendable {
     }
 
     var outstanding: Int { state.withLock { $0.outstanding } }
+
+    /// Replaces what is known of who has servers of their own.
+    func publish(_ clients: [NameClient]) {
+        func sockets(_ all: [IPAddress]) -> [SocketAddress] {
+            all.compactMap { try? SocketAddress(ipAddress: $0.description, port: limits.port) }
+        }
+        var own: [UInt32: (overUDP: [SocketAddress], overTCP: [SocketAddress])] = [:]
+        for client in clients {
+            guard let servers = client.servers else { continue }
+            own[client.address.value] = (sockets(servers.overUDP), sockets(servers.overTCP))
+        }
+        let named = Set(own.values.flatMap { $0.overUDP + $0.overTCP })
+        state.withLock { state in
+            for server in state.named.subtracting(named) { state.silent[server] = nil }
+            state.clients = own
+            state.named = named
+        }
+    }
 
     /// Of the host, as its configuration has them now.
     func searchDomains() async -> [String] {
@@ -95,17 +119,37 @@ final class Upstream: Sendable {
     }
 
     private func askServers(_ request: Request, on loop: any EventLoop) -> EventLoopFuture<ByteBuffer?> {
+        let own: [SocketAddress]? = state.withLock { state in
+            guard let client = request.client, let servers = state.clients[client] else { return nil }
+            return request.overTCP ? servers.overTCP : servers.overUDP
+        }
         let key = AnswerCache.Key(
             question: request.question.map(lowercase), wantsDNSSEC: request.edns?.wantsDNSSEC,
-            checkingDisabled: request.flags & DNSFlags.checkingDisabled != 0)
+            checkingDisabled: request.flags & DNSFlags.checkingDisabled != 0, servers: own)
         if let bytes = cache.withLock({ $0.find(key, now: .now()) }), bytes.count <= request.limit {
             return loop.makeSucceededFuture(Self.restored(bytes, request))
         }
+        let answer: EventLoopFuture<[UInt8]?>
+        if own == nil {
+            answer = race(request, key, on: loop)
+        } else {
+            let same = SharedQuestions.Key(
+                question: key, flags: request.flags, overTCP: request.overTCP, limit: request.limit)
+            answer = shared.answer(same, on: loop) { race(request, key, on: loop) }
+        }
+        return answer.map { bytes in bytes.map { Self.restored($0, request) } }
+    }
+
+    /// Asks the servers of the key, and remembers what they say.
+    private func race(_ request: Request, _ key: AnswerCache.Key, on loop: any EventLoop) -> EventLoopFuture<[UInt8]?> {
+        // Room is left for those who ask the servers of the host.
+        let most = key.servers == nil ? limits.outstandingMax : limits.outstandingMax / 2
         let now = NIODeadline.now()
         let asked: (order: [SocketAddress], probed: [SocketAddress])? = state.withLock { state in
-            guard !state.configuration.servers.isEmpty, state.outstanding < limits.outstandingMax else { return nil }
+            let servers = key.servers ?? state.configuration.servers
+            guard !servers.isEmpty, state.outstanding < most else { return nil }
             state.outstanding += 1
-            return (state.order, state.due(at: now, next: now + limits.probeInterval))
+            return (state.order(servers), state.due(of: servers, at: now, next: now + limits.probeInterval))
         }
         guard let asked else { return loop.makeSucceededFuture(nil) }
         let question = UpstreamQuestion(servers: asked.order, limits: limits, on: loop) { server in
@@ -120,7 +164,7 @@ final class Upstream: Sendable {
             self.cache.withLock {
                 $0.store(key, received.bytes, received.message, ttlOffsets: received.ttlOffsets, now: .now())
             }
-            return Self.restored(received.bytes, request)
+            return received.bytes
         }
     }
 
@@ -141,7 +185,9 @@ final class Upstream: Sendable {
         state.withLock { state in
             if answers {
                 state.silent[server] = nil
-            } else if state.silent[server] == nil, state.configuration.servers.contains(server) {
+            } else if state.silent[server] == nil,
+                state.configuration.servers.contains(server) || state.named.contains(server)
+            {
                 state.silent[server] = .now() + limits.probeInterval
             }
         }

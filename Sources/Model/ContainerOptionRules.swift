@@ -35,6 +35,10 @@ extension Validation {
         if let size = options.shmSize, !(4096...(1 << 50)).contains(size) {
             faults.add("\(field).shm_size", "\(size) is not in 4096...\(1 << 50)")
         }
+        if let size = options.logSize, !LogSize.range.contains(size) {
+            faults.add("\(field).log_size", "\(size) bytes are not between 64 KiB and 10 GiB", hint: "write one as 50m")
+        }
+        checkResolver(&options, field, &faults)
         for host in options.extraHosts ?? [] {
             let isAddress =
                 host.address == ExtraHost.gateway || IPv4Address(host.address) != nil

@@ -27,12 +27,21 @@ public struct ContainerOptions: Hashable, Codable, Sendable {
     public var facts: [String: ContainerFact]?
     /// It sees the processes of its node in place of its own alone, as what measures them needs it.
     public var hostProcesses: Bool?
+    /// Bytes of output that are kept of each container; nil for `LogSize.standard`.
+    public var logSize: Int64?
+    /// Addresses of the servers that are asked for names outside of the cluster, in place of those of its node.
+    public var dns: [String]?
+    /// Where short names are looked for, in place of the domains of its node; `.` alone for nowhere.
+    public var dnsSearch: [String]?
+    /// Of its resolver: `ndots:2`.
+    public var dnsOptions: [String]?
 
     public init(
         sysctls: [String: String]? = nil, ulimits: [String: ResourceLimit]? = nil, shmSize: Int64? = nil,
         extraHosts: [ExtraHost]? = nil, groupAdd: [String]? = nil, devices: [DeviceSpec]? = nil,
         privileged: Bool? = nil, initProcess: Bool? = nil, network: ContainerNetworkMode? = nil,
-        networkOf: String? = nil, facts: [String: ContainerFact]? = nil, hostProcesses: Bool? = nil
+        networkOf: String? = nil, facts: [String: ContainerFact]? = nil, hostProcesses: Bool? = nil,
+        logSize: Int64? = nil, dns: [String]? = nil, dnsSearch: [String]? = nil, dnsOptions: [String]? = nil
     ) {
         self.sysctls = sysctls
         self.ulimits = ulimits
@@ -46,6 +55,10 @@ public struct ContainerOptions: Hashable, Codable, Sendable {
         self.networkOf = networkOf
         self.facts = facts
         self.hostProcesses = hostProcesses
+        self.logSize = logSize
+        self.dns = dns
+        self.dnsSearch = dnsSearch
+        self.dnsOptions = dnsOptions
     }
 
     public var isEmpty: Bool { self == ContainerOptions() }

@@ -36,7 +36,8 @@ import Testing
             sysctls: ["net.core.somaxconn": "9"], ulimits: ["nofile": ResourceLimit(soft: 1, hard: -1)],
             shmSize: 1 << 20,
             extraHosts: [ExtraHost(name: "a", address: "host-gateway")], groupAdd: ["7"],
-            devices: [DeviceSpec(source: "/dev/null")], privileged: true, hostProcesses: true)
+            devices: [DeviceSpec(source: "/dev/null")], privileged: true, hostProcesses: true, logSize: 50 << 20,
+            dns: ["192.0.2.53"], dnsSearch: ["lan"], dnsOptions: ["ndots:2"])
         web.secrets = [FileSpec(name: "key", target: "/run/secrets/key")]
         web.networks = ["closed", "proxy", "shop_back"]
         var db = ServiceSpec(name: "db", image: "db", mode: .global)

@@ -20,7 +20,7 @@ import Testing
 
     @Test(arguments: [
         ("platform: linux/s390x", "platform"), ("runtime: nvidia", "runtime"), ("cpuset: '0,1'", "cpuset"),
-        ("pull_policy: never", "pull_policy"), ("dns_search: example.com", "dns_search"),
+        ("pull_policy: never", "pull_policy"), ("dns: [127.0.0.1, 192.0.2.53]", "dns"),
         ("environment: [NOWHERE]", "environment"), ("healthcheck: {interval: 5s}", "healthcheck"),
         (
             "deploy: {restart_policy: {condition: on-failure, max_attempts: 3}}",
@@ -49,6 +49,14 @@ import Testing
             let found = plan.findings.filter { $0.service == "a" && $0.key == key }
             #expect(found.map(\.verdict) == [.honoured] && found.first?.line == 3, "\(key): \(plan.findings)")
         }
+    }
+
+    @Test func `name servers and the size of logs are taken`() throws {
+        let plan = try Self.plan(
+            "dns: 192.0.2.53, dns_search: lan, dns_opt: [use-vc], logging: {options: {max-size: 1m, max-file: 3}}")
+        let wanted = ContainerOptions(logSize: 3 << 20, dns: ["192.0.2.53"], dnsSearch: ["lan"], dnsOptions: ["use-vc"])
+        #expect(plan.services.first?.options == wanted)
+        #expect(plan.findings.allSatisfy { $0.verdict == .honoured }, "\(plan.findings)")
     }
 
     @Test func `a share of the processor is a limit, in either form`() throws {
@@ -90,7 +98,7 @@ import Testing
 
         let remark = try await check("  a: {image: a, command: echo $TAG}\n", "-o", "json")
         #expect(remark.status == 0 && remark.out.contains("`TAG` is not set"), "\(remark)")
-        let mixed = try await check("  a: {image: a, dns: 1.1.1.1, logging: {driver: json-file}}\n")
+        let mixed = try await check("  a: {image: a, dns: 127.0.0.1, logging: {driver: json-file}}\n")
         #expect(mixed.out.contains("dns") && mixed.err.contains("logging"), "\(mixed)")
     }
 

@@ -312,7 +312,7 @@ import Testing
         let directory = try TemporaryDirectory("up")
         defer { directory.remove() }
         func write(_ more: String) throws {
-            let text = "name: web\nservices:\n  web: {image: nginx, dns: 1.1.1.1, container_name: front\(more)}\n"
+            let text = "name: web\nservices:\n  web: {image: nginx, dns: 127.0.0.1, container_name: front\(more)}\n"
             try Data(text.utf8).write(to: URL(filePath: directory.file("compose.yaml")))
         }
         try write("")

@@ -20,7 +20,7 @@ import Testing
               web:
                 image: nginx:${TAG}
                 ports: ["8080:80"]
-                dns: 1.1.1.1
+                dns: 127.0.0.1
                 configs: [motd]
                 volumes: ["data:/data", "/srv/site:/site:ro"]
               extra: {image: nginx, profiles: [more]}

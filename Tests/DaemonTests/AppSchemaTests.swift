@@ -38,7 +38,8 @@ import Testing
             sysctls: ["net.a": "1"], ulimits: ["nofile": ResourceLimit(soft: 1, hard: -1)], shmSize: 4096,
             extraHosts: [ExtraHost(name: "a", address: "192.0.2.1")], groupAdd: ["7"],
             devices: [DeviceSpec(source: "/dev/null")], privileged: true, initProcess: true, network: .host,
-            networkOf: "db", facts: ["NODE": .node], hostProcesses: true)
+            networkOf: "db", facts: ["NODE": .node], hostProcesses: true, logSize: 1 << 20, dns: ["192.0.2.53"],
+            dnsSearch: ["lan"], dnsOptions: ["ndots:2"])
         spec.aliases = ["front"]
         spec.dependsOn = [ServiceDependency(service: "db", condition: .healthy, restart: true)]
         spec.networks = ["shop_back"]

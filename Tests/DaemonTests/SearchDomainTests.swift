@@ -20,4 +20,13 @@ import Testing
         let line = "search " + SearchDomains.list(for: app, host: long).joined(separator: " ")
         #expect(line.utf8.count < 256 && line.contains("a1") && !line.contains("a2"))
     }
+
+    @Test func `search domains of a service stand in place of those of the host`() {
+        func list(_ options: ContainerOptions) -> [String] {
+            SearchDomains.list(for: ObjectKey(namespace: "n", name: "a"), options: options, host: ["lan"])
+        }
+        #expect(list(ContainerOptions(dnsSearch: ["corp"])) == ["a.n.hive.internal", "n.hive.internal", "corp"])
+        #expect(list(ContainerOptions(dnsSearch: ["."])).isEmpty)
+        #expect(list(ContainerOptions(network: .host, dns: ["192.0.2.53"])) == ["lan"])
+    }
 }

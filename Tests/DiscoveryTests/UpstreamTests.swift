@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import FoundationEssentials
+import Model
 import NIOCore
 import NIOPosix
 import TestSupport
@@ -50,6 +51,41 @@ import Testing
             #expect(second.questions.first?.name.description == "exAMPLE.com.")
             #expect(upstream.questions.count == 1)
         }
+    }
+
+    @Test func `a container with servers of its own has their answers, and nobody else has`() async throws {
+        let host = try await FakeUpstream.start(group) { query, _ in query.reply([1]) }
+        let own = try await FakeUpstream.start(group, host: "127.0.0.2", port: host.port) { query, _ in query.reply([2])
+        }
+        var limits = Self.patient
+        limits.port = host.port
+        try await withServer(resolvers: Self.resolvers, limits: limits) { server, port, _ in
+            var table = sampleTable()
+            table.clients[3].servers = OwnNameServers(overUDP: [.v4(address("127.0.0.2"))], overTCP: [])
+            await server.publish(table)
+            for _ in 0..<2 {
+                let usual = try await exchange(question("example.com"), port: port, on: group)
+                let other = try await exchange(question("example.com"), port: port, from: "127.0.0.20", on: group)
+                #expect(usual.addresses == ["0.0.0.1"] && other.addresses == ["0.0.0.2"])
+            }
+            let service = try await exchange(question("db"), port: port, from: "127.0.0.20", on: group)
+            #expect(service.addresses == ["10.211.0.2"])
+            #expect(host.questions.count == 1 && own.questions.count == 1)
+        }
+        await own.stop()
+        await host.stop()
+    }
+
+    @Test func `a question that comes back while it is on its way is not sent again`() async throws {
+        let shared = SharedQuestions(), loop = group.next()
+        let key = SharedQuestions.Key(
+            question: AnswerCache.Key(question: [1], checkingDisabled: false), flags: 0, overTCP: false, limit: 512)
+        let promise = loop.makePromise(of: [UInt8]?.self)
+        let first = shared.answer(key, on: loop) { promise.futureResult }
+        let second = shared.answer(key, on: loop) { loop.makeSucceededFuture([2]) }
+        promise.succeed([1])
+        #expect(try await first.get() == [1])
+        #expect(try await second.get() == [1])
     }
 
     @Test func `names of the zone and known bare names never leave`() async throws {

@@ -74,9 +74,9 @@ extension BlackBox {
             try await browser.click("compose-check")
             try await shows("compose-findings", "./a.env")
             try await browser.fill(
-                "compose-text", "{name: shop, services: {api: {image: \"\(image)\", dns: 1.1.1.1}}}")
+                "compose-text", "{name: shop, services: {api: {image: \"\(image)\", dns: 127.0.0.1}}}")
             try await browser.click("compose-check")
-            try await shows("compose-findings", "names are asked of the node's own servers")
+            try await shows("compose-findings", "is passed over")
             try await browser.click("compose-deploy")
             try await shows("sentence", "Its replica answers.")
 

@@ -117,6 +117,12 @@ import Testing
         ("options.ulimits", { $0.options = ContainerOptions(ulimits: ["files": ResourceLimit(soft: 1, hard: 1)]) }),
         ("options.ulimits", { $0.options = ContainerOptions(ulimits: ["nofile": ResourceLimit(soft: -1, hard: 1)]) }),
         ("options.shm_size", { $0.options = ContainerOptions(shmSize: 1) }),
+        ("options.log_size", { $0.options = ContainerOptions(logSize: 1) }),
+        ("options.dns", { $0.options = ContainerOptions(dns: ["ns.example"]) }),
+        ("options.dns", { $0.options = ContainerOptions(dns: ["0.0.0.0"]) }),
+        ("options.dns", { $0.options = ContainerOptions(dns: ["::ffff:127.0.0.1"]) }),
+        ("options.dns_search", { $0.options = ContainerOptions(dnsSearch: ["a b"]) }),
+        ("options.dns_options", { $0.options = ContainerOptions(dnsOptions: ["a\nb"]) }),
         ("options.extra_hosts", { $0.options = ContainerOptions(extraHosts: [ExtraHost(name: "a", address: "b")]) }),
         (
             "options.extra_hosts",

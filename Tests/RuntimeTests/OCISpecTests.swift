@@ -392,6 +392,10 @@ struct ContainerdPartsTests {
     @Test
     func `files of etc carry the address and ask for no search`() {
         let server = AddressRanges.nameServer
+        var own = ContainerOptions(dns: ["192.0.2.53"], dnsOptions: ["ndots:2"])
+        #expect(TaskFiles.resolver([server], searching: [], options: own) == "nameserver \(server)\noptions ndots:2\n")
+        own.network = .host
+        #expect(TaskFiles.resolver([server], searching: [], options: own) == "nameserver 192.0.2.53\noptions ndots:2\n")
         #expect(TaskFiles.resolver([server], searching: []) == "nameserver 169.254.20.10\noptions ndots:1\n")
         #expect(
             TaskFiles.resolver([server], searching: ["shop.prod.hive.internal", "lan"])

@@ -54,6 +54,10 @@ struct RemovalOptions: ParsableArguments {
         case stopSignal = "stop-signal"
         case stopTimeout = "stop-timeout"
         case noNewPrivileges = "no-new-privileges"
+        case logSize = "log-size"
+        case dns
+        case dnsSearch = "dns-search"
+        case dnsOption = "dns-option"
 
         fileprivate func reset(_ spec: inout ServiceSpec) {
             let new = ServiceSpec(name: spec.name, image: spec.image)
@@ -68,6 +72,10 @@ struct RemovalOptions: ParsableArguments {
             case .hostname: spec.hostname = new.hostname
             case .health: spec.health = new.health
             case .options: spec.options = nil
+            case .logSize: spec.options?.logSize = nil
+            case .dns: spec.options?.dns = nil
+            case .dnsSearch: spec.options?.dnsSearch = nil
+            case .dnsOption: spec.options?.dnsOptions = nil
             case .alias: spec.aliases = nil
             case .identity: spec.identity = nil
             case .dependsOn: spec.dependsOn = nil
@@ -138,6 +146,7 @@ struct RemovalOptions: ParsableArguments {
             }
         }
         if spec.placement?.isEmpty == true { spec.placement = nil }
+        if spec.options?.isEmpty == true { spec.options = nil }
         return spec
     }
 

@@ -92,6 +92,15 @@ enum KubeContainer {
             (alias["hostnames"]?.texts ?? []).map { ExtraHost(name: $0, address: alias["ip"]?.text ?? "") }
         }
         if !hosts.isEmpty { options.extraHosts = hosts }
+        guard let resolver = pod.spec["dnsConfig"] else { return }
+        // With any other policy they stand behind the cluster's server, which answers everything.
+        if pod.spec["dnsPolicy"]?.text == "None" { options.dns = resolver["nameservers"]?.texts }
+        options.dnsSearch = resolver["searches"]?.texts
+        options.dnsOptions = resolver["options"]?.items.map { option -> String in
+            let name = option["name"]?.text ?? ""
+            guard let value = option["value"]?.text ?? option["value"]?.integer?.description else { return name }
+            return "\(name):\(value)"
+        }
     }
 
     private static func end(_ lifecycle: KubeNode, _ spec: inout ServiceSpec, _ draft: inout KubeDraft) {

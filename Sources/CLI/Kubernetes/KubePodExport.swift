@@ -66,6 +66,10 @@ struct KubePodExport: Sendable {
         ])
         place(&pod)
         if options.ulimits != nil { lose("ulimits") }
+        if options.logSize != nil { lose("the size of its logs: the kubelet has one for all") }
+        if options.dns != nil || options.dnsSearch != nil || options.dnsOptions != nil {
+            lose("its name servers, search domains and resolver options: write a dnsConfig")
+        }
         if let role = service.identity { lose("that it may use Hivemind's API as \(role.rawValue)") }
         if options.initProcess == true { lose("--init: let the image begin with such a program") }
         if service.resources.pidsMax != Resources().pidsMax {

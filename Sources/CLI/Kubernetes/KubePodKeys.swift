@@ -12,7 +12,7 @@ extension KubeSection {
         "volumes": .done(.list(.volume)), "restartPolicy": .done(.text),
         "terminationGracePeriodSeconds": .done(.number), "activeDeadlineSeconds": .done(.number),
         "dnsPolicy": .ignored("names of apps and of the world are found", .text),
-        "dnsConfig": .changed("names are asked of the node's own servers"),
+        "dnsConfig": .changed("names of apps are found first; its nameservers count with dnsPolicy None"),
         "nodeSelector": .done(.pairs), "nodeName": .done(.text), "affinity": .done(.any),
         "tolerations": .done(.list(.toleration)), "topologySpreadConstraints": .done(.list(.spread)),
         "serviceAccountName": .ignored(noKubernetes), "serviceAccount": .ignored(noKubernetes),

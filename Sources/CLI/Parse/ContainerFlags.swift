@@ -16,6 +16,23 @@ struct ContainerFlags: ParsableArguments {
             "Line for /etc/hosts; host-gateway is the node. Repeatable.", valueName: "name:address"))
     var addHost: [String] = []
 
+    @Option(help: ArgumentHelp("Server for names outside of the cluster; repeatable.", valueName: "address"))
+    var dns: [String] = []
+
+    @Option(help: ArgumentHelp("Domain in which short names are looked for; repeatable.", valueName: "domain"))
+    var dnsSearch: [String] = []
+
+    @Option(
+        name: [.long, .customLong("dns-opt")],
+        help: ArgumentHelp("Option of its resolver, as ndots:2; repeatable.", valueName: "option"))
+    var dnsOption: [String] = []
+
+    @Option(help: ArgumentHelp("Output that is kept of each container (default 30m).", valueName: "size"))
+    var logSize: String?
+
+    /// Docker's way to say the same.
+    @Option(help: .hidden) var logOpt: [String] = []
+
     @Option(
         help: ArgumentHelp(
             "Device of the node, or one by its name, as nvidia.com/gpu=all; repeatable.",
@@ -103,6 +120,16 @@ struct ContainerFlags: ParsableArguments {
                         permissions: parts.count == 3 ? parts[2] : parts.count == 2 && !isTarget ? parts[1] : "rwm")
                 ]
         }
+        if !dns.isEmpty { options.dns = dns }
+        if !dnsSearch.isEmpty { options.dnsSearch = dnsSearch }
+        if !dnsOption.isEmpty { options.dnsOptions = dnsOption }
+        options.logSize = try DockerLogOptions.size(logOpt)
+        if let logSize {
+            guard logOpt.isEmpty else {
+                throw .usage("--log-size and --log-opt say the same", hint: "leave --log-opt out")
+            }
+            options.logSize = try SizeParser.bytes(logSize, flag: "--log-size")
+        }
         if !groupAdd.isEmpty { options.groupAdd = groupAdd }
         if privileged { options.privileged = true }
         if hasInit { options.initProcess = true }
@@ -176,6 +203,11 @@ extension ContainerOptions {
         }
         if let more = other.groupAdd { merged.groupAdd = (groupAdd ?? []).filter { !more.contains($0) } + more }
         merged.shmSize = other.shmSize ?? shmSize
+        merged.logSize = other.logSize ?? logSize
+        // Their order counts: a list is given as a whole.
+        merged.dns = other.dns ?? dns
+        merged.dnsSearch = other.dnsSearch ?? dnsSearch
+        merged.dnsOptions = other.dnsOptions ?? dnsOptions
         merged.privileged = other.privileged ?? privileged
         merged.initProcess = other.initProcess ?? initProcess
         merged.hostProcesses = other.hostProcesses ?? hostProcesses

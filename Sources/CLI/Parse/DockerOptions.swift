@@ -58,7 +58,7 @@ struct DockerOptions: ParsableArguments {
             )
         case "P", "publish-all":
             ("ports have to be named", "write --port 8080:80 for each, or --port 80 for any free one")
-        case "log-driver", "log-opt": ("logs are kept as they are", "leave it out; `hivemind app logs NAME` shows them")
+        case "log-driver": ("logs are kept as they are", "leave it out; `hivemind app logs NAME` shows them")
         case "pull": ("each deploy asks the registry", "leave it out")
         case "memory-reservation": ("it has another name here", "write --reserve-memory")
         case "scale": ("it has another name here", "write --replicas")

@@ -156,6 +156,8 @@ struct ComposeExport: Sendable {
             },
             "shm_size": options?.shmSize.map { .text("\($0)b") },
             "extra_hosts": list(options?.extraHosts?.map { "\($0.name)=\($0.address)" }),
+            "dns": list(options?.dns), "dns_search": list(options?.dnsSearch), "dns_opt": list(options?.dnsOptions),
+            "logging": logging(options?.logSize),
             "group_add": list(options?.groupAdd),
             "devices": list(
                 options?.devices?.map { $0.isNamed ? $0.source : "\($0.source):\($0.target):\($0.permissions)" }),
@@ -168,6 +170,11 @@ struct ComposeExport: Sendable {
             "tty": spec.attach == .console ? .bool(true) : nil,
             "stdin_open": spec.attach == .console ? .bool(true) : nil,
         ]
+    }
+
+    private static func logging(_ size: Int64?) -> JSONValue? {
+        guard let size else { return nil }
+        return .object(["options": .object(["max-size": .text("\(size)")])])
     }
 
     private static func ports(_ spec: ServiceSpec) -> JSONValue? {

@@ -4,7 +4,8 @@
 enum KeyTable {
     /// Of a service: what becomes of them depends on what they say.
     static let weighed: Set<String> = [
-        "build", "container_name", "deploy", "environment", "healthcheck", "image", "network_mode", "networks",
+        "build", "container_name", "deploy", "dns", "environment", "healthcheck", "image", "logging", "network_mode",
+        "networks",
         "pid", "platform", "ports", "pull_policy", "runtime", "security_opt", "stdin_open", "tmpfs", "volumes",
     ]
 
@@ -35,9 +36,8 @@ enum KeyTable {
         "develop": (.ignored, "it concerns `watch`"),
         "device_cgroup_rules": (.refused, "name the devices themselves under devices"),
         "devices": (.honoured, ""),
-        "dns": (.changed, "names are asked of the node's own servers"),
-        "dns_opt": (.ignored, "names are asked of the node's own servers"),
-        "dns_search": (.changed, "the search domains of the node are used"),
+        "dns_opt": (.honoured, ""),
+        "dns_search": (.honoured, ""),
         "domainname": (.changed, "a container has the name alone"),
         "entrypoint": (.honoured, ""),
         "env_file": (.honoured, ""),
@@ -54,7 +54,6 @@ enum KeyTable {
         "label_file": (.honoured, ""),
         "labels": (.honoured, ""),
         "links": (.honoured, ""),
-        "logging": (.ignored, "logs are kept on the nodes: `hivemind logs`"),
         "mac_address": (.changed, "containers have no network cards of their own choice"),
         "mem_limit": (.honoured, ""),
         "mem_reservation": (.honoured, ""),

@@ -439,7 +439,9 @@ struct ServiceMapping: Sendable {
             shmSize: service.sharedMemoryBytes.map(Int64.init), extraHosts: filled(hosts),
             groupAdd: filled(service.groups), devices: filled(devices), privileged: service.isPrivileged ? true : nil,
             initProcess: service["init"]?.bool == true ? true : nil, network: network,
-            networkOf: networkOf, hostProcesses: service.pidNamespace == "host" ? true : nil)
+            networkOf: networkOf, hostProcesses: service.pidNamespace == "host" ? true : nil,
+            logSize: try? service.logSize(), dns: filled(service.dns), dnsSearch: filled(service.dnsSearch),
+            dnsOptions: filled(service.dnsOptions))
     }
 
     /// `gpus`, and the devices that `deploy` reserves. Docker lets any number of containers use them at once.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Compose
+internal import Model
 
 /// Keys of a service that ask for what is done anyway by some of their values, and by others for something else.
 enum WeighedKeys {
@@ -9,6 +10,22 @@ enum WeighedKeys {
         _ key: String, of service: Project.Service, isThisMachine: Bool
     ) -> (verdict: KeyFinding.Verdict, message: String)? {
         switch key {
+        case "dns":
+            // With the node's network it asks them itself.
+            if service["network_mode"]?.text == "host" { return (.honoured, "it finds no names of the cluster") }
+            guard let own = service.dns.first(where: { IPAddress($0)?.isAskedByNodes == false }) else {
+                return (.honoured, "")
+            }
+            return (.changed, "\(own) is passed over: the node asks the others, or without any its own servers")
+        case "logging":
+            do throws(CLIError) {
+                if try service.logSize() != nil {
+                    return (.honoured, "max-size times max-file is kept of each container")
+                }
+                return (.ignored, "logs are kept on the nodes: `hivemind logs`")
+            } catch {
+                return (.refused, error.message)
+            }
         case "pid":
             guard service.pidNamespace == "host" else { return (.refused, "it can be `host`, or left out") }
             return (.honoured, "it sees the processes of its node")
@@ -32,5 +49,14 @@ enum WeighedKeys {
             return (verdict, "each deploy asks the registry for the image, and takes what is there when it is silent")
         default: return nil
         }
+    }
+}
+
+extension Project.Service {
+    /// As `logging` says it for the drivers that write files; nil when it says none.
+    func logSize() throws(CLIError) -> Int64? {
+        guard ["json-file", "local"].contains(self["logging"]?["driver"]?.text ?? "local") else { return nil }
+        let options = self["logging"]?["options"]
+        return try DockerLogOptions.size(maxSize: options?["max-size"]?.text, maxFile: options?["max-file"]?.text)
     }
 }

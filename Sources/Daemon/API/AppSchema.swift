@@ -283,6 +283,10 @@ enum AppSchema {
         Field("network_of", .text(), "Another service of the app, whose network it has in place of one of its own."),
         Field("facts", .map(words(ContainerFact.self)), "Variables that say what is known once it has its place."),
         Field("host_processes", .flag, "It sees the processes of its node."),
+        Field("log_size", .number(65536...10_737_418_240), "Bytes of output kept of a container; 30 MiB without it."),
+        Field("dns", .list(.text(), most: 8), "Addresses of the servers for names outside of the cluster."),
+        Field("dns_search", .list(.text(), most: 16), "Where short names are looked for."),
+        Field("dns_options", .list(.text(), most: 16), "Of its resolver, as ndots:2."),
     ]
 }
 

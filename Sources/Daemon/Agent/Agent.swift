@@ -248,7 +248,8 @@ final class Agent: Service {
         let network = try await attachment
         try Task.checkCancellation()
         let asking = RunOf(request.service).map { ObjectKey(namespace: request.app.namespace, name: $0.app) }
-        let domains = SearchDomains.list(for: asking ?? request.app, host: await effects.names.searchDomains())
+        let domains = SearchDomains.list(
+            for: asking ?? request.app, options: request.service.options, host: await effects.names.searchDomains())
         report(.starting(request.task, attempt: request.attempt))
         var container = ContainerSpec(
             id: request.container, task: request.task, attempt: request.attempt, service: request.service,

@@ -61,13 +61,12 @@ struct TableParts: Sendable {
             index: index, services: sorted.flatMap(\.names.services),
             clients: sorted.flatMap(\.names.clients).sorted { $0.address < $1.address })
         names.externals = externals
-        return (
-            names,
-            BalancingTable(
-                index: index, services: sorted.flatMap(\.balancing.services).sorted { $0.vip < $1.vip },
-                pinned: sorted.flatMap(\.balancing.pinned).sorted { ($0.port, $0.endpoint) < ($1.port, $1.endpoint) },
-                guards: Reachability.guards(sorted.flatMap(\.members), rules))
-        )
+        let balancing = BalancingTable(
+            index: index, services: sorted.flatMap(\.balancing.services).sorted { $0.vip < $1.vip },
+            pinned: sorted.flatMap(\.balancing.pinned).sorted { ($0.port, $0.endpoint) < ($1.port, $1.endpoint) },
+            guards: Reachability.guards(sorted.flatMap(\.members), rules))
+        names.clients = NameForwarding.permitted(names.clients, balancing)
+        return (names, balancing)
     }
 
     /// Nil for an app that is gone.

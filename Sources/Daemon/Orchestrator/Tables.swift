@@ -22,6 +22,7 @@ public enum Tables {
                 uniquingKeysWith: { first, _ in first }))
         tables.balancing.guards = Reachability.guards(members(services, tasks), try Reachability.Rules(state))
         tables.names.externals = try externals(state)
+        tables.names.clients = NameForwarding.permitted(tables.names.clients, tables.balancing)
         return tables
     }
 
@@ -116,7 +117,8 @@ public enum Tables {
             .map { task in
                 // What is run by hand beside a service asks as that does.
                 let app = RunOf(task.spec).map { ObjectKey(namespace: task.app.namespace, name: $0.app) }
-                return NameClient(address: task.address, app: app ?? task.app)
+                return NameClient(
+                    address: task.address, app: app ?? task.app, servers: NameForwarding.named(by: task.spec))
             }
             .sorted { $0.address < $1.address }
         return (

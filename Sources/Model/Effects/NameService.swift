@@ -75,9 +75,23 @@ public struct ExternalName: Hashable, Codable, Sendable {
 public struct NameClient: Hashable, Codable, Sendable {
     public var address: IPv4Address
     public var app: ObjectKey
+    /// Nil for those of the host.
+    public var servers: OwnNameServers?
 
-    public init(address: IPv4Address, app: ObjectKey) {
+    public init(address: IPv4Address, app: ObjectKey, servers: OwnNameServers? = nil) {
         self.address = address
         self.app = app
+        self.servers = servers
+    }
+}
+
+/// Whom the node asks for one container, in place of the servers of the host. With none its questions fail.
+public struct OwnNameServers: Hashable, Codable, Sendable {
+    public var overUDP: [IPAddress]
+    public var overTCP: [IPAddress]
+
+    public init(overUDP: [IPAddress], overTCP: [IPAddress]) {
+        self.overUDP = overUDP
+        self.overTCP = overTCP
     }
 }

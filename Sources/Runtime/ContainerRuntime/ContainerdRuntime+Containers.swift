@@ -220,13 +220,11 @@ extension ContainerdRuntime {
         _ = try await client.unary.containers.create(request)
     }
 
-    private static let logFileBytesMax = 10 << 20
-    private static let logFilesMax = 3
-
     private func logURI(_ container: ContainerSpec) -> String {
         let path = logStore.path(task: container.task, attempt: container.attempt)
+        let size = LogSize(container.service.options?.logSize)
         return "binary://\(Self.escaped(logProgram))?path=\(Self.escaped(path))"
-            + "&max_bytes=\(Self.logFileBytesMax)&files=\(Self.logFilesMax)"
+            + "&max_bytes=\(size.fileBytes)&files=\(size.files)"
     }
 
     /// For output that containerd does not hand to the log program.
@@ -234,7 +232,8 @@ extension ContainerdRuntime {
     func logWriter(of id: ContainerID, terminal: String?) throws(RuntimeError) -> TaskLogWriter {
         guard let (task, attempt) = id.parts else { throw RuntimeError(.internal, "container `\(id)` has no task") }
         var arguments = ["path", logStore.path(task: task, attempt: attempt)]
-        arguments += ["max_bytes", "\(Self.logFileBytesMax)", "files", "\(Self.logFilesMax)"]
+        let size = files.logSize(of: id)
+        arguments += ["max_bytes", "\(size.fileBytes)", "files", "\(size.files)"]
         if let terminal { arguments += ["terminal", terminal] }
         return try TaskLogWriter(program: logProgram, arguments)
     }

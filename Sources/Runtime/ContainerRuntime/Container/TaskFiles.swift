@@ -24,10 +24,14 @@ struct TaskFiles: Sendable {
             Self.names,
             [
                 container.hostname + "\n", Self.hosts(container),
-                Self.resolver(container.nameServers, searching: container.searchDomains),
+                Self.resolver(
+                    container.nameServers, searching: container.searchDomains, options: container.service.options),
             ])
         {
             try Self.write(text, to: "\(directory)/\(name)")
+        }
+        if let size = container.service.options?.logSize {
+            try Self.write("\(size)", to: "\(directory)/\(Self.logSizeName)")
         }
         for mount in container.mounts {
             guard case .tmpfs = mount.kind else { continue }
@@ -41,6 +45,14 @@ struct TaskFiles: Sendable {
 
     /// An empty directory of that mode, for memory to be mounted on.
     static func modeDirectory(_ mode: String, in directory: String) -> String { "\(directory)/mode-\(mode)" }
+
+    private static let logSizeName = "log-size"
+
+    /// As its service said when it was made.
+    func logSize(of id: ContainerID) -> LogSize {
+        let data = FileManager.default.contents(atPath: "\(directory(id))/\(Self.logSizeName)")
+        return LogSize(data.flatMap { Int64(String(decoding: $0, as: UTF8.self)) })
+    }
 
     private static let readiness = "readiness"
 
@@ -61,7 +73,7 @@ struct TaskFiles: Sendable {
     /// No error when there is nothing.
     func remove(_ id: ContainerID) throws(RuntimeError) {
         let directory = directory(id)
-        for name in Self.names + [Self.readiness] { unlink("\(directory)/\(name)") }
+        for name in Self.names + [Self.readiness, Self.logSizeName] { unlink("\(directory)/\(name)") }
         // Pipes; of checks and programs only those that a crash interrupted.
         for name in (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
         where name.hasPrefix("check-") || name.hasPrefix("exec-") || name.hasPrefix("console.")
@@ -108,9 +120,17 @@ struct TaskFiles: Sendable {
     }
 
     /// `ndots:1` asks for a name with a dot as it is.
-    static func resolver(_ servers: [IPv4Address], searching domains: [String]) -> String {
-        servers.map { "nameserver \($0)\n" }.joined()
-            + (domains.isEmpty ? "" : "search \(domains.joined(separator: " "))\n") + "options ndots:1\n"
+    static func resolver(_ servers: [IPv4Address], searching domains: [String], options: ContainerOptions? = nil)
+        -> String
+    {
+        // In the node's network it has no address by which the node could tell whose servers to ask.
+        let own: [String]? = options?.network == .host ? options?.dns : nil
+        var lines = (own ?? servers.map(\.description)).map { "nameserver \($0)" }
+        if !domains.isEmpty { lines.append("search \(domains.joined(separator: " "))") }
+        var words = options?.dnsOptions ?? []
+        if !words.contains(where: { $0.hasPrefix("ndots:") }) { words.insert("ndots:1", at: 0) }
+        lines.append("options \(words.joined(separator: " "))")
+        return lines.joined(separator: "\n") + "\n"
     }
 
     static func makeDirectories(_ path: String) throws(RuntimeError) {

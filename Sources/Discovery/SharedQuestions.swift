@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import NIOCore
+internal import Synchronization
+
+/// Questions on their way to servers that services named. Whoever asks the same meanwhile waits for that answer: a server that
+/// passes a question back to this node makes no loop.
+final class SharedQuestions: Sendable {
+    struct Key: Hashable, Sendable {
+        var question: AnswerCache.Key
+        var flags: UInt16
+        var overTCP: Bool
+        var limit: Int
+    }
+
+    /// Of one list of servers, so that silent ones leave room for the questions of others.
+    static let waitingMax = 256
+
+    private struct State {
+        var answers: [Key: EventLoopFuture<[UInt8]?>] = [:]
+        var waiting: [[SocketAddress]: Int] = [:]
+    }
+
+    private enum Turn {
+        case first(EventLoopPromise<[UInt8]?>)
+        case later(EventLoopFuture<[UInt8]?>)
+        case tooMany
+    }
+
+    private let state = Mutex(State())
+
+    /// - Parameter ask: is called unless the question is on its way; its future ends within a deadline.
+    /// - Returns: on `loop`; nil without an answer.
+    func answer(
+        _ key: Key, on loop: any EventLoop, ask: () -> EventLoopFuture<[UInt8]?>
+    ) -> EventLoopFuture<[UInt8]?> {
+        let servers = key.question.servers ?? []
+        let turn: Turn = state.withLock { state in
+            guard state.waiting[servers, default: 0] < Self.waitingMax else { return .tooMany }
+            state.waiting[servers, default: 0] += 1
+            if let known = state.answers[key] { return .later(known) }
+            let promise = loop.makePromise(of: [UInt8]?.self)
+            state.answers[key] = promise.futureResult
+            return .first(promise)
+        }
+        let answer: EventLoopFuture<[UInt8]?>
+        switch turn {
+        case .tooMany: return loop.makeSucceededFuture(nil)
+        case .later(let known): answer = known.hop(to: loop)
+        case .first(let promise):
+            answer = promise.futureResult
+            answer.whenComplete { _ in self.state.withLock { $0.answers[key] = nil } }
+            ask().cascade(to: promise)
+        }
+        answer.whenComplete { _ in
+            self.state.withLock { state in
+                let left = state.waiting[servers, default: 1] - 1
+                state.waiting[servers] = left > 0 ? left : nil
+            }
+        }
+        return answer
+    }
+}
