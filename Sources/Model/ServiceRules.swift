@@ -253,6 +253,8 @@ extension Validation {
                 }
             case .bind(let source):
                 mount.source = .bind(absolute(source, field, &faults))
+            case .nfs(let export):
+                if let fault = export.fault { faults.add(field, fault, hint: "its source is SERVER:/export") }
             case .tmpfs(let size):
                 if let size, !(4096...(1 << 50)).contains(size) {
                     faults.add(field, "tmpfs size \(size) at \(shown(mount.target)) is not in 4096...\(1 << 50)")

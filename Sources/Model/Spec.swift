@@ -205,10 +205,7 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
 
     /// Start-first updates are safe only where two replicas may run side by side on the same data.
     public var hasWritableVolume: Bool {
-        mounts.contains { mount in
-            if case .tmpfs = mount.source { return false }
-            return !mount.readOnly
-        }
+        mounts.contains(where: \.writesToNode)
     }
 
     // Every field but name and image may be left out of JSON.
@@ -265,6 +262,8 @@ public struct MountSpec: Hashable, Codable, Sendable {
         case bind(String)
         /// Memory, gone with the container. Size in bytes, nil for the kernel's default (half the memory).
         case tmpfs(sizeBytes: Int64?)
+        /// A directory of a server, the same on every node.
+        case nfs(NFSExport)
     }
 
     public var source: Source
@@ -281,8 +280,8 @@ public struct MountSpec: Hashable, Codable, Sendable {
         self.mode = mode
     }
 
-    private enum Kind: String, Codable { case volume, bind, tmpfs }
-    private enum CodingKeys: String, CodingKey { case type, source, target, readOnly, sizeBytes, mode }
+    private enum Kind: String, Codable { case volume, bind, tmpfs, nfs }
+    private enum CodingKeys: String, CodingKey { case type, source, target, readOnly, sizeBytes, mode, options }
 
     public init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
@@ -290,6 +289,9 @@ public struct MountSpec: Hashable, Codable, Sendable {
         case .volume: source = .volume(try container.decode(String.self, forKey: .source))
         case .bind: source = .bind(try container.decode(String.self, forKey: .source))
         case .tmpfs: source = .tmpfs(sizeBytes: try container.decodeIfPresent(Int64.self, forKey: .sizeBytes))
+        case .nfs:
+            let options = try container.decodeIfPresent([String].self, forKey: .options) ?? []
+            source = .nfs(NFSExport(source: try container.decode(String.self, forKey: .source), options: options))
         }
         target = try container.decode(String.self, forKey: .target)
         readOnly = try container.decodeIfPresent(Bool.self, forKey: .readOnly) ?? false
@@ -308,6 +310,10 @@ public struct MountSpec: Hashable, Codable, Sendable {
         case .tmpfs(let size):
             try container.encode(Kind.tmpfs, forKey: .type)
             try container.encodeIfPresent(size, forKey: .sizeBytes)
+        case .nfs(let export):
+            try container.encode(Kind.nfs, forKey: .type)
+            try container.encode(export.source, forKey: .source)
+            if !export.options.isEmpty { try container.encode(export.options, forKey: .options) }
         }
         try container.encode(target, forKey: .target)
         try container.encode(readOnly, forKey: .readOnly)

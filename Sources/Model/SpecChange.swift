@@ -98,6 +98,7 @@ private enum SpecFields {
                 switch mount.source {
                 case .volume(let name): name
                 case .bind(let path): path
+                case .nfs(let export): "nfs \(export)"
                 case .tmpfs(let size): "memory\(size.map { " of \($0) bytes" } ?? "")"
                 }
             fields["volume \(mount.target)"] = source + (mount.readOnly ? ", read only" : "")

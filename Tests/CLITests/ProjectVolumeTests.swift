@@ -121,6 +121,9 @@ import Testing
         #expect(try Self.plan(text, isThisMachine: true).refused.map(\.key) == ["volumes[/here]"])
         let remote = text.replacing("type: none, o: bind", with: "type: nfs, o: addr=nas")
         #expect(try Self.plan(remote).refused.map(\.key) == ["volumes.here.driver_opts"])
+        let shared = try Self.plan(remote.replacing("./data", with: "':/x'"))
+        #expect(shared.refused.isEmpty && shared.volumes.isEmpty, "\(shared.findings)")
+        #expect(shared.services.first?.mounts.first?.export == NFSExport(server: "nas", path: "/x"))
     }
 
     @Test(arguments: [

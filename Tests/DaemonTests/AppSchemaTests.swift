@@ -16,6 +16,7 @@ import Testing
             mounts: [
                 MountSpec(source: .volume("data-{replica}"), target: "/d", readOnly: true),
                 MountSpec(source: .tmpfs(sizeBytes: 4096), target: "/t", mode: "0700"),
+                MountSpec(source: .nfs(NFSExport(source: "nas:/x", options: ["soft"])), target: "/n"),
             ],
             ports: [PortSpec(hostPort: 1, containerPort: 2, mode: .host, hostAddress: IPAddress("127.0.0.1"))],
             resources: Resources(

@@ -207,6 +207,7 @@ extension MountSpec.Source {
         switch self {
         case .volume(let name): name == text
         case .bind(let path): path == text
+        case .nfs(let export): export.source == text
         case .tmpfs: false
         }
     }

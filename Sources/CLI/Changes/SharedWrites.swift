@@ -34,7 +34,7 @@ struct SharedWrites: Sendable {
             case .volume(let name): ReplicaVolumes.isOwn(name) ? nil : "volume \(name)"
             // Each node has its own.
             case .bind(let path): spec.placement?.maxReplicasPerNode == 1 ? nil : "\(path) of a node"
-            case .tmpfs: nil
+            case .tmpfs, .nfs: nil
             }
         }
     }

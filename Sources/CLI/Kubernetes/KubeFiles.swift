@@ -24,6 +24,12 @@ enum KubeFiles {
         }
         if let claim = volume["persistentVolumeClaim"] {
             wholeVolume(ObjectName.make(claim["claimName"]?.text ?? name), readOnly: claim["readOnly"]?.isTrue == true)
+        } else if let nfs = volume["nfs"] {
+            var export = NFSExport(source: "\(nfs["server"]?.text ?? ""):/")
+            export.path = nfs["path"]?.text ?? ""
+            if let fault = export.fault { return draft.say(.refused, nfs, fault) }
+            if let part = mount["subPath"]?.text { export.path = MountParser.normalized("\(export.path)/\(part)") }
+            add(.nfs(export), readOnly: nfs["readOnly"]?.isTrue == true)
         } else if let path = volume["hostPath"] {
             guard let source = path["path"]?.text else { return draft.say(.refused, path, "it has no path") }
             if source.hasSuffix("/docker.sock") || source.hasSuffix("/containerd.sock") {

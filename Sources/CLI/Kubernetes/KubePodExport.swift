@@ -226,6 +226,10 @@ struct KubePodExport: Sendable {
                 claims.append(name)
                 add(["persistentVolumeClaim": ["claimName": .text(name)]], at: entry.target, readOnly: entry.readOnly)
             case .bind(let path): add(["hostPath": ["path": .text(path)]], at: entry.target, readOnly: entry.readOnly)
+            case .nfs(let export):
+                if !export.options.isEmpty { lose("it mounts `\(export.source)` without its options") }
+                let source: JSONValue = ["server": .text(export.server), "path": .text(export.path)]
+                add(["nfs": source], at: entry.target, readOnly: entry.readOnly)
             case .tmpfs(let size): add(["emptyDir": Self.memory(size)], at: entry.target, readOnly: entry.readOnly)
             }
         }

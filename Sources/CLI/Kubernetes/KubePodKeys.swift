@@ -93,13 +93,14 @@ extension KubeSection {
             "name": .done(.text), "configMap": .done(.map(.configVolume)), "secret": .done(.map(.secretVolume)),
             "emptyDir": .done(.map(.emptyDirectory)), "persistentVolumeClaim": .done(.map(.claimVolume)),
             "hostPath": .done(.map(.hostPath)), "projected": .done(.map(.projected)),
+            "nfs": .done(.map(.nfs)),
             "downwardAPI": .refused("containers are not told of themselves by files"),
             "ephemeral": .refused("use emptyDir, or a persistentVolumeClaim"),
             "image": .refused("copy the files in an init container, or into the image"),
             "gitRepo": .refused("clone it in an init container"),
         ]
         for kind in [
-            "nfs", "csi", "iscsi", "fc", "cephfs", "rbd", "glusterfs", "awsElasticBlockStore", "gcePersistentDisk",
+            "csi", "iscsi", "fc", "cephfs", "rbd", "glusterfs", "awsElasticBlockStore", "gcePersistentDisk",
             "azureDisk", "azureFile", "cinder", "vsphereVolume", "portworxVolume", "scaleIO", "storageos", "quobyte",
             "photonPersistentDisk", "flocker", "flexVolume",
         ] { keys[kind] = .refused(onTheNodes) }

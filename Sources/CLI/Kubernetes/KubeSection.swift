@@ -8,6 +8,7 @@ enum KubeSection: Sendable {
     case resources, mount, probe, httpGet, socket, exec, lifecycle, security, podSecurity, capabilities, profile,
         setting
     case volume, configVolume, secretVolume, item, emptyDirectory, claimVolume, hostPath, projected, projectedSource
+    case nfs
     case toleration, spread, hostAlias
     case service, servicePort, ingress, ingressMetadata, tls, rule, paths, path, backend, ingressService, backendPort
     case autoscaler, scaleTarget, metric, resourceMetric, metricTarget
@@ -124,6 +125,7 @@ enum KubeSection: Sendable {
         case .item: ["key": .done(.text), "path": .done(.text), "mode": .done(.number)]
         case .emptyDirectory: ["medium": .done(.text), "sizeLimit": .done(.quantity)]
         case .claimVolume: ["claimName": .done(.text), "readOnly": .done(.flag)]
+        case .nfs: ["server": .done(.text), "path": .done(.text), "readOnly": .done(.flag)]
         case .hostPath: ["path": .done(.text), "type": .done(.text)]
         case .projected: ["sources": .done(.list(.projectedSource)), "defaultMode": .done(.number)]
         case .projectedSource:

@@ -96,7 +96,9 @@ enum MountParser {
         var size: Int64?
         var mode: String?
         var isReadOnly = false
-        for field in text.split(separator: ",", omittingEmptySubsequences: false) {
+        var pairs: [String] = []
+        guard let fields = Self.fields(text) else { throw refuse("a quotation mark is not closed") }
+        for field in fields {
             let halves = field.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
             let value = halves.count == 2 ? halves[1] : ""
             switch halves[0] {
@@ -111,11 +113,24 @@ enum MountParser {
             case "tmpfs-size": size = try SizeParser.bytes(value, flag: "--mount tmpfs-size")
             case "tmpfs-mode": mode = try Self.mode(value) { refuse($0) }
             case "consistency": break
+            case "volume-opt": pairs.append(value)
+            case "volume-driver" where value == "local": break
+            case "volume-nocopy" where fields.contains(where: { $0.hasPrefix("volume-opt=") }): break
             case "bind-propagation" where value == "rprivate" || value == "private": break
+            case _ where !pairs.isEmpty:
+                throw .usage(
+                    "--mount: unknown field `\(halves[0])`",
+                    hint:
+                        #"options with commas stand in quotes that the shell leaves: '…,"volume-opt=o=addr=nas,soft"'"#)
             default: throw refuse("unknown field `\(halves[0])`")
             }
         }
         guard target.hasPrefix("/") else { throw refuse("target=/path in the container is missing") }
+        if !pairs.isEmpty {
+            guard type == "volume" else { throw refuse("volume-opt is for type=volume") }
+            let options = try DriverOptions(pairs: pairs)
+            return MountSpec(source: .nfs(options.export), target: target, readOnly: isReadOnly || options.isReadOnly)
+        }
         switch type {
         case "tmpfs":
             return MountSpec(source: .tmpfs(sizeBytes: size), target: target, readOnly: isReadOnly, mode: mode)
@@ -129,6 +144,22 @@ enum MountParser {
                 readOnly: isReadOnly)
         default: throw refuse("unknown type `\(type)`", hint: "there are volume, bind and tmpfs")
         }
+    }
+
+    /// A field that begins with a quotation mark has commas in it up to the next; nil where there is none.
+    private static func fields(_ text: String) -> [String]? {
+        var fields = [""]
+        var isQuoted = false
+        for character in text {
+            if character == "\"", isQuoted || fields[fields.count - 1].isEmpty {
+                isQuoted.toggle()
+            } else if character == ",", !isQuoted {
+                fields.append("")
+            } else {
+                fields[fields.count - 1].append(character)
+            }
+        }
+        return isQuoted ? nil : fields
     }
 
     /// Without `.`, `..` and doubled slashes.

@@ -13,6 +13,7 @@ struct ComposeExport: Sendable {
     private struct Names {
         var services: [String: String]
         var volumes: [String: String]
+        var exports: [NFSExport: String]
         var files: ExportedFiles
     }
 
@@ -23,7 +24,7 @@ struct ComposeExport: Sendable {
         let names = Names(
             services: Dictionary(
                 services.map { ($0.name, Self.written($0, in: project)) }, uniquingKeysWith: { first, _ in first }),
-            volumes: Self.volumes(of: services), files: files)
+            volumes: Self.volumes(of: services), exports: Self.exports(of: services), files: files)
         var entries: [String: JSONValue] = [:]
         for spec in services {
             for file in spec[.secret] where file.variable != nil {
@@ -49,6 +50,12 @@ struct ComposeExport: Sendable {
         var top: [String: JSONValue] = ["name": .text(project), "services": .object(entries)]
         var volumes: [String: JSONValue] = [:]
         for (name, key) in names.volumes { volumes[key] = .object(["name": .text(name)]) }
+        for export in services.flatMap(\.mounts).compactMap(\.export) {
+            let options = DriverOptions(export: export, isReadOnly: false).written
+            volumes[names.exports[export] ?? ""] = .object([
+                "driver_opts": .object(options.mapValues { .text(Self.literal($0)) })
+            ])
+        }
         if !volumes.isEmpty { top["volumes"] = .object(volumes) }
         for (kind, list) in files.entries { top["\(kind.rawValue)s"] = .object(list) }
         var own: [String: JSONValue] = [:]
@@ -81,6 +88,18 @@ struct ComposeExport: Sendable {
         for name in names where !ReplicaVolumes.isOwn(name) { keys[name] = name }
         for name in names.sorted() where ReplicaVolumes.isOwn(name) {
             keys[name] = ObjectName.make(name, besides: Set(keys.values))
+        }
+        return keys
+    }
+
+    /// Their keys among the volumes.
+    private static func exports(of services: [ServiceSpec]) -> [NFSExport: String] {
+        var taken = Set(volumes(of: services).values)
+        var keys: [NFSExport: String] = [:]
+        for export in services.flatMap(\.mounts).compactMap(\.export) where keys[export] == nil {
+            let key = ObjectName.make("nfs\(export.path)", besides: taken)
+            taken.insert(key)
+            keys[export] = key
         }
         return keys
     }
@@ -138,7 +157,7 @@ struct ComposeExport: Sendable {
             "hostname": spec.hostname.map { .text($0) },
             "restart": .text(spec.restart.rawValue),
             "ports": ports(spec),
-            "volumes": mounts(spec, names.volumes),
+            "volumes": mounts(spec, names),
             "healthcheck": health(spec),
             "depends_on": dependencies(spec, names.services),
             "networks": networks(of: spec),
@@ -191,7 +210,7 @@ struct ComposeExport: Sendable {
             })
     }
 
-    private static func mounts(_ spec: ServiceSpec, _ volumes: [String: String]) -> JSONValue? {
+    private static func mounts(_ spec: ServiceSpec, _ names: Names) -> JSONValue? {
         guard !spec.mounts.isEmpty else { return nil }
         return .array(
             spec.mounts.map { mount in
@@ -199,7 +218,10 @@ struct ComposeExport: Sendable {
                 if mount.readOnly { entry["read_only"] = .bool(true) }
                 switch mount.source {
                 case .volume(let name):
-                    (entry["type"], entry["source"]) = (.text("volume"), .text(volumes[name] ?? name))
+                    (entry["type"], entry["source"]) = (.text("volume"), .text(names.volumes[name] ?? name))
+                case .nfs(let export):
+                    (entry["type"], entry["source"]) = (.text("volume"), .text(names.exports[export] ?? ""))
+                    entry["volume"] = .object(["nocopy": .bool(true)])
                 case .bind(let path): (entry["type"], entry["source"]) = (.text("bind"), .text(path))
                 case .tmpfs(let size):
                     entry["type"] = .text("tmpfs")

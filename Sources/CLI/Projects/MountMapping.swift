@@ -53,7 +53,7 @@ struct MountMapping: Sendable {
             }
         case .volume:
             if mount.staysEmpty { verdicts.append((.changed, "a new volume gets what the image has there")) }
-        case .tmpfs: break
+        case .tmpfs, .nfs: break
         }
         return verdicts
     }
@@ -61,6 +61,13 @@ struct MountMapping: Sendable {
     private mutating func take(_ mount: Project.Mount, of service: String, mode: String?) -> Verdict? {
         switch mount.kind {
         case .volume:
+            if let source = mount.source, let options = known.exports[source] {
+                var export = options.export
+                if let part = mount.subpath { export.path = MountParser.normalized("\(export.path)/\(part)") }
+                let isReadOnly = mount.isReadOnly || options.isReadOnly
+                mounts.append(MountSpec(source: .nfs(export), target: mount.target, readOnly: isReadOnly))
+                return nil
+            }
             if mount.subpath != nil { return (.refused, "a part of a volume cannot be mounted by itself") }
             if let source = mount.source, let path = known.bound[source] {
                 var mount = mount

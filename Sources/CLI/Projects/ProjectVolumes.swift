@@ -14,6 +14,7 @@ struct ProjectVolumes: Sendable {
     /// By their names in the file.
     private(set) var names: [String: String] = [:]
     private(set) var bound: [String: Bound] = [:]
+    private(set) var exports: [String: DriverOptions] = [:]
     /// The project's own, and those it takes from elsewhere.
     private(set) var own: [String] = []
     private(set) var external: [String] = []
@@ -53,10 +54,17 @@ struct ProjectVolumes: Sendable {
                     at: volume.place(of: "driver_opts")))
             return
         } else if !volume.driverOptions.isEmpty {
-            findings.append(
-                KeyFinding(
-                    .refused, nil, "\(key).driver_opts",
-                    "mount the path on the nodes, and name it in the service", at: volume.place(of: "driver_opts")))
+            let place = volume.place(of: "driver_opts")
+            do throws(CLIError) {
+                let options = try DriverOptions(volume.driverOptions)
+                exports[volume.name] = options
+                let message = "it is NFS `\(options.export.source)` on every node, and gets nothing of the image"
+                findings.append(KeyFinding(.honoured, nil, "\(key).driver_opts", message, at: place))
+                return
+            } catch {
+                let message = error.message + (error.hint.map { "; \($0)" } ?? "")
+                findings.append(KeyFinding(.refused, nil, "\(key).driver_opts", message, at: place))
+            }
         }
         names[volume.name] = volume.nameHere
         if volume.isExternal { external.append(volume.nameHere) } else { own.append(volume.nameHere) }

@@ -116,6 +116,7 @@ enum Format {
             switch mount.source {
             case .volume(let name): "volume \(name)"
             case .bind(let path): "bind \(path)"
+            case .nfs(let export): "nfs \(export)"
             case .tmpfs(let size): size.map { "tmpfs of \(bytes($0))" } ?? "tmpfs"
             }
         return "\(source) on \(mount.target)\(mount.readOnly ? " (read-only)" : "")"

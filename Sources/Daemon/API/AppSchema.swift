@@ -54,11 +54,14 @@ enum AppSchema {
         case .mount:
             [
                 Field(
-                    "type", .words(["volume", "bind", "tmpfs"]), "A volume, a path of the node, or memory.",
+                    "type", .words(["volume", "bind", "tmpfs", "nfs"]),
+                    "A volume, a path of the node, memory, or an NFS export.",
                     isRequired: true),
                 Field(
                     "source", .text(),
-                    "Name of the volume, of which {replica} stands for the replica's number; or the path."),
+                    "Name of the volume, of which {replica} stands for the replica's number; the path; or SERVER:/export."
+                ),
+                Field("options", .list(.text()), "Of NFS: words of nfs(5), like nfsvers=4."),
                 Field("target", .text(pattern: path, most: 4000), "Where it is in the container.", isRequired: true),
                 Field("read_only", .flag, "Nobody writes it."),
                 Field("size_bytes", .number(4096...memoryMax), "Of memory; without it half of the node's."),

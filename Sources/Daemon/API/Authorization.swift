@@ -232,6 +232,12 @@ extension Authorization {
         let hint = "ask an operator who is not bound to a namespace to deploy it"
         for service in spec.services {
             for mount in service.mounts {
+                if let export = mount.export {
+                    throw Problem(
+                        .forbidden,
+                        "\(caller) is bound to namespace `\(own)` and may not mount NFS \(Validation.shown(export.source))",
+                        hint: hint)
+                }
                 guard case .bind(let path) = mount.source else { continue }
                 throw Problem(
                     .forbidden,

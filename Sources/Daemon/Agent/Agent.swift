@@ -28,6 +28,8 @@ final class Agent: Service {
     /// Starts under way, so that one can be given up.
     private let starts = Mutex<[TaskID: Task<Void, Never>]>([:])
     private let slots: Slots
+    /// Of starts that may wait for an NFS server, so that they hold up no others.
+    private let exportSlots = Slots(8)
     /// Each runs a program in its container.
     private let checks = Slots(8)
 
@@ -212,7 +214,8 @@ final class Agent: Service {
 
     private func startInSlot(_ request: StartRequest) async {
         do {
-            let started = try await slots.use { try await self.prepareAndStart(request) }
+            let turns = request.service.mounts.contains { $0.export != nil } ? exportSlots : slots
+            let started = try await turns.use { try await self.prepareAndStart(request) }
             report(.started(request.task, attempt: request.attempt, started))
         } catch {
             let reason = reason(for: error)
@@ -313,6 +316,8 @@ final class Agent: Service {
                 }
                 mounts.append(
                     ContainerMount(kind: .bind(source: path), target: mount.target, readOnly: mount.readOnly))
+            // The runtime mounts it, for as long as the container is there.
+            case .nfs: break
             case .tmpfs(let size):
                 mounts.append(
                     ContainerMount(kind: .tmpfs(sizeBytes: size), target: mount.target, readOnly: mount.readOnly))

@@ -227,16 +227,14 @@ private struct Maker {
     /// Why a task can only start once the one before it has ended; nil where both may run.
     private static func cause(_ spec: ServiceSpec) -> String? {
         if spec.isBoundToNodes {
-            let mount = spec.mounts.first { mount in
-                if case .tmpfs = mount.source { return false }
-                return !mount.readOnly
-            }
+            let mount = spec.mounts.first(where: \.writesToNode)
             return "two must not write `\(mount?.target ?? "its volume")` at the same time"
         }
         if let port = spec.hostPorts.first { return "port \(port.hostPort) of a node is for one task alone" }
         switch spec.update?.order {
         case .stopFirst?: return "its update rules have old tasks end first"
         case .startFirst?: return nil
+        case nil where spec.writesExport: return "it writes an NFS export, and its update rules name no order"
         case nil: return spec.resources.reservedDevices == nil ? nil : "a device is for one task alone"
         }
     }

@@ -479,9 +479,6 @@ public struct Rollout: Sendable {
 
 extension ServiceSpec {
     fileprivate var writableSources: [MountSpec.Source] {
-        mounts.filter { mount in
-            if case .tmpfs = mount.source { return false }
-            return !mount.readOnly
-        }.map(\.source)
+        mounts.filter(\.writesToNode).map(\.source)
     }
 }

@@ -54,12 +54,14 @@ extension ContainerdRuntime {
     }
 
     /// - Throws: the `RPCError` as it came; nothing is left behind then, except by `alreadyExists`.
-    private func launch(_ container: ContainerSpec) async throws -> StartedContainer {
-        let reference = container.service.image
-        guard let digest = container.service.imageDigest else {
+    private func launch(_ given: ContainerSpec) async throws -> StartedContainer {
+        let reference = given.service.image
+        guard let digest = given.service.imageDigest else {
             throw RuntimeError(.imageInvalid, "image `\(reference)` was not resolved to a digest before its start")
         }
         let image = try await images.unpacked(image: reference, digest: digest)
+        let (container, exports) = try await nfs.mount(for: given)
+        defer { for export in exports { export.detach() } }
         try files.write(container)
         let readiness = Readiness.of(container.service, image.config)
         try files.write(readiness, of: container.id)
@@ -86,6 +88,7 @@ extension ContainerdRuntime {
                 create.terminal = mode == .terminal
             }
             let pid = try await client.unary.tasks.create(create).pid
+            nfs.hold(exports, for: container.id)
             var start = Containerd_Services_Tasks_V1_StartRequest()
             start.containerID = container.id.raw
             try Task.checkCancellation()
@@ -349,6 +352,7 @@ extension ContainerdRuntime {
             async let snapshot = Result.of { [self] in try await deleteSnapshot(id.raw) }
             let results = await (record, snapshot)
             consoles.forget(id)
+            nfs.release(id)
             try files.remove(id)
             try memory.remove(id)
             try results.0.get()
@@ -460,6 +464,7 @@ extension ContainerdRuntime {
                 log.info("files without a container removed", metadata: ["container": "\(id)"])
                 try files.remove(id)
             }
+            nfs.removeOrphans()
             for id in memory.all() where !ids.contains(id.raw) { try memory.remove(id) }
             // Those of a task, without a dot in their name, wait for its next container.
             let known = Set(records.map(\.snapshotKey))

@@ -70,6 +70,7 @@ public final class ContainerdRuntime: Runtime {
     let groups: ContainerGroups
     /// Secrets and configs of containers.
     let memory: MemoryFiles
+    let nfs: NFSMounts
     let remains: ContainerRemains
     let inventory: DeviceInventory
     /// Path of `hivemind-log`.
@@ -153,6 +154,7 @@ public final class ContainerdRuntime: Runtime {
             place: GroupPlace(node: configuration.nodeName, dataDirectory: configuration.dataDirectory),
             isUnified: host.cgroups.isUnified)
         memory = MemoryFiles(root: "\(configuration.dataDirectory)/memory")
+        nfs = NFSMounts(dataDirectory: configuration.dataDirectory)
         remains = ContainerRemains(dataDirectory: configuration.dataDirectory, files: process?.files)
         inventory = DeviceInventory(configuration.deviceDirectories)
     }

@@ -8,11 +8,23 @@ struct VolumeCreate: AsyncParsableCommand {
         discussion: "Example:\n  hivemind volume create data")
 
     @OptionGroup var volumes: NamesArgument
+    /// Docker's, to say what takes their place.
+    @Option(help: .hidden) var opt: [String] = []
+    @Option(help: .hidden) var driver: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
         let names = try volumes.required("volume")
+        if let driver, driver != "local" {
+            throw CLIError.usage("there is no volume driver `\(driver)`", hint: "leave --driver out")
+        }
+        if !opt.isEmpty {
+            let flag = try DriverOptions(pairs: opt).flag(target: "/data")
+            throw CLIError.usage(
+                "an NFS export is not created: the app that mounts it names it",
+                hint: "hivemind app deploy NAME --image IMAGE --mount \(flag)")
+        }
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         try await EachOf.run(names) { name in

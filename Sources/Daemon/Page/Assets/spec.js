@@ -72,7 +72,7 @@ export function specWith(spec, form) {
   next.mounts = form.mounts.filter(row => row.mount.type === 'tmpfs' || row.source.trim() || row.target.trim()).map(({ source, target, mount }) => {
     if (mount.type === 'tmpfs') return mount;
     if (!source.trim() || !target.trim().startsWith('/')) throw new Error('Each volume needs a name, and its path in the container, for example `/data`.');
-    return { read_only: false, ...mount, type: source.trim().startsWith('/') ? 'bind' : 'volume', source: source.trim(), target: target.trim() };
+    return { read_only: false, ...mount, type: source.trim().startsWith('/') ? 'bind' : source.includes(':/') ? 'nfs' : 'volume', source: source.trim(), target: target.trim() };
   });
   if (form.mode !== (spec.update?.mode ?? 'rolling')) {
     const { mode, keep_old_milliseconds: kept, ...rules } = spec.update ?? {};

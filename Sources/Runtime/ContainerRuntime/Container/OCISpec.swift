@@ -198,7 +198,8 @@ struct OCISpec {
         let target = Self.normalized(mount.target)
         switch mount.kind {
         case .bind(let source):
-            return [.init(destination: target, type: "bind", source: source, options: ["rbind", "rprivate", access])]
+            let options = ["rbind", "rprivate", access] + container.restrictions(of: mount)
+            return [.init(destination: target, type: "bind", source: source, options: options)]
         case .tmpfs(let size):
             let mode = container.mode(of: mount)
             var options = ["nosuid", "nodev", "noexec", "mode=\(mode)", access]

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Model
+
+/// `type`, `o` and `device` of Docker's volume driver `local`, where they name an export of an NFS server. Pure.
+struct DriverOptions: Hashable, Sendable {
+    var export: NFSExport
+    var isReadOnly: Bool
+
+    private static let form = "write type=nfs, o=addr=SERVER and device=:/export"
+
+    init(export: NFSExport, isReadOnly: Bool) {
+        self.export = export
+        self.isReadOnly = isReadOnly
+    }
+
+    /// - Throws: never with the text of another type's `o`, which may hold a password.
+    init(_ options: [String: String]) throws(CLIError) {
+        let type = options["type"] ?? ""
+        let instead = "mount it on the nodes, and name that path in the service"
+        switch type {
+        case "nfs", "nfs4": break
+        case "cifs", "smb3":
+            throw .usage("`\(type)` is not mounted: all who may see the app would see its password", hint: instead)
+        case "tmpfs":
+            throw .usage("a volume cannot lie in memory", hint: "give the service a tmpfs of its own")
+        case "": throw .usage("the options name no type", hint: Self.form)
+        default: throw .usage("of the type `\(type)` there are no volumes, only of nfs and nfs4", hint: instead)
+        }
+        if let key = options.keys.sorted().first(where: { !["type", "o", "device"].contains($0) }) {
+            throw .usage("`\(key)` is no option of an NFS volume", hint: Self.form)
+        }
+        guard let device = options["device"] else { throw .usage("the options name no device", hint: Self.form) }
+        var export = NFSExport(source: device)
+        var isReadOnly = false
+        for word in (options["o"] ?? "").split(whereSeparator: { $0 == "," || $0 == " " }) {
+            if word.hasPrefix("addr=") {
+                export.server = String(word.dropFirst("addr=".count)).filter { $0 != "[" && $0 != "]" }
+            } else if word == "ro" || word == "rw" {
+                isReadOnly = word == "ro"
+            } else {
+                export.options.append(String(word))
+            }
+        }
+        if type == "nfs4", export.version == nil { export.options.append("nfsvers=4") }
+        if let fault = export.fault { throw .usage(fault, hint: Self.form) }
+        self.init(export: export, isReadOnly: isReadOnly)
+    }
+
+    /// - Parameter pairs: `type=nfs`, as they follow `--opt` and `volume-opt=`.
+    init(pairs: [String]) throws(CLIError) {
+        var options: [String: String] = [:]
+        for pair in pairs {
+            let key = pair.prefix { $0 != "=" }
+            options[String(key)] = String(pair.dropFirst(key.count + 1))
+        }
+        try self.init(options)
+    }
+
+    private var words: String {
+        (["addr=\(export.server)"] + export.options + (isReadOnly ? ["ro"] : [])).joined(separator: ",")
+    }
+
+    /// As `driver_opts` has them.
+    var written: [String: String] { ["type": "nfs", "o": words, "device": ":\(export.path)"] }
+
+    /// What follows `--mount`, quoted for a shell.
+    func flag(target: String) -> String {
+        let fields = [
+            "dst=\(target)", "volume-opt=type=nfs", "volume-opt=device=:\(export.path)", "volume-opt=o=\(words)",
+        ]
+        let text = fields.map { $0.contains(",") ? "\"\($0)\"" : $0 }.joined(separator: ",")
+        return "'\(text.replacing("'", with: "'\\''"))'"
+    }
+}

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+import Model
+import Testing
+
+@testable import CLI
+
+@Suite struct NFSVolumeTests {
+    private static let export = NFSExport(server: "nas", path: "/x", options: ["soft", "nfsvers=4"])
+
+    @Test func `the words of Docker name an export, and are written again`() throws {
+        let text =
+            #"type=volume,src=a,dst=/d,volume-opt=type=nfs4,volume-opt=device=:/x,"volume-opt=o=addr=nas,ro,soft""#
+        let wanted = MountSpec(source: .nfs(Self.export), target: "/d", readOnly: true)
+        #expect(try MountParser.mount(text, directory: "/") == wanted)
+        let options = DriverOptions(export: Self.export, isReadOnly: true)
+        #expect(try DriverOptions(options.written) == options)
+        let flag = String(options.flag(target: "/d").dropFirst().dropLast())
+        #expect(try MountParser.mount(flag, directory: "/") == wanted)
+        #expect(try DriverOptions(["type": "nfs", "device": "[fd00::1]:/x"]).export.server == "fd00::1")
+    }
+
+    @Test(arguments: [
+        (["type=nfs", "device=:/x"], "server is not named"), (["type=nfs", "o=addr=nas"], "no device"),
+        (["type=nfs", "o=addr=nas", "device=x"], "absolute"), (["type=cifs", "o=password=sesame"], "password"),
+        (["type=ext4"], "ext4"),
+    ])
+    func `what cannot be mounted is refused`(pairs: [String], words: String) {
+        let error = #expect(throws: CLIError.self) { _ = try DriverOptions(pairs: pairs) }
+        #expect(error?.message.contains(words) == true)
+        #expect(error?.message.contains("sesame") == false)
+    }
+
+    @Test func `an export binds to no node, and its writers take turns`() {
+        var spec = ServiceSpec(name: "a", image: "a")
+        spec.mounts = [MountSpec(source: .nfs(Self.export), target: "/d")]
+        #expect(!spec.isBoundToNodes)
+        #expect(spec.level == .level5)
+        #expect(spec.writesExport)
+    }
+}
