@@ -85,7 +85,6 @@ extension Project.Service {
     public var dns: [String] { values.texts("dns") }
     public var dnsSearch: [String] { values.texts("dns_search") }
     public var dnsOptions: [String] { values.texts("dns_opt") }
-    public var dnsOptions: [String] { values.texts("dns_opt") }
 }
 
 /// What it may use.
