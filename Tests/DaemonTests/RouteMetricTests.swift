@@ -56,12 +56,11 @@ import Testing
     @Test func `connections to a port are counted over rules that count anew, and found by its app`() throws {
         let port = HostPort(8080, protocol: .tcp)
         var rates = PortRates(since: 0)
-        func add(_ led: Int64, _ refused: Int64, at seconds: Int64) throws -> (total: PortTraffic, values: MetricValues)
-        {
-            try #require(rates.add([PortTraffic(port: port, led: led, refused: refused)], now: seconds * 1000).first)
+        func add(_ led: Int64, _ refused: Int64, at seconds: Int64) -> (total: PortTraffic, values: MetricValues) {
+            rates.add([PortTraffic(port: port, led: led, refused: refused)], now: seconds * 1000)[0]
         }
-        #expect(try add(50, 10, at: 10).values[.portConnections] == 5)
-        let anew = try add(20, 0, at: 20)
+        #expect(add(50, 10, at: 10).values[.portConnections] == 5)
+        let anew = add(20, 0, at: 20)
         #expect(anew.values[.portConnections] == 2 && anew.values[.portRefused] == 0)
         #expect(anew.total == PortTraffic(port: port, led: 70, refused: 10))
 

@@ -130,7 +130,7 @@ enum Rules {
             [
                 "Model", "Archive", "Compose", "HTTPClient", "Daemon", "PageFiles", "ArgumentParser", "Crypto", "Yams",
                 "FoundationEssentials",
-                "Dispatch", "Glibc",
+                "Dispatch", "Glibc", "Programs",
                 "Synchronization",
                 "Threads",
             ]

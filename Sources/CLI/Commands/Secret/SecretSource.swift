@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Glibc
 internal import Model
+internal import Programs
 
 /// A command of this machine that prints a secret, as that of an external store.
 ///
