@@ -138,6 +138,10 @@ extension BlackBox {
             try await browser.click("confirm")
             try await shows("toast", "has the files of that backup")
             try await shows("files", "note")
+            _ = try await browser.run("location.hash = '#/apps/default/store'")
+            try await browser.click("tab-files")
+            try await shows("mounted", "data is at /data")
+            try await shows("files", "note")
         }
 
         /// Output is followed, searched and saved.
@@ -177,7 +181,7 @@ extension BlackBox {
                 "apps/default/web/releases", "apps/default/web/shell", "apps/default/web/settings", "compose", "jobs",
                 "schedules", "volumes", "volumes/default/data", "secrets", "secrets/default/door", "configs", "images",
                 "models", "registries", "network", "routes", "nodes", "security", "security/certificates",
-                "security/quotas", "security/audit",
+                "security/quotas", "security/audit", "apps/default/store/files",
             ]
             for _ in ["light", "dark"] {
                 for place in places {

@@ -5,6 +5,7 @@ import { appLink, portLinks, remove, rename, restart, rollback, scale, start, st
 import { autoscaling } from './autoscale.js';
 import { appCharts, usage } from './chart.js';
 import { draw, h } from './dom.js';
+import { appFiles } from './files.js';
 import { logView } from './logs.js';
 import { attempt, button, choice, empty, facts, field, note, refused, small, tabs, tell, waiting, why } from './parts.js';
 import { replicaName, replicaView } from './replica.js';
@@ -50,7 +51,7 @@ export function appView(namespace, name, tab = 'overview', more) {
   if (!app) return { title: name, body: isRead('app') ? empty(`There is no app \`${name}\` in \`${namespace}\`.`, h('a', { href: '#/apps' }, 'All apps')) : waiting() };
   const mine = tasks().of.get(`${namespace}/${name}`) ?? [];
   const bodies = { overview: () => overview(app, mine), logs: () => logs(app, mine, more), timeline: () => history(app), releases: () => releases(app),
-    shell: () => shellView(app, mine, more), settings: () => settings(app), replica: () => replicaView(mine, more) };
+    files: () => appFiles(app, more, volume => appLink(app, 'files', volume)), shell: () => shellView(app, mine, more), settings: () => settings(app), replica: () => replicaView(mine, more) };
   const task = tab === 'replica' && mine.find(other => other.id === more);
   const here = bodies[tab] ? tab : 'overview';
   const canAct = may('operator') && app.status !== 'deleting';
@@ -62,7 +63,7 @@ export function appView(namespace, name, tab = 'overview', more) {
         : [button('Restart', { icon: 'restart', busy: `restart/${namespace}/${name}`, 'data-test': 'restart', onclick: () => restart(app) }), button('Stop', { icon: 'stop', 'data-test': 'stop', onclick: () => stop(app) })],
       button('Delete', { icon: 'delete', bare: true, kind: 'quiet', 'data-test': 'delete', onclick: () => remove(app) })]],
     tabs: tabs([['overview', 'Overview', appLink(app)], ['logs', 'Logs', appLink(app, 'logs')], ['timeline', 'Timeline', appLink(app, 'timeline')],
-      ['releases', 'Releases', appLink(app, 'releases'), app.release], canAct && ['shell', 'Shell', appLink(app, 'shell'), shellOf(app) && '●'], canAct && ['settings', 'Settings', appLink(app, 'settings')], tab === 'replica' && ['replica', `Replica ${task ? replicaName(task) : ''}`, appLink(app, 'replica', more)]], here, name),
+      ['releases', 'Releases', appLink(app, 'releases'), app.release], ['files', 'Files', appLink(app, 'files')], canAct && ['shell', 'Shell', appLink(app, 'shell'), shellOf(app) && '●'], canAct && ['settings', 'Settings', appLink(app, 'settings')], tab === 'replica' && ['replica', `Replica ${task ? replicaName(task) : ''}`, appLink(app, 'replica', more)]], here, name),
     body: bodies[here](), isFull: here === 'logs' || (here === 'shell'),
   };
 }

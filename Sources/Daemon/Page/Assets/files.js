@@ -2,9 +2,9 @@
 // What is in a volume: looked at, and downloaded.
 import { at, get } from './api.js';
 import { draw, h } from './dom.js';
-import { attempt, button, refused, save, small, waiting } from './parts.js';
+import { attempt, button, empty, refused, save, small, waiting } from './parts.js';
 import { follow } from './shell.js';
-import { may, need } from './state.js';
+import { all, isRead, may, need } from './state.js';
 import { Member } from './tar.js';
 import { bytes, count, prose, when } from './words.js';
 
@@ -31,7 +31,22 @@ const download = (volume, path) => attempt(`download/${volume.namespace}/${volum
   save(new Blob([kept, ...pieces], { type: 'application/octet-stream' }), path ? path.split('/').at(-1) : `${volume.name}.tar`);
 });
 
-/** A part of the volume's view. */
+export const volumeLink = volume => `#/volumes/${encodeURIComponent(volume.namespace)}/${encodeURIComponent(volume.name)}`;
+
+/** Whether a mount names that volume; `{replica}` stands for a number. */
+const isOf = (mount, volume) => mount.type === 'volume' && (mount.source === volume.name || [...volume.name.matchAll(/(?=(\d+))/g)].some(([, digits]) => mount.source.replaceAll('{replica}', digits) === volume.name));
+
+/** The volumes of an app, one at a time. `link(name)` leads to another one. */
+export function appFiles(app, name, link) {
+  const mounts = app.services.flatMap(service => service.spec.mounts ?? []);
+  const volumes = all('volume').filter(volume => volume.namespace === app.namespace && mounts.some(mount => isOf(mount, volume))).sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
+  if (!volumes.length) return isRead('volume') ? empty('It has no volume.', h('p.dim', prose('Other files of a replica are reached by its shell, and by `hivemind cp`.'))) : waiting();
+  const volume = volumes.find(other => other.name === name) ?? volumes[0], places = [...new Set(mounts.filter(mount => isOf(mount, volume)).map(mount => mount.target))];
+  return h('div.pad', volumes.length > 1 && h('select', { 'aria-label': 'Volume', value: volume.name, onchange: event => { location.hash = link(event.target.value); } }, volumes.map(other => h('option', { key: other.name, value: other.name }, other.name))),
+    h('p', { 'data-test': 'mounted' }, 'The volume ', h('a', { href: volumeLink(volume) }, volume.name), ' is at ', h('code', places.join(', ')), '.'), files(volume));
+}
+
+/** A part of the view of a volume, and of an app. */
 export function files(volume) {
   const key = `${volume.namespace}/${volume.name}`, path = opened.get(key) ?? '/', parts = path.split('/').filter(Boolean), busy = `download/${key}`;
   const found = need(`files/${key}${path}`, () => get(at('volumes', volume, 'files'), { namespace: volume.namespace, path, consistency: 'local' }), { every: 15_000 });

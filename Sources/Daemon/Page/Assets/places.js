@@ -4,7 +4,7 @@ import { ask, at, get } from './api.js';
 import { appLink, portLinks } from './apps.js';
 import { backups } from './backups.js';
 import { h } from './dom.js';
-import { files } from './files.js';
+import { files, volumeLink } from './files.js';
 import { askDelete, askFirst, askName, attempt, button, check, choice, empty, facts, field, input, note, open, refused, small, tell, waiting, why } from './parts.js';
 import { networkTabs } from './routes.js';
 import { imageTabs, modelList } from './models.js';
@@ -14,8 +14,6 @@ import { follow } from './shell.js';
 import { all, forget, isRead, keep, keyOf, known, may, mayAll, need, one, renew } from './state.js';
 import { table } from './table.js';
 import { bytes, plural, prose, shortImage, state, when } from './words.js';
-
-const volumeLink = volume => `#/volumes/${encodeURIComponent(volume.namespace)}/${encodeURIComponent(volume.name)}`;
 
 const newVolume = () => open({
   title: 'New volume', action: 'Create', form: { name: '' }, test: 'volume-form',
