@@ -89,7 +89,7 @@ extension BlackBox {
             #expect(try await browser.run("document.body.innerHTML.includes('sesame')").bool == false)
 
             // What is new takes the place of nothing.
-            _ = try await browser.run("location.hash = '#/security/quotas'")
+            _ = try await browser.run("location.hash = '#/settings/quotas'")
             for isKnown in [false, true] {
                 try await browser.click("new-quota")
                 try await browser.fill("namespace", "shop")
@@ -181,7 +181,8 @@ extension BlackBox {
                 "apps/default/web/releases", "apps/default/web/shell", "apps/default/web/settings", "compose", "jobs",
                 "schedules", "volumes", "volumes/default/data", "secrets", "secrets/default/door", "configs", "images",
                 "models", "registries", "network", "routes", "nodes", "security", "security/certificates",
-                "security/quotas", "security/audit", "apps/default/store/files",
+                "settings", "settings/quotas", "settings/logs", "settings/browser", "security/audit",
+                "apps/default/store/files",
             ]
             for _ in ["light", "dark"] {
                 for place in places {

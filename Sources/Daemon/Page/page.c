@@ -90,6 +90,9 @@ static const unsigned char file_secrets_js[] = {
 static const unsigned char file_security_js[] = {
 #embed "Assets/security.js"
 };
+static const unsigned char file_settings_js[] = {
+#embed "Assets/settings.js"
+};
 static const unsigned char file_shell_js[] = {
 #embed "Assets/shell.js"
 };
@@ -149,6 +152,7 @@ static const struct page_file files[] = {
     FILE_OF("routes.js", file_routes_js),
     FILE_OF("secrets.js", file_secrets_js),
     FILE_OF("security.js", file_security_js),
+    FILE_OF("settings.js", file_settings_js),
     FILE_OF("shell.js", file_shell_js),
     FILE_OF("spec.js", file_spec_js),
     FILE_OF("state.js", file_state_js),

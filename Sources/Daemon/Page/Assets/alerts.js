@@ -7,7 +7,6 @@ import { jobLink } from './jobs.js';
 import { nodeLink } from './nodes.js';
 import { askFirst, attempt, button, choice, empty, field, input, open, refused, small, tabs, tell, waiting } from './parts.js';
 import { known, look, may, need, renew } from './state.js';
-import { logTargets } from './targets.js';
 import { dot, prose, when } from './words.js';
 
 export const isOpenAlert = alert => !alert.ended_at && !alert.acked_by && !alert.silenced_until;
@@ -62,6 +61,6 @@ function told() {
 export function alertPage() {
   const found = need('alerts', () => get('/v1/alerts', { all: true }), { every: 10_000 }), items = found.value?.items ?? [], now = items.filter(alert => !alert.ended_at), over = items.filter(alert => alert.ended_at);
   return [overviewTabs('alerts'), h('div.page', h('h1.unseen', 'Alerts'), refused(found.error), !found.value && !found.error && waiting(),
-    found.value && h('section', h('h2', 'Needs a look'), now.length ? alertItems(now) : empty('Nothing: all is well.')), may('admin') && [told(), logTargets()],
+    found.value && h('section', h('h2', 'Needs a look'), now.length ? alertItems(now) : empty('Nothing: all is well.')), may('admin') && told(),
     over.length > 0 && h('section', h('h2', 'Over'), alertItems(over.slice(0, 100))))];
 }

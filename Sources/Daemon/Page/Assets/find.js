@@ -27,7 +27,7 @@ const close = choice => {
 };
 
 const views = [['Overview', '#/', 'overview'], ['Alerts', '#/alerts', 'alert'], ['Logs of all apps', '#/logs', 'logs'], ['Apps', '#/apps', 'apps'], ['Jobs', '#/jobs', 'jobs'], ['Schedules', '#/schedules', 'jobs'], ['Volumes', '#/volumes', 'volumes'], ['Secrets', '#/secrets', 'security'], ['Configs', '#/configs', 'logs'], ['Images', '#/images', 'images'],
-  ['Models', '#/models', 'images'], ['Registries', '#/registries', 'images'], ['Network', '#/network', 'network'], ['Routes', '#/routes', 'network'], ['Nodes', '#/nodes', 'nodes'], ['Security', '#/security', 'security'], ['Quotas', '#/security/quotas', 'security'], ['Where logs go', '#/alerts', 'logs'], ['Who is told of alerts', '#/alerts', 'alert'],
+  ['Models', '#/models', 'images'], ['Registries', '#/registries', 'images'], ['Network', '#/network', 'network'], ['Routes', '#/routes', 'network'], ['Nodes', '#/nodes', 'nodes'], ['Security', '#/security', 'security'], ['Settings', '#/settings', 'settings'], ['Quotas', '#/settings/quotas', 'settings'], ['Where logs go', '#/settings/logs', 'logs'], ['Colours', '#/settings/browser', 'theme'], ['Who is told of alerts', '#/alerts', 'alert'],
   ['Compose file', '#/compose', 'apps'], ['Certificates', '#/security/certificates', 'security'], ['Audit', '#/security/audit', 'security']];
 /** Those of what is in no namespace. */
 const wide = ['#/images', '#/registries'];
@@ -56,7 +56,7 @@ function choices(query) {
   };
   const to = href => () => { location.hash = href; };
   const canAct = may('operator'), canActOnAll = mayAll('operator'), isBound = !mayAll('viewer');
-  for (const [name, href, sign] of views) if (!isBound || !wide.includes(href)) add(name, 'View', to(href), { sign, first: true, bonus: 2 });
+  for (const [name, href, sign] of views) if ((!isBound || !wide.includes(href)) && (may('admin') || href !== '#/settings/logs')) add(name, 'View', to(href), { sign, first: true, bonus: 2 });
   if (canAct) {
     add('Deploy an app', 'Do', deploy, { sign: 'plus', first: true });
     add('Deploy a Compose file', 'Do', to('#/compose'), { sign: 'plus' });

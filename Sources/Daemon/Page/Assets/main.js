@@ -16,12 +16,12 @@ import { imageList, network, volumeList, volumeView } from './places.js';
 import { routeList, routeView } from './routes.js';
 import { configList, configView, secretList, secretView } from './secrets.js';
 import { security } from './security.js';
+import { settingsPage, turnTheme } from './settings.js';
 import { all, begin, known } from './state.js';
 import { isNarrow } from './table.js';
 import { moment, needsLook, nodeState, span } from './words.js';
 
 const main = document.getElementById('main'), side = document.getElementById('side'), over = document.getElementById('over'), nav = document.getElementById('nav');
-const media = matchMedia('(prefers-color-scheme: dark)');
 
 /** The list behind, and what is open of it. */
 const views = {
@@ -42,10 +42,13 @@ const views = {
   routes: { nav: 'network', title: 'Routes', list: routeList, detail: routeView, size: 2 },
   nodes: { title: 'Nodes', list: nodeList, detail: nodeView, size: 1 },
   security: { title: 'Security', list: security },
+  settings: { title: 'Settings', list: settingsPage },
 };
 
 const read = part => { try { return decodeURIComponent(part); } catch { return part; } };
 function route() {
+  // Bookmarks have it.
+  if (location.hash === '#/security/quotas') history.replaceState(null, '', '#/settings/quotas');
   const [name = '', ...rest] = location.hash.replace(/^#\/?/, '').split('/').map(read);
   return { name: views[name] ? name : '', rest: rest.filter(Boolean) };
 }
@@ -147,16 +150,7 @@ function drawTop(me) {
   document.getElementById('place').textContent = me ? known.status?.node ?? me.node ?? '' : '';
 }
 
-const themes = { system: 'as the system', light: 'light', dark: 'dark' };
-document.getElementById('theme').onclick = () => {
-  const root = document.documentElement, isDark = root.dataset.theme ? root.dataset.theme === 'dark' : media.matches;
-  const next = isDark ? 'light' : 'dark';
-  // What the system has by itself needs no choice, and follows it again.
-  const isSystem = (next === 'dark') === media.matches;
-  if (isSystem) delete root.dataset.theme; else root.dataset.theme = next;
-  try { if (isSystem) localStorage.removeItem('theme'); else localStorage.setItem('theme', next); } catch { /* It holds until the page is closed. */ }
-  document.getElementById('theme').title = `Colours: ${isSystem ? themes.system : themes[next]}`;
-};
+document.getElementById('theme').onclick = turnTheme;
 
 /** Keys of one character are pressed by accident where people speak to their machine: they can be turned off (WCAG 2.1.4). */
 let hasLetters = true;

@@ -3,7 +3,7 @@
 import { ask, at, get, refuseKnown } from './api.js';
 import { h } from './dom.js';
 import { askFirst, button, empty, field, input, open, refused, small, waiting } from './parts.js';
-import { need, renew } from './state.js';
+import { may, need, renew } from './state.js';
 import { bytes, cores, count } from './words.js';
 
 const GIB = 1 << 30;
@@ -32,9 +32,9 @@ const change = quota => open({
 
 export function quotas() {
   const found = need('quotas', () => get('/v1/quotas'), { every: 15_000 });
-  return [h('header.split', h('p.dim', 'A namespace takes no more than its quota says.'), button('New quota', { icon: 'plus', kind: 'primary', 'data-test': 'new-quota', onclick: () => change() })),
+  return [h('header.split', h('p.dim', 'A namespace takes no more than its quota says.'), may('admin') && button('New quota', { icon: 'plus', kind: 'primary', 'data-test': 'new-quota', onclick: () => change() })),
     refused(found.error), !found.value && !found.error && waiting(), found.value && (found.value.items.length ? small(['Namespace', ...parts.map(([, label]) => label.split(',')[0]), ''], found.value.items.map(quota => ({ key: quota.namespace, cells: [h('b', quota.namespace),
       ...parts.map(([name, , , say]) => { const limit = quota.limits?.[name]; return h('span', { class: limit !== undefined && quota.used[name] >= limit ? 'short-of' : '' }, `${say(quota.used[name])}${limit === undefined ? '' : ` of ${say(limit)}`}`); }),
-      h('span.tools', button('Change', { kind: 'quiet', onclick: () => change(quota) }), quota.limits && button('Delete', { kind: 'quiet', onclick: () => askFirst({ title: `Delete the quota of ${quota.namespace}?`, action: 'Delete', kind: 'danger', text: 'Its apps may take what the nodes have.', run: async () => { await ask('DELETE', at('quotas', quota.namespace)); renew('quotas'); } }) }))] })), { label: 'Quotas' })
+      may('admin') && h('span.tools', button('Change', { kind: 'quiet', onclick: () => change(quota) }), quota.limits && button('Delete', { kind: 'quiet', onclick: () => askFirst({ title: `Delete the quota of ${quota.namespace}?`, action: 'Delete', kind: 'danger', text: 'Its apps may take what the nodes have.', run: async () => { await ask('DELETE', at('quotas', quota.namespace)); renew('quotas'); } }) }))] })), { label: 'Quotas' })
       : empty('No namespace has a quota.'))];
 }

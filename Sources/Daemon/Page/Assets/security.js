@@ -5,7 +5,6 @@ import { timeline } from './app.js';
 import { h } from './dom.js';
 import { askFirst, attempt, button, choice, copyable, empty, facts, field, input, note, open, refused, small, tabs, waiting } from './parts.js';
 import { addNode } from './nodes.js';
-import { quotas } from './quotas.js';
 import { known, may, need, renew } from './state.js';
 import { plural, state, when } from './words.js';
 
@@ -66,9 +65,9 @@ function audit() {
 
 export function security(tab = 'tokens') {
   if (!may('admin')) {
-    return h('div.page', h('h1', 'Security'), note('idle', h('p', 'Tokens, certificates, quotas and the audit are for admins.')), facts([['You are', known.me.name || 'a token'], ['Your role', `${known.me.role}: ${roles[known.me.role]}`],
+    return h('div.page', h('h1', 'Security'), note('idle', h('p', 'Tokens, certificates and the audit are for admins.')), facts([['You are', known.me.name || 'a token'], ['Your role', `${known.me.role}: ${roles[known.me.role]}`],
       ['Namespace', known.me.namespace ?? 'all'], known.me.expires_at && ['Your token ends', when(known.me.expires_at)]]));
   }
-  const views = { tokens, certificates, quotas, audit }, here = views[tab] ? tab : 'tokens';
-  return h('div.page', h('h1', 'Security'), tabs([['tokens', 'Tokens', '#/security'], ['certificates', 'Certificates', '#/security/certificates'], ['quotas', 'Quotas', '#/security/quotas'], ['audit', 'Audit', '#/security/audit']], here, 'Security'), h('section', { key: here }, views[here]()));
+  const views = { tokens, certificates, audit }, here = views[tab] ? tab : 'tokens';
+  return h('div.page', h('h1', 'Security'), tabs([['tokens', 'Tokens', '#/security'], ['certificates', 'Certificates', '#/security/certificates'], ['audit', 'Audit', '#/security/audit']], here, 'Security'), h('section', { key: here }, views[here]()));
 }

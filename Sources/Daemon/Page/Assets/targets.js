@@ -30,10 +30,10 @@ const how = target => {
   return [`${count(target.nodes.reduce((sum, node) => sum + node.sent_lines, 0))} ${target.traces ? 'spans' : 'lines'} sent`, lost > 0 && h('span.short-of', `, ${count(lost)} lost`), errors.map(node => h('small', { key: node.node }, `${node.node}: ${node.error}`))];
 };
 
-/** A part of the page of alerts. */
+/** A part of the settings. */
 export function logTargets() {
   const found = need('log-targets', () => get('/v1/log-targets'), { every: 15_000 });
-  return h('section', { 'data-test': 'log-targets' }, h('header.split', h('h2', 'Where logs go'), button('Send logs somewhere', { icon: 'plus', 'data-test': 'add-log-target', onclick: add })), refused(found.error), !found.value && !found.error && waiting(),
+  return h('section', { 'data-test': 'log-targets' }, h('header.split', h('p.dim', 'Lines of containers can be sent to syslog, Loki and OTLP.'), button('Send logs somewhere', { icon: 'plus', 'data-test': 'add-log-target', onclick: add })), refused(found.error), !found.value && !found.error && waiting(),
     found.value && (found.value.items.length ? small(['Name', 'To', 'Of', 'How it goes', 'Since', ''], found.value.items.map(target => ({ key: target.name, cells: [h('b', target.name), h('code', `${target.kind}://${target.host}`), [...target.namespaces, ...target.apps].join(', ') || 'all apps', how(target), when(target.created_at),
       h('span.tools', button('Test', { kind: 'quiet', busy: `target/${target.name}`, onclick: () => test(target) }), button('Delete', { kind: 'quiet', onclick: () => askFirst({ title: `Send ${target.name} no more?`, action: 'Delete', kind: 'danger', text: 'It gets no line from now on. What it has stays there.', run: async () => { await ask('DELETE', at('log-targets', target)); renew('log-targets'); } }) }))] })), { label: 'Where logs go' }) : h('p.dim', 'They stay on the nodes.')));
 }
