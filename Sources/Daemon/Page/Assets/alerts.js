@@ -6,8 +6,8 @@ import { h } from './dom.js';
 import { jobLink } from './jobs.js';
 import { nodeLink } from './nodes.js';
 import { askFirst, attempt, button, choice, empty, field, input, open, refused, small, tabs, tell, waiting } from './parts.js';
-import { known, look, may, need, renew } from './state.js';
-import { dot, prose, when } from './words.js';
+import { known, look, may, mayAll, need, renew } from './state.js';
+import { dot, prose, state, when } from './words.js';
 
 export const isOpenAlert = alert => !alert.ended_at && !alert.acked_by && !alert.silenced_until;
 /** Where what it is about can be looked at. */
@@ -58,9 +58,22 @@ function told() {
       h('span.tools', button('Test', { kind: 'quiet', busy: `notify/${target.name}`, 'data-test': 'test-notify', onclick: () => test(target) }), button('Delete', { kind: 'quiet', onclick: () => askFirst({ title: `Tell ${target.name} no more?`, action: 'Delete', kind: 'danger', text: 'It hears of nothing from now on.', run: async () => { await ask('DELETE', at('notify', target.name)); renew('notify'); } }) }))] })), { label: 'Who is told' }) : h('p.dim', 'Nobody: alerts are seen here alone.')));
 }
 
+const turn = rule => attempt(`rule/${rule.name}`, async () => {
+  await ask('PUT', at('alert-rules', rule), { body: { enabled: !rule.enabled } });
+  renew('alert');
+  await look();
+}, rule.enabled ? `Nobody is told of \`${rule.name}\` any more.` : `\`${rule.name}\` is watched again.`);
+
+function rules() {
+  const found = need('alert-rules', () => get('/v1/alert-rules'), { every: 30_000 });
+  return h('section', h('h2', 'What is watched'), refused(found.error), !found.value && !found.error && waiting(),
+    found.value && small(['Rule', 'An alert when', 'State', ''], found.value.items.map(rule => ({ key: rule.name, 'data-test': `rule-${rule.name}`, cells: [h('code', rule.name), h('span.wrap', rule.meaning), state(rule.enabled ? { tone: 'good', word: 'On' } : { tone: 'idle', word: 'Off' }),
+      may('admin') && h('span.tools', button(rule.enabled ? 'Switch off' : 'Switch on', { kind: 'quiet', 'aria-label': `Switch ${rule.enabled ? 'off' : 'on'} ${rule.name}`, busy: `rule/${rule.name}`, 'data-test': `turn-${rule.name}`, onclick: () => turn(rule) }))] })), { label: 'What is watched' }));
+}
+
 export function alertPage() {
   const found = need('alerts', () => get('/v1/alerts', { all: true }), { every: 10_000 }), items = found.value?.items ?? [], now = items.filter(alert => !alert.ended_at), over = items.filter(alert => alert.ended_at);
   return [overviewTabs('alerts'), h('div.page', h('h1.unseen', 'Alerts'), refused(found.error), !found.value && !found.error && waiting(),
-    found.value && h('section', h('h2', 'Needs a look'), now.length ? alertItems(now) : empty('Nothing: all is well.')), may('admin') && told(),
+    found.value && h('section', h('h2', 'Needs a look'), now.length ? alertItems(now) : empty('Nothing: all is well.')), may('admin') && told(), mayAll('viewer') && rules(),
     over.length > 0 && h('section', h('h2', 'Over'), alertItems(over.slice(0, 100))))];
 }

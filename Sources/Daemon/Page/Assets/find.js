@@ -27,7 +27,7 @@ const close = choice => {
 };
 
 const views = [['Overview', '#/', 'overview'], ['Alerts', '#/alerts', 'alert'], ['Logs of all apps', '#/logs', 'logs'], ['Apps', '#/apps', 'apps'], ['Jobs', '#/jobs', 'jobs'], ['Schedules', '#/schedules', 'jobs'], ['Volumes', '#/volumes', 'volumes'], ['Secrets', '#/secrets', 'security'], ['Configs', '#/configs', 'logs'], ['Images', '#/images', 'images'],
-  ['Models', '#/models', 'images'], ['Registries', '#/registries', 'images'], ['Network', '#/network', 'network'], ['Routes', '#/routes', 'network'], ['Nodes', '#/nodes', 'nodes'], ['Security', '#/security', 'security'], ['Settings', '#/settings', 'settings'], ['Quotas', '#/settings/quotas', 'settings'], ['Where logs go', '#/settings/logs', 'logs'], ['Colours', '#/settings/browser', 'theme'], ['Who is told of alerts', '#/alerts', 'alert'],
+  ['Models', '#/models', 'images'], ['Registries', '#/registries', 'images'], ['Network', '#/network', 'network'], ['Routes', '#/routes', 'network'], ['Nodes', '#/nodes', 'nodes'], ['Security', '#/security', 'security'], ['Settings', '#/settings', 'settings'], ['Quotas', '#/settings/quotas', 'settings'], ['Where logs go', '#/settings/logs', 'logs'], ['Colours', '#/settings/browser', 'theme'], ['Rules of alerts', '#/alerts', 'alert'], ['Who is told of alerts', '#/alerts', 'alert'],
   ['Compose file', '#/compose', 'apps'], ['Certificates', '#/security/certificates', 'security'], ['Audit', '#/security/audit', 'security']];
 /** Those of what is in no namespace. */
 const wide = ['#/images', '#/registries'];
