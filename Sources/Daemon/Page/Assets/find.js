@@ -3,7 +3,7 @@
 import { appLink, deploy, remove, restart, start, stop } from './apps.js';
 import { draw, h, icon } from './dom.js';
 import { cronLink, jobLink, run, trigger } from './jobs.js';
-import { install, installed, logIn } from './models.js';
+import { install, installed, logIn, search } from './models.js';
 import { activate, addNode, drain, nodeLink } from './nodes.js';
 import { focused, giveBack, isOpen } from './parts.js';
 import { images } from './places.js';
@@ -64,6 +64,7 @@ function choices(query) {
     add('New secret', 'Do', newSecret, { sign: 'plus' });
     add('New config', 'Do', newConfig, { sign: 'plus' });
     add('Install a model', 'Do', install, { sign: 'plus' });
+    add('Search models', 'Do', search, { sign: 'search' });
     if (canActOnAll) add('Log in to a registry', 'Do', logIn, { sign: 'plus' });
     add('Run a job', 'Do', () => run(false), { sign: 'plus' });
     add('New schedule', 'Do', () => run(true), { sign: 'plus' });

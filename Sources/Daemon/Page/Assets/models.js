@@ -3,27 +3,46 @@
 import { ask, at, get } from './api.js';
 import { appLink } from './apps.js';
 import { h } from './dom.js';
-import { askDelete, attempt, button, empty, field, input, open, refused, small, tabs, tell, waiting, why } from './parts.js';
+import { askDelete, attempt, button, empty, field, input, note, open, refused, small, tabs, tell, waiting, why } from './parts.js';
 import { may, mayAll, need, renew } from './state.js';
-import { bytes, plural, prose, state, when } from './words.js';
+import { bytes, count, plural, prose, state, when } from './words.js';
 
 export const imageTabs = here => tabs([mayAll('viewer') && ['images', 'Images', '#/images'], ['models', 'Models', '#/models'], mayAll('operator') && ['registries', 'Registries', '#/registries']], here, 'Images, models and registries');
 
 const phases = { waiting: ['idle', 'Waits'], fetching: ['busy', 'Fetching'], copying: ['busy', 'Copying'], ready: ['good', 'Here'], failed: ['bad', 'Failed'] };
 const served = { running: 'good', deploying: 'busy', loading: 'busy', canary: 'busy', deleting: 'busy', degraded: 'warn', failed: 'bad' };
 
-export const install = () => open({
-  title: 'Install a model', action: 'Install', test: 'model-form', form: { model: '', revision: '', include: '', token: '' }, ready: form => form.model.trim(),
+const hubField = form => field('Hub', input(form, 'endpoint', { placeholder: 'https://huggingface.co', class: 'mono', 'data-test': 'hub' }), 'A node asks it, not this browser.');
+
+export const install = () => installFrom({});
+
+const installFrom = given => open({
+  title: 'Install a model', action: 'Install', test: 'model-form', form: { model: '', revision: '', include: '', token: '', endpoint: '', ...given }, ready: form => form.model.trim(),
   body: form => [field('Model', input(form, 'model', { autofocus: true, placeholder: 'Qwen/Qwen3-0.6B-GGUF', class: 'mono', 'data-test': 'model' }), 'As Hugging Face calls it.'),
     h('div.fields', field('Only these files', input(form, 'include', { placeholder: '*Q4_K_M*', class: 'mono' })), field('Revision', input(form, 'revision', { placeholder: 'main' }))),
-    field('Token', input(form, 'token', { type: 'password', placeholder: 'only for models with a gate' }))],
+    field('Token', input(form, 'token', { type: 'password', placeholder: 'only for models with a gate' })), hubField(form)],
   submit: async form => {
     const include = form.include.trim().split(/[\s,]+/).filter(Boolean);
-    const model = await ask('POST', '/v1/weights', { body: { model: form.model.trim(), revision: form.revision.trim() || undefined, include: include.length ? include : undefined, token: form.token || undefined } });
+    const model = await ask('POST', '/v1/weights', { body: { model: form.model.trim(), revision: form.revision.trim() || undefined, include: include.length ? include : undefined, token: form.token || undefined, endpoint: form.endpoint.trim() || undefined } });
     form.token = '';
     renew('models');
     tell(`\`${model.name}\` is on its way, ${bytes(model.size_bytes)}.`);
     location.hash = '#/models';
+  },
+});
+
+export const search = () => open({
+  title: 'Search models', action: 'Search', wide: true, test: 'search-form', form: { query: '', endpoint: '' }, ready: form => form.query.trim(),
+  body: form => [h('div.fields', field('Words', input(form, 'query', { autofocus: true, placeholder: 'qwen3', 'data-test': 'model-words' })), hubField(form)),
+    form.found?.answered_at && note('warn', h('p', 'The hub is silent. This is what it said ', when(form.found.answered_at), '.')),
+    form.found && h('p.dim', { role: 'status' }, form.found.items.length ? `${plural(form.found.items.length, 'model')}, the most used first.` : 'The hub has no such model.'),
+    form.found?.items.length > 0 && small(['Model', 'Task', 'Downloads', 'Likes', ''], form.found.items.map(item => ({ key: item.model, cells: [[h('code', item.model), item.is_gated && h('small', 'needs a token')], item.task, ...[item.downloads, item.likes].map(n => (typeof n === 'number' ? count(n) : '–')),
+      button('Install', { kind: 'quiet', 'aria-label': `Install ${item.model}`, 'data-test': 'take-model', onclick: () => installFrom({ model: item.model, endpoint: form.found.endpoint }) })] })), { label: 'Models that were found' })],
+  stays: true,
+  submit: async form => {
+    const endpoint = form.endpoint.trim();
+    form.found = null;
+    form.found = { ...await ask('POST', '/v1/hub/search', { body: { query: form.query.trim(), endpoint: endpoint || undefined } }), endpoint };
   },
 });
 
@@ -41,7 +60,7 @@ export const installed = () => need('models/files', () => get('/v1/weights'), { 
 
 export function modelList() {
   const running = need('models/served', () => get('/v1/models'), { every: 8000 }), files = installed();
-  return [imageTabs('models'), h('div.page', h('header.split', h('h1', 'Models'), may('operator') && button('Install a model', { icon: 'plus', kind: 'primary', 'data-test': 'install-model', onclick: install })),
+  return [imageTabs('models'), h('div.page', h('header.split', h('h1', 'Models'), may('operator') && h('div.tools', button('Search', { icon: 'search', 'data-test': 'search-models', onclick: search }), button('Install a model', { icon: 'plus', kind: 'primary', 'data-test': 'install-model', onclick: install }))),
     h('section', h('h2', 'Served'), refused(running.error), !running.value && !running.error && waiting(), running.value && (running.value.items.length ? small(['Name', 'State', 'Replicas', 'Runtime', 'Address in the cluster'], running.value.items.map(model => ({ key: `${model.namespace}/${model.name}`, cells: [
       h('a', { href: appLink(model) }, model.name), [state({ tone: served[model.state] ?? 'idle', word: model.state }), why(model.reason)], `${model.replicas.ready} / ${model.replicas.desired}`, model.runtime, model.address && h('code', model.address)] })), { label: 'Served models' })
       : h('p.dim', prose('None yet. With a definition: `hivemind model apply -f FILE`.')))),

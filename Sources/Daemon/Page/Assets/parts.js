@@ -148,7 +148,7 @@ let question = null;
 
 /**
  * Asks in a window of its own. `body(form)` draws it; `submit(form)` does it, and what it throws is shown there. With `submit`
- * giving a function, that draws what is to be read before the window closes.
+ * giving a function, that draws what is to be read before the window closes. One that `stays` can be sent again and again.
  */
 export function open(asked) {
   question = { form: {}, id: number += 1, back: focused(), ...asked };
@@ -178,7 +178,7 @@ async function submit(event) {
   draw();
   try {
     const result = await asked.submit(asked.form);
-    if (typeof result === 'function') asked.result = result; else if (question === asked) close();
+    if (typeof result === 'function') asked.result = result; else if (question === asked && !asked.stays) close();
   } catch (error) {
     asked.error = error;
   }
