@@ -12,4 +12,15 @@ import Testing
         #expect(names == listed)
         #expect(names.allSatisfy { source.contains("FILE_OF(\"\($0)\"") })
     }
+
+    @Test func `the page warns of the programs that the command line warns of`() throws {
+        let command = try Repository.text("Sources/CLI/Commands/Network/NetworkExposure.swift")
+        let page = try Repository.text("Sources/Daemon/Page/Assets/exposure.js")
+        let known: [String] = command.matches(of: /(\d+|"[a-z]+"): "([^"]+)"/).map {
+            let key: String = String($0.1).filter { $0.isLetter || $0.isNumber }
+            return "\(key): '\($0.2)'"
+        }
+        #expect(known.count > 20)
+        for program in known { #expect(page.contains(program), "\(program)") }
+    }
 }

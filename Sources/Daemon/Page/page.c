@@ -36,6 +36,9 @@ static const unsigned char file_dom_js[] = {
 static const unsigned char file_early_js[] = {
 #embed "Assets/early.js"
 };
+static const unsigned char file_exposure_js[] = {
+#embed "Assets/exposure.js"
+};
 static const unsigned char file_files_js[] = {
 #embed "Assets/files.js"
 };
@@ -134,6 +137,7 @@ static const struct page_file files[] = {
     FILE_OF("compose.js", file_compose_js),
     FILE_OF("dom.js", file_dom_js),
     FILE_OF("early.js", file_early_js),
+    FILE_OF("exposure.js", file_exposure_js),
     FILE_OF("files.js", file_files_js),
     FILE_OF("find.js", file_find_js),
     FILE_OF("icons.svg", file_icons_svg),

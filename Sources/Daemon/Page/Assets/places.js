@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // Where data is, which images there are, and how traffic comes in.
 import { ask, at, get } from './api.js';
-import { appLink, portLinks } from './apps.js';
+import { appLink } from './apps.js';
 import { backups } from './backups.js';
 import { h } from './dom.js';
+import { exposure } from './exposure.js';
 import { files, volumeLink } from './files.js';
 import { askDelete, askFirst, askName, attempt, button, check, choice, empty, facts, field, input, note, open, refused, small, tell, waiting, why } from './parts.js';
 import { networkTabs } from './routes.js';
@@ -145,7 +146,6 @@ let doctor;
 const SHOWN = 200;
 
 export function network() {
-  const ports = all('app').flatMap(app => app.ports.map(port => ({ app, port }))).sort((a, b) => (a.port.host_port ?? 0) - (b.port.host_port ?? 0));
   const canLook = mayAll('viewer'), networks = canLook ? need('networks', () => get('/v1/networks'), { stamp: all('node').length, every: 60_000 }) : {};
   const look = () => attempt('doctor', async () => {
     const [paths, addresses] = await Promise.all([get('/v1/network/doctor'), get('/v1/network/addresses')]);
@@ -153,10 +153,7 @@ export function network() {
   });
   return [networkTabs('network'), h('div.page', h('header.split', h('h1', 'Network'), canLook && button('Check the network', { icon: 'check', kind: 'primary', busy: 'doctor', 'data-test': 'doctor', onclick: look })),
     doctor && findings(doctor),
-    h('section', h('h2', 'Open to the outside'), h('p.dim', ports.length ? 'Each of these ports answers on every node, unless it says otherwise.' : 'No app publishes a port.'),
-      ports.length > 0 && small(['Port', 'App', 'Inside', 'Where', ''], ports.slice(0, SHOWN).map(({ app, port }) => ({ key: `${keyOf(app)}/${port.host_port}/${port.container_port}/${port.protocol}`, cells: [
-        h('b', port.host_port ?? 'not yet'), h('a', { href: appLink(app) }, app.name), `${port.service === app.name ? '' : `${port.service}:`}${port.container_port}/${port.protocol}`,
-        port.host_address ? h('code', port.host_address) : port.mode === 'host' ? 'nodes with a replica' : 'every node', portLinks([port]).length && port.protocol === 'tcp' ? h('a', { href: `http://${location.hostname}:${port.host_port}/`, target: '_blank', rel: 'noopener noreferrer' }, 'Open') : ''] })), { label: 'Published ports' }), ports.length > SHOWN && h('p.dim', `${SHOWN} of ${ports.length} are shown; the filter of the `, h('a', { href: '#/apps' }, 'apps'), ' finds the others.')),
+    exposure(),
     h('section', h('h2', 'Inside'), refused(networks.error), small(['Service', 'App', 'Address', 'Answers from'], all('app').flatMap(app => app.services.filter(service => service.vip || service.endpoints.length).map(service => ({
       key: `${keyOf(app)}/${service.name}`, cells: [service.name, h('a', { href: appLink(app) }, app.name), h('code', service.vip ?? 'its replicas'), plural(service.endpoints.length, 'replica')] }))).slice(0, SHOWN), { label: 'Services' }),
     policies(),

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+// What can be reached from outside, and what of it should not be: as `hivemind network exposure` says it.
+import { appLink, portLinks } from './apps.js';
+import { h } from './dom.js';
+import { note, small } from './parts.js';
+import { matrix } from './policies.js';
+import { all, keyOf } from './state.js';
+import { count, prose } from './words.js';
+
+const SHOWN = 200, WARNED = 20;
+
+/** Programs that trust whoever reaches them, or hold what others want: by their usual ports, and by the names of their images. */
+const byPort = { 1433: 'SQL Server', 2375: 'Docker', 2379: 'etcd', 3306: 'MySQL', 5432: 'PostgreSQL', 5672: 'RabbitMQ', 5984: 'CouchDB', 6379: 'Redis', 8086: 'InfluxDB', 9042: 'Cassandra', 9092: 'Kafka', 9200: 'Elasticsearch', 11211: 'memcached', 27017: 'MongoDB' };
+const byImage = { __proto__: null, mssql: 'SQL Server', etcd: 'etcd', mysql: 'MySQL', mariadb: 'MariaDB', postgres: 'PostgreSQL', postgresql: 'PostgreSQL', rabbitmq: 'RabbitMQ', couchdb: 'CouchDB', redis: 'Redis', valkey: 'Valkey', influxdb: 'InfluxDB', cassandra: 'Cassandra', kafka: 'Kafka', elasticsearch: 'Elasticsearch', opensearch: 'OpenSearch', memcached: 'memcached', mongo: 'MongoDB', mongodb: 'MongoDB' };
+
+const isLocal = port => /^(127\.|::1$)/.test(port.host_address ?? '');
+const isEverybody = clients => !clients || clients.some(client => client.startsWith('0.0.0.0/0') || client.startsWith('::/0'));
+
+function portWarning({ app, port, clients }) {
+  const program = byPort[port.container_port];
+  return program && port.host_port && app.status !== 'stopped' && !isLocal(port) && isEverybody(clients) && `${program} is open to everybody: publish \`127.0.0.1:${port.host_port}:${port.container_port}\`.`;
+}
+
+function hostWarning({ service }) {
+  const program = byImage[service.spec.image.split('@')[0].split('/').at(-1).split(':')[0]];
+  return program && `${program} may be open to everybody: deploy it without \`--network host\`, or let it listen at 127.0.0.1.`;
+}
+
+const reach = ({ app, port, clients }) => (app.status === 'stopped' ? 'nobody: it is stopped' : isLocal(port) || clients?.length === 0 ? 'the nodes alone' : clients?.join(', ') ?? 'everybody who reaches a node');
+
+/** A part of the page of the network. */
+export function exposure() {
+  const rules = matrix(), allowed = new Map((rules.value?.items ?? []).map(item => [`${item.namespace}/${item.app}/${item.service}`, item.clients]));
+  const ports = all('app').flatMap(app => app.ports.map(port => ({ app, port, clients: allowed.get(`${keyOf(app)}/${port.service}`) }))).sort((a, b) => (a.port.host_port ?? 0) - (b.port.host_port ?? 0));
+  const hosts = all('app').filter(app => app.status !== 'stopped').flatMap(app => app.services.filter(service => service.spec.options?.network === 'host').map(service => ({ app, service })));
+  // Not before the rules are known, which may keep everybody out.
+  const warnings = [...(rules.value || rules.error ? ports : []).map(one => [one.app, portWarning(one)]), ...hosts.map(one => [one.app, hostWarning(one)])].filter(([, text]) => text);
+  const link = app => h('a', { href: appLink(app) }, app.name), total = ports.length + hosts.length;
+  return h('section', { 'data-test': 'exposure' }, h('h2', 'Open to the outside'),
+    warnings.slice(0, WARNED).map(([app, text]) => note('warn', h('p', link(app), ': ', prose(text)))), warnings.length > WARNED && h('p.dim', prose(`\`hivemind network exposure\` has all ${count(warnings.length)} warnings.`)),
+    h('p.dim', total ? 'Domains that lead to apps are under Routes.' : 'No app publishes a port.'),
+    total > 0 && small(['Port', 'App', 'Inside', 'Where', 'Reached by', ''], [
+      ...hosts.slice(0, SHOWN).map(({ app, service }) => ({ key: `${keyOf(app)}/${service.name}`, cells: ['its own', link(app), service.name, 'nodes with a replica', 'everybody who reaches its node', ''] })),
+      ...ports.slice(0, Math.max(0, SHOWN - hosts.length)).map(({ app, port, clients }) => ({ key: `${keyOf(app)}/${port.host_port}/${port.container_port}/${port.protocol}`, cells: [
+        h('b', port.host_port ?? 'not yet'), link(app), `${port.service === app.name ? '' : `${port.service}:`}${port.container_port}/${port.protocol}`,
+        port.host_address ? h('code', port.host_address) : port.mode === 'host' ? 'nodes with a replica' : 'every node', reach({ app, port, clients }),
+        portLinks([port]).length && port.protocol === 'tcp' ? h('a', { href: `http://${location.hostname}:${port.host_port}/`, target: '_blank', rel: 'noopener noreferrer' }, 'Open') : ''] }))], { label: 'Published ports' }),
+    total > SHOWN && h('p.dim', `${SHOWN} of ${total} are shown; the filter of the `, h('a', { href: '#/apps' }, 'apps'), ' finds the others.'));
+}
