@@ -19,7 +19,14 @@ extension BlackBox {
                     try await Self.watch(browser, daemon)
                     try await Self.reach(browser)
                     try await Self.look(browser)
+                    let ways = Ways(browser: browser, daemon: daemon)
+                    try await ways.drop(image)
+                    try await ways.fail(with: try await registry.push(.crash))
+                    try await ways.adjust()
+                    try await ways.searchModels()
                     try await Self.empty(browser)
+                    try await ways.goBack()
+                    try await ways.handOver()
                 } catch {
                     let shown = try? await browser.run("document.body.innerText").string
                     await browser.close()

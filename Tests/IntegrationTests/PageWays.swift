@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: Apache-2.0
+import TestSupport
+import Testing
+
+extension BlackBox.Page {
+    /// More of what people do, in the browser and on the node that are there already.
+    struct Ways {
+        let browser: Browser
+        let daemon: TestDaemon
+
+        /// A Compose file is dropped with its `.env`; the port of a database that it opens is warned of.
+        func drop(_ image: String) async throws {
+            try await go("")
+            try await shows("health", "")
+            let script = """
+                (() => {
+                  const dataTransfer = new DataTransfer();
+                  const text = '{name: dropped, services: {db: {image: "\(image)", ports: ["${PORT}:5432"]}}}';
+                  dataTransfer.items.add(new File([text], 'compose.yaml'));
+                  dataTransfer.items.add(new File(['PORT=15432'], '.env'));
+                  return ['dragover', 'drop'].every(kind => !document.body.dispatchEvent(
+                    new DragEvent(kind, { dataTransfer, bubbles: true, cancelable: true })));
+                })()
+                """
+            #expect(try await browser.run(script).bool == true, "else the browser leaves the page for the file")
+            try await shows("compose-sentence", "dropped will have 1 service: db.")
+            try await browser.click("compose-deploy")
+            try await shows("drawer", "15432")
+
+            try await go("network")
+            try await shows("exposure", "PostgreSQL is open to everybody: publish 127.0.0.1:15432:5432")
+            try await isForAll()
+            try await daemon.delete("dropped")
+        }
+
+        /// A release that keeps ending: the page says why, and that the one before is back.
+        func fail(with image: String) async throws {
+            try await go("apps/default/web/settings")
+            try await browser.fill("image", image)
+            try await browser.click("review")
+            try await shows("changes", "crash")
+            try await browser.click("apply")
+            try await shows("sentence", "")
+            try await shows("drawer", "keeps ending")
+            try await browser.click("tab-releases")
+            try await shows("drawer", "Failed, went back")
+            try await browser.click("tab-overview")
+            try await shows("sentence", "All 3 replicas answer.")
+        }
+
+        /// By hand, to a release of one's choice.
+        func goBack() async throws {
+            try await go("apps/default/web/releases")
+            try await eventually("the first release can be had again") {
+                let button = "document.querySelector('[data-test=release-1] [data-test=rollback]')"
+                return try await browser.run("(e => e ? (e.click(), true) : false)(\(button))").bool == true
+            }
+            try await browser.click("confirm")
+            try await shows("drawer", "Release 1 again")
+        }
+
+        /// Settings of the cluster and of the browser, and a rule of alerts.
+        func adjust() async throws {
+            try await go("settings")
+            try await browser.click("change-cluster")
+            try await browser.fill("down-after", "soon")
+            try await browser.click("confirm")
+            try await shows("cluster-form", "for example 10s")
+            try await browser.fill("down-after", "30s")
+            try await browser.click("confirm")
+            try await shows("settings-cluster", "30s")
+            #expect(try await daemon.ask("/v1/cluster")["down_after"].string == "30s")
+
+            try await browser.click("tab-browser")
+            try await shows("colours", "dark")
+            for theme in ["dark", ""] {
+                let script = """
+                    (e => (e.value = '\(theme)', e.dispatchEvent(new Event('change')),
+                      document.documentElement.dataset.theme ?? ''))(document.querySelector('[data-test=colours]'))
+                    """
+                #expect(try await browser.run(script).string == theme)
+            }
+
+            try await go("alerts")
+            for isOn in [false, true] {
+                try await browser.click("turn-clock_apart")
+                try await shows("turn-clock_apart", isOn ? "Switch off" : "Switch on")
+                let rules: [JSONValue] = try await daemon.ask("/v1/alert-rules").items
+                let rule: JSONValue? = rules.first { $0["name"].string == "clock_apart" }
+                #expect(rule?["enabled"].bool == isOn)
+            }
+        }
+
+        /// On a hub that is one file, whose words stay text.
+        func searchModels() async throws {
+            let address = "http://127.0.0.1:5081"
+            let root = daemon.directory.file("hub")
+            try await Shell.run(["mkdir", "-p", "\(root)/api"]).checked()
+            let models = #"[{"id": "team/Tiny", "pipeline_tag": "<b>chat</b>", "downloads": 7}]"#
+            _ = try daemon.directory.write(models, to: "hub/api/models")
+            let server = ["python3", "-m", "http.server", "5081", "--bind", "127.0.0.1", "--directory", root]
+            let hub = try ChildProcess(daemon.node.prefix + server, log: daemon.directory.file("hub.log"))
+            do {
+                try await eventually("the hub answers", within: .seconds(15)) {
+                    let answer: String? = try? await daemon.node.get("\(address)/api/models")
+                    return answer?.contains("Tiny") == true
+                }
+                try await go("models")
+                try await browser.click("search-models")
+                // No other hub is ever asked: without words nothing can be sent.
+                try await browser.fill("hub", address)
+                try await holds("hub", address)
+                try await browser.fill("model-words", "tiny")
+                try await browser.click("confirm")
+                try await shows("search-form", "<b>chat</b>")
+                try await isForAll()
+                try await browser.click("take-model")
+                try await holds("model", "team/Tiny")
+                try await holds("hub", address)
+                try await browser.press("Escape", code: 27)
+            } catch {
+                try? await hub.kill9()
+                throw error
+            }
+            try await hub.kill9()
+        }
+
+        /// A token is made, and whoever logs in with it is offered no more than its role may. The browser stays so.
+        func handOver() async throws {
+            try await go("security")
+            try await browser.click("new-token-button")
+            try await browser.fill("name", "anna")
+            try await browser.click("confirm")
+            try await shows("new-token", "hm_")
+            let token: String = try await browser.text("new-token") ?? ""
+            try await browser.click("confirm")
+            try await eventually("it is listed, and shown no more") {
+                let page: String = try await browser.run("document.body.innerText").string ?? ""
+                return page.contains("anna") && !page.contains(token)
+            }
+
+            try await browser.click("account")
+            try await shows("account-view", "admin")
+            try await browser.click("confirm")
+            try await browser.fill("token", token)
+            try await browser.click("log-in")
+            try await shows("link", "Live")
+            let offers = [
+                ("settings", "settings-cluster", "30s", "change-cluster"),
+                ("settings/quotas", "settings-quotas", "shop", "new-quota"),
+                ("settings/logs", "settings-cluster", "30s", "tab-logs"),
+                ("alerts", "rule-clock_apart", "On", "turn-clock_apart"),
+            ]
+            for (place, mark, text, hidden) in offers {
+                try await go(place)
+                try await shows(mark, text)
+                #expect(try await browser.text(hidden) == nil, "a viewer is offered `\(hidden)`")
+            }
+        }
+
+        private func go(_ place: String) async throws { _ = try await browser.run("location.hash = '#/\(place)'") }
+
+        /// Without a text it only has to be there.
+        private func shows(_ mark: String, _ text: String) async throws {
+            try await eventually("`\(mark)` says `\(text)`") { () async throws -> Bool in
+                guard let shown = try await browser.text(mark) else { return false }
+                return text.isEmpty || shown.contains(text)
+            }
+        }
+
+        private func holds(_ mark: String, _ value: String) async throws {
+            try await eventually("the field `\(mark)` holds `\(value)`") {
+                try await browser.run("document.querySelector('[data-test=\(mark)]')?.value").string == value
+            }
+        }
+
+        private func isForAll() async throws {
+            try await eventually("it can be used by all", within: .seconds(15)) { () async throws -> Bool in
+                let barriers = try await browser.barriers()
+                guard barriers.isEmpty else { throw TestFailure(barriers) }
+                return true
+            }
+        }
+    }
+}
