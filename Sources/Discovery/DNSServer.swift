@@ -46,6 +46,12 @@ public final class DNSServer: NameService, Sendable {
 
     public func searchDomains() async -> [String] { await upstream.searchDomains() }
 
+    public func lookups() -> NameLookups {
+        var lookups = upstream.lookups
+        lookups.questions = responder.questions
+        return lookups
+    }
+
     /// The port listened on, nil while stopped.
     public var port: Int? { state.withLock { $0.channels.first?.localAddress?.port } }
 

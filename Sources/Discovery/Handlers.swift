@@ -24,6 +24,9 @@ extension Upstream {
             edns: query.edns, overTCP: overTCP, limit: Responder.limit(query, overTCP: overTCP), client: client)
         let failure = Responder.refusal(query, packet, DNSRcode.serverFailure, channel.allocator)
         return ask(request, on: channel.eventLoop).map { answer in
+            // The lowest four bits of the flags are the rcode.
+            let flags: UInt16? = answer?.getInteger(at: 2, as: UInt16.self)
+            if (flags ?? DNSRcode.serverFailure) & 0xF != DNSRcode.noError { self.missed(request) }
             guard var answer else { return failure }
             answer.setInteger(query.id, at: 0)
             return answer
@@ -74,7 +77,10 @@ final class DatagramHandler: ChannelInboundHandler {
         }
     }
 
-    func channelReadComplete(context: ChannelHandlerContext) { context.flush() }
+    func channelReadComplete(context: ChannelHandlerContext) {
+        context.flush()
+        responder.count(&scratch)
+    }
 
     /// One client's unreachable address must not close the socket of all.
     func errorCaught(context: ChannelHandlerContext, error: any Error) {}
@@ -145,7 +151,10 @@ final class StreamHandler: ChannelInboundHandler {
         return framed
     }
 
-    func channelReadComplete(context: ChannelHandlerContext) { context.flush() }
+    func channelReadComplete(context: ChannelHandlerContext) {
+        context.flush()
+        responder.count(&scratch)
+    }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         if event is IdleStateHandler.IdleStateEvent { context.close(promise: nil) }

@@ -17,11 +17,14 @@ final class Responder: Sendable {
     static let optLength = 11
 
     private let table = Mutex<Table?>(nil)
+    private let asked = Atomic<Int64>(0)
 
     /// Arrays a channel keeps so that a query allocates nothing but its answer.
     struct Scratch {
         var name: [UInt8] = []
         var key: [UInt8] = []
+        /// Not counted yet: threads share nothing for a single question.
+        var questions: Int64 = 0
     }
 
     enum Outcome {
@@ -30,6 +33,14 @@ final class Responder: Sendable {
         /// A name of ours that stands for a host elsewhere: the upstream has to say what that has.
         case follow(DNSQuery, DNSName)
         case drop
+    }
+
+    var questions: Int64 { asked.load(ordering: .relaxed) }
+
+    /// Once for all that a channel has read at a time.
+    func count(_ scratch: inout Scratch) {
+        _ = asked.wrappingAdd(scratch.questions, ordering: .relaxed)
+        scratch.questions = 0
     }
 
     func publish(_ table: NameTable) {
@@ -52,6 +63,7 @@ final class Responder: Sendable {
             return .answer(Self.refusal(bare, packet, DNSRcode.formatError, allocator))
         case .query(let parsed): query = parsed
         }
+        scratch.questions &+= 1
         guard query.flags & DNSFlags.opcode == 0 else {
             return .answer(Self.refusal(query, packet, DNSRcode.notImplemented, allocator))
         }

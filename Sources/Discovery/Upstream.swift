@@ -67,6 +67,7 @@ final class Upstream: Sendable {
     private let state = Mutex(State())
     private let cache = Mutex(AnswerCache())
     private let shared = SharedQuestions()
+    private let record = Mutex(LookupRecord())
 
     init(path: String, limits: Limits = Limits()) {
         self.path = path
@@ -74,6 +75,20 @@ final class Upstream: Sendable {
     }
 
     var outstanding: Int { state.withLock { $0.outstanding } }
+
+    /// Without the number of questions, most of which never come here.
+    var lookups: NameLookups {
+        var lookups = record.withLock { $0.lookups(now: .now()) }
+        let servers: [SocketAddress] = state.withLock { $0.configuration.servers }
+        lookups.upstreams = servers.compactMap { $0.ipAddress }
+        return lookups
+    }
+
+    /// Nobody knows what was asked for.
+    func missed(_ request: Request) {
+        guard let client = request.client, let name = LookupRecord.bareName(request.question) else { return }
+        record.withLock { $0.missed(name, by: client, now: .now()) }
+    }
 
     /// Replaces what is known of who has servers of their own.
     func publish(_ clients: [NameClient]) {
@@ -85,6 +100,9 @@ final class Upstream: Sendable {
             guard let servers = client.servers else { continue }
             own[client.address.value] = (sockets(servers.overUDP), sockets(servers.overTCP))
         }
+        var apps: [UInt32: ObjectKey] = [:]
+        for client in clients { apps[client.address.value] = client.app }
+        record.withLock { $0.apps = apps }
         let named = Set(own.values.flatMap { $0.overUDP + $0.overTCP })
         state.withLock { state in
             for server in state.named.subtracting(named) { state.silent[server] = nil }
@@ -131,7 +149,10 @@ final class Upstream: Sendable {
         }
         let answer: EventLoopFuture<[UInt8]?>
         if own == nil {
-            answer = race(request, key, on: loop)
+            answer = race(request, key, on: loop).map { (bytes: [UInt8]?) -> [UInt8]? in
+                self.record.withLock { $0.asked(isAnswered: bytes != nil, now: .now()) }
+                return bytes
+            }
         } else {
             let same = SharedQuestions.Key(
                 question: key, flags: request.flags, overTCP: request.overTCP, limit: request.limit)

@@ -176,7 +176,23 @@ import Testing
         api.answered(status: 200, microseconds: 1_000)
         api.answered(status: 500, microseconds: 3_000)
         #expect(api.totals.meanMilliseconds(since: before) == 2)
-        #expect(Metric.ofNodes.last == .nodeAPI, "files keep the places of the others")
+        #expect(Metric.nodeAPI.slot == 9, "files keep the places of the others")
+    }
+
+    @Test func `the health of a node is what was counted since the last reading`() {
+        var now = NodeHealth(questions: 50, upstreamFailures: 5)
+        now.applies.add(.milliseconds(1))
+        now.applies.add(.milliseconds(3))
+        now.pulls.failed = 10
+        var values = MetricValues()
+        now.fill(&values, since: NodeHealth(questions: 30), milliseconds: 10_000)
+        #expect(values[.nodeApply] == 2 && values[.nodePull] == nil)
+        #expect(values[.nodeQuestions] == 2 && values[.nodeUpstreamFailures] == 0.5)
+        #expect(values[.nodePulls] == 0 && values[.nodePullFailures] == 1)
+        let entry = MetricTick.Entry(subject: .node, values: values, health: now)
+        let text = MetricText.text(MetricTick(time: 0, entries: [entry]), node: "a")
+        #expect(text.contains(#"hivemind_node_dns_questions_total{node="a"} 50"#), "\(text)")
+        #expect(Metric.ofNodes.count <= values.slots.scalarCount)
     }
 
     @Test func `values are measured at whole tens of seconds, whatever the clock does`() {

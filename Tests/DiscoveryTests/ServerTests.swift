@@ -51,11 +51,16 @@ func withServer(
     }
 
     @Test func `a bare name means what the source address says`() async throws {
-        try await withServer { _, port, _ in
+        try await withServer { server, port, _ in
             let own = try await exchange(question("db"), port: port, from: "127.0.0.20", on: group)
             #expect(own.addresses == ["10.211.0.2"])
             let stranger = try await exchange(question("db"), port: port, from: "127.0.0.21", on: group)
             #expect(stranger.rcode == DNSRcode.serverFailure)
+            _ = try await exchange(question("bd"), port: port, from: "127.0.0.20", on: group)
+            try await eventually("all questions are counted") { server.lookups().questions >= 3 }
+            let lookups = server.lookups()
+            #expect(lookups.failuresInRow >= 2 && lookups.upstreams.isEmpty)
+            #expect(lookups.misses == [NameLookups.Miss(app: ObjectKey(name: "shop"), name: "bd")])
         }
     }
 

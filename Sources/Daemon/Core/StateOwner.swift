@@ -46,6 +46,8 @@ final class StateOwner: @unchecked Sendable {
         var halted: String?
         /// The disk of the state is full.
         var isOutOfSpace = false
+        /// Batches of entries.
+        var applies = WorkTotals()
     }
 
     /// Entries of one transaction.
@@ -180,7 +182,9 @@ final class StateOwner: @unchecked Sendable {
         while !held.isEmpty {
             let batch = Array(held.prefix(StateMachine.batch(of: held, max: Self.batchEntriesMax)))
             do {
+                let start = ContinuousClock.now
                 try step(.committed(batch), sinks)
+                shared.withLock { $0.applies.add(ContinuousClock.now - start) }
             } catch let error as StateMachine.NoSpace {
                 // Nothing of the batch is in the state. Reads go on; the entries wait until there is room.
                 retryAt = Clock.monotonic() + Self.retryMilliseconds

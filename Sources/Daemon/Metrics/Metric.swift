@@ -22,6 +22,12 @@ enum Metric: String, CaseIterable, Codable, Sendable {
     case nodeLogSync = "hivemind_node_log_sync_milliseconds"
     case nodeTasks = "hivemind_node_tasks"
     case nodeAPI = "hivemind_node_api_milliseconds"
+    case nodeApply = "hivemind_node_apply_milliseconds"
+    case nodeQuestions = "hivemind_node_dns_questions_per_second"
+    case nodeUpstreamFailures = "hivemind_node_dns_upstream_failures_per_second"
+    case nodePulls = "hivemind_node_registry_pulls_per_second"
+    case nodePullFailures = "hivemind_node_registry_failures_per_second"
+    case nodePull = "hivemind_node_registry_pull_milliseconds"
     case routeRequests = "hivemind_route_requests_per_second"
     case routeForwarded = "hivemind_route_forwarded_per_second"
     case routeErrors = "hivemind_route_errors_per_second"
@@ -30,14 +36,15 @@ enum Metric: String, CaseIterable, Codable, Sendable {
     case portRefused = "hivemind_port_refused_per_second"
 
     /// The places of values in a record. Files keep them: new ones go to the end, none is taken away. What changes all the time
-    /// comes first, as that takes fewer bytes.
+    /// comes first, as that takes fewer bytes. A record has 16 places, and nodes use them all.
     static let ofTasks: [Metric] = [
         .taskCPU, .taskMemory, .taskReceived, .taskSent, .taskRead, .taskWritten, .taskProcesses, .taskMemoryMost,
         .taskMemoryLimit, .taskRestarts,
     ]
     static let ofNodes: [Metric] = [
         .nodeCPU, .nodeMemory, .nodeLoad, .nodeLogSync, .nodeDiskUsed, .nodeTasks, .nodeMemoryMost, .nodeMemoryTotal,
-        .nodeDiskTotal, .nodeAPI,
+        .nodeDiskTotal, .nodeAPI, .nodeApply, .nodeQuestions, .nodeUpstreamFailures, .nodePulls, .nodePullFailures,
+        .nodePull,
     ]
     static let ofRoutes: [Metric] = [.routeRequests, .routeForwarded, .routeResponse, .routeErrors]
     static let ofPorts: [Metric] = [.portConnections, .portRefused]
@@ -51,7 +58,8 @@ enum Metric: String, CaseIterable, Codable, Sendable {
             .taskWritten, .taskProcesses, .taskRestarts:
             .task
         case .nodeCPU, .nodeMemory, .nodeMemoryMost, .nodeMemoryTotal, .nodeDiskUsed, .nodeDiskTotal, .nodeLoad,
-            .nodeLogSync, .nodeTasks, .nodeAPI:
+            .nodeLogSync, .nodeTasks, .nodeAPI, .nodeApply, .nodeQuestions, .nodeUpstreamFailures, .nodePulls,
+            .nodePullFailures, .nodePull:
             .node
         case .routeRequests, .routeForwarded, .routeErrors, .routeResponse: .route
         case .portConnections, .portRefused: .port
@@ -93,7 +101,8 @@ enum Metric: String, CaseIterable, Codable, Sendable {
             MetricPrecision(scale: 100, bits: 9)
         case .routeResponse: MetricPrecision(bits: 6)
         case .nodeLoad: MetricPrecision(scale: 100, bits: 9)
-        case .nodeLogSync, .nodeAPI: MetricPrecision(scale: 1000, bits: 6)
+        case .nodeQuestions, .nodeUpstreamFailures, .nodePulls, .nodePullFailures: MetricPrecision(scale: 1000, bits: 9)
+        case .nodeLogSync, .nodeAPI, .nodeApply, .nodePull: MetricPrecision(scale: 1000, bits: 6)
         case .taskMemoryLimit, .taskProcesses, .taskRestarts, .nodeMemoryTotal, .nodeDiskTotal, .nodeTasks:
             MetricPrecision()
         }
@@ -121,6 +130,12 @@ enum Metric: String, CaseIterable, Codable, Sendable {
         case .nodeLogSync: "How long the log's disk takes to sync: 99 of 100 took less, over the last minute."
         case .nodeTasks: "Tasks that run on the node."
         case .nodeAPI: "How long the node's API takes to answer, on average."
+        case .nodeApply: "How long the node takes to apply a batch of entries of the log, on average."
+        case .nodeQuestions: "Questions to the node's name server."
+        case .nodeUpstreamFailures: "Questions to which none of the machine's name servers said anything."
+        case .nodePulls: "Images that the node has fetched, from registries or other nodes."
+        case .nodePullFailures: "Images that the node could not find or fetch."
+        case .nodePull: "How long the node takes to fetch and unpack an image, on average."
         case .routeRequests: "Requests of a web route that come to the node."
         case .routeForwarded: "Requests of a web route that go on to its app: without redirects and refusals."
         case .routeErrors: "Answers of a web route with a status of 500 or above."

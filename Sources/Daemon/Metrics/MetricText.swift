@@ -32,6 +32,15 @@ enum MetricText {
             ("hivemind_port_refused_total", "Connections to a published port that were refused.", \.refused),
         ]
     }
+    /// Of the node, since the daemon began.
+    private static var nodeCounts: [(name: String, metric: Metric, value: KeyPath<NodeHealth, Int64>)] {
+        [
+            ("hivemind_node_dns_questions_total", .nodeQuestions, \.questions),
+            ("hivemind_node_dns_upstream_failures_total", .nodeUpstreamFailures, \.upstreamFailures),
+            ("hivemind_node_registry_pulls_total", .nodePulls, \.pulls.done),
+            ("hivemind_node_registry_failures_total", .nodePullFailures, \.pulls.failed),
+        ]
+    }
     private static let milliseconds = "_milliseconds"
 
     static func text(_ tick: MetricTick, node: String) -> String {
@@ -74,6 +83,13 @@ enum MetricText {
                 count.name, count.help,
                 tick.entries.compactMap { entry in
                     entry.connections.map { (entry.subject.labels(node: node), Double($0[keyPath: count.value])) }
+                }, type: "counter", &text)
+        }
+        for count in nodeCounts {
+            family(
+                count.name, count.metric.help,
+                tick.entries.compactMap { entry in
+                    entry.health.map { (entry.subject.labels(node: node), Double($0[keyPath: count.value])) }
                 }, type: "counter", &text)
         }
         return text

@@ -70,6 +70,8 @@ struct MetricTick: Sendable {
         var traffic: WebTraffic?
         /// The same of a port.
         var connections: PortTraffic?
+        /// The same of the node.
+        var health: NodeHealth?
     }
 
     /// Seconds since 1970 at which the interval began.

@@ -83,6 +83,8 @@ final class LastingNames: NameService {
 
     func searchDomains() async -> [String] { await server.searchDomains() }
 
+    func lookups() -> NameLookups { server.lookups() }
+
     /// From here on a stand-in answers.
     func stop() async {
         await server.stop()

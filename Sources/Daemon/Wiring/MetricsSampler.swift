@@ -9,6 +9,8 @@ internal import Store
 /// A runtime that tells at once what its tasks have used so far.
 protocol TaskCounting: Sendable {
     func readings() async -> [TaskReading]
+    /// Of images.
+    var pullTotals: WorkTotals { get }
 }
 
 extension ContainerdRuntime: TaskCounting {
@@ -25,6 +27,8 @@ extension ContainerdRuntime: TaskCounting {
 }
 
 extension SimulatedRuntime: TaskCounting {
+    nonisolated var pullTotals: WorkTotals { WorkTotals() }
+
     func readings() async -> [TaskReading] {
         let now = Clock.monotonic() * 1_000_000
         return ((try? await usage(of: nil, over: .zero)) ?? []).map { usage in
@@ -44,6 +48,7 @@ struct MetricsSampler: Service {
     let core: CoreOwner
     let runtime: any TaskCounting
     let networking: any Networking
+    let names: any NameService
     let api: APIMetrics
     let store: MetricStore
 
@@ -64,6 +69,7 @@ struct MetricsSampler: Service {
             _ = rates.add(await runtime.readings(), now: Self.nanoseconds())
             var (machine, at) = (MachineReading.now(), Clock.monotonic())
             var answered = api.totals
+            var counted = health()
             while !Task.isCancelled {
                 let pause = MeasuringTime.pause(now: Clock.now().milliseconds)
                 do { try await Task.sleep(for: .milliseconds(pause)) } catch { return }
@@ -77,7 +83,10 @@ struct MetricsSampler: Service {
                     tasks: readings.count { known.tasks[$0.task] != nil })
                 let answeredNow = api.totals
                 own[.nodeAPI] = answeredNow.meanMilliseconds(since: answered)
-                var entries = [MetricTick.Entry(subject: .node, values: own)]
+                let countedNow = health()
+                countedNow.fill(&own, since: counted, milliseconds: now - at)
+                counted = countedNow
+                var entries = [MetricTick.Entry(subject: .node, values: own, health: countedNow)]
                 (machine, at, answered) = (machineNow, now, answeredNow)
                 let values = rates.add(readings, now: begin)
                 for reading in readings {
@@ -106,6 +115,13 @@ struct MetricsSampler: Service {
                 await Thread.value { [store] in store.append(tick, now: time.milliseconds / 1000) }
             }
         }
+    }
+
+    private func health() -> NodeHealth {
+        let lookups = names.lookups()
+        return NodeHealth(
+            applies: core.stateOwner.status.applies, pulls: runtime.pullTotals, questions: lookups.questions,
+            upstreamFailures: lookups.upstreamFailures)
     }
 
     private func refresh(_ known: inout Known) async {

@@ -131,7 +131,7 @@ struct Services {
             services.append(
                 MetricsSampler(
                     own: identity.id, state: state, core: core, runtime: runtime, networking: effects.networking,
-                    api: metrics, store: history))
+                    names: effects.names, api: metrics, store: history))
         }
         services += containerServices(backend, metrics, identities)
         if let runtime = effects.runtime as? any DeviceFinding {

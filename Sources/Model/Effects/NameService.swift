@@ -7,6 +7,12 @@ public protocol NameService: Sendable {
 
     /// Where this machine looks for short names: containers do so, too, after their own names.
     func searchDomains() async -> [String]
+
+    func lookups() -> NameLookups
+}
+
+extension NameService {
+    public func lookups() -> NameLookups { NameLookups() }
 }
 
 /// All names of the cluster as one value, made by a pure function of the applied state.

@@ -260,6 +260,8 @@ public final class ContainerdRuntime: Runtime {
 
     public func pushes() async -> [PullProgress] { images.departures.pulls }
 
+    public var pullTotals: WorkTotals { images.pullTotals }
+
     public func pulls() async -> [PullProgress] { images.arrivals.pulls }
 
     public func held(image reference: String) async throws -> HeldImage? { try await images.held(image: reference) }

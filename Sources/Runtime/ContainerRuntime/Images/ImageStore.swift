@@ -30,6 +30,7 @@ public final class ImageStore: Sendable {
     let platform = Platform.current
     private let resolveDeadline: Duration
     private let flights = SingleFlight()
+    private let pulled = Mutex(WorkTotals())
     /// By target digest; content never changes under a digest, only whether it is there.
     private let details = Mutex<[String: Details]>([:])
     /// Of images that are not here, by the digest they were asked for.
@@ -56,6 +57,9 @@ public final class ImageStore: Sendable {
         self.elsewhere = elsewhere
         self.log = log
     }
+
+    /// A tag whose meaning cannot be found out counts as a failure, too.
+    var pullTotals: WorkTotals { pulled.withLock { $0 } }
 
     /// What a reference means now: `ImageMeaning` decides. The registry has `resolveDeadline` to say it.
     public func resolve(image text: String) async throws -> ResolvedImage {
@@ -85,6 +89,7 @@ public final class ImageStore: Sendable {
                 ) { try await registry.digest(of: reference) })
         } catch let error as ImageError {
             do { return try meaning.resolved(without: error) } catch {
+                pulled.withLock { $0.failed += 1 }
                 throw await naming(otherTagsOf: reference, in: error)
             }
         }
@@ -115,10 +120,17 @@ public final class ImageStore: Sendable {
         try await flights.run("\(reference) \(digest)") { [self] in
             let turn = arrivals.begin(text, digest: digest, now: ContainerdRuntime.now())
             defer { arrivals.end(turn) }
-            try await withDeadline(
-                .seconds(1800),
-                ImageError(.deadlineExceeded, "pulling \(reference) took longer than 30 minutes", isTransient: true)
-            ) { try await self.fetch(reference, digest: digest, turn: turn) }
+            let start = ContinuousClock.now
+            do {
+                try await withDeadline(
+                    .seconds(1800),
+                    ImageError(.deadlineExceeded, "pulling \(reference) took longer than 30 minutes", isTransient: true)
+                ) { try await self.fetch(reference, digest: digest, turn: turn) }
+            } catch {
+                if !Task.isCancelled { pulled.withLock { $0.failed += 1 } }
+                throw error
+            }
+            pulled.withLock { $0.add(ContinuousClock.now - start) }
         }
     }
 

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+import Model
+import NIOCore
+import Testing
+
+@testable import Discovery
+
+@Suite struct LookupRecordTests {
+    private let now = NIODeadline.uptimeNanoseconds(1)
+
+    @Test func `few names of an app are kept, few of all, and none for long`() {
+        var record = LookupRecord()
+        for client in UInt32(0)..<100 { record.apps[client] = ObjectKey(name: "app\(client)") }
+        for number in 0..<100 { record.missed("n\(number)", by: 0, now: now) }
+        #expect(record.lookups(now: now).misses.count == LookupRecord.missesOfAppMax)
+        for number in UInt32(0)..<1_000 { record.missed("n\(number)", by: number % 100, now: now) }
+        #expect(record.lookups(now: now).misses.count == LookupRecord.missesMax)
+        #expect(record.lookups(now: now + TimeAmount.minutes(11)).misses.isEmpty)
+    }
+
+    @Test func `one answer ends a row of failures`() {
+        var record = LookupRecord()
+        for isAnswered in [false, false, true, false] { record.asked(isAnswered: isAnswered, now: now) }
+        let lookups = record.lookups(now: now)
+        #expect(lookups.upstreamFailures == 3 && lookups.failuresInRow == 1)
+        #expect(record.lookups(now: now + TimeAmount.minutes(11)).failuresInRow == 0)
+    }
+
+    @Test func `only a plain name without a point is kept`() {
+        #expect(LookupRecord.bareName([2, 68, 66, 0, 0, 1, 0, 1]) == "db")
+        #expect(LookupRecord.bareName([1, 97, 1, 98, 0, 0, 1, 0, 1]) == nil)
+        #expect(LookupRecord.bareName([1, 27, 0, 0, 1, 0, 1]) == nil)
+    }
+}
