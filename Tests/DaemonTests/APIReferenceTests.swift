@@ -18,6 +18,12 @@ import Testing
         static func < (left: Self, right: Self) -> Bool { left.description < right.description }
     }
 
+    @Test func `the reference has every metric of the history`() throws {
+        let text = try Repository.text("docs/reference/api.md")
+        let missing: [String] = Metric.allCases.map(\.rawValue).filter { !text.contains("| `\($0)`") }
+        #expect(missing.isEmpty)
+    }
+
     @Test func `the reference has every route with who may use it, each once, and no others`() throws {
         let line = /\| `((?:GET|PUT|POST|PATCH|DELETE) [^`]+)` \| ([a-z]+) \|/
         let documented = try Repository.text("docs/reference/api.md").split(separator: "\n").compactMap { text in

@@ -88,6 +88,13 @@ extension BlackBox {
                     let text = try await daemon.api("GET", "/metrics").body
                     return text.contains(#"hivemind_port_connections_total{node="names","#) ? text : nil
                 }
+                let reference = try Repository.text("docs/reference/api.md")
+                for line in metrics.split(separator: "\n") where line.hasPrefix("# TYPE ") {
+                    let name = line.split(separator: " ")[2]
+                    let isNamed: Bool = reference.contains("`\(name)` |")
+                    #expect(isNamed, "the reference lacks \(name)")
+                }
+                #expect(metrics.contains("hivemind_node_registry_pulls_total{"))
                 if Host.program("promtool") != nil {
                     let judged = try await Shell.run(["promtool", "check", "metrics"], input: metrics)
                     #expect(judged.succeeded && judged.stdout.isEmpty && judged.stderr.isEmpty, "\(judged)")
