@@ -30,6 +30,8 @@ public struct Reason: Hashable, Codable, Sendable, CustomStringConvertible {
         case addressExhausted = "address_exhausted"
         case portInUse = "port_in_use"
         case networkFailed = "network_failed"
+        case nameNotFound = "name_not_found"
+        case clockApart = "clock_apart"
         case noNode = "no_node"
         case nodeLost = "node_lost"
         case nodeDown = "node_down"

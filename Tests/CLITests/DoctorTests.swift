@@ -9,7 +9,7 @@ import Testing
     private func daemon(
         conditions: [String] = [], limits: [String] = [], node: NodeView = Sample.node, free: Int64 = 50,
         app: AppView = Sample.app(),
-        paths: [NetworkDoctorView.Path] = []
+        paths: [NetworkDoctorView.Path] = [], alerts: [AlertView] = []
     ) -> FakeDaemon {
         let status = StatusView(
             node: "alpha", role: "voter", term: 1, appliedIndex: 7, leader: "alpha", version: "1",
@@ -27,7 +27,17 @@ import Testing
         .on("GET /v1/network/doctor", .ok(NetworkDoctorView(paths: paths, silent: [])))
         .on("GET /v1/system/df", .ok(NodesList(items: [disk], index: 7)))
         .on("GET /v1/security/certificates", .problem(Problem(.conflict, "no authority is the cluster's own")))
+        .on("GET /v1/alerts", .ok(ItemList(items: alerts, index: 7)))
         .on("GET /v1/apps", .ok(Sample.list(app)))
+    }
+
+    @Test func `a clock that is apart has a line`() async {
+        let alert = AlertView(
+            id: "clock_apart/beta", rule: "clock_apart", kind: "node", namespace: nil, name: "beta",
+            message: "3.0 s behind", hint: "timedatectl", since: Timestamp(milliseconds: 0), endedAt: nil, ackedBy: nil,
+            silencedUntil: nil)
+        let result = await hivemind("doctor", daemon: daemon(alerts: [alert]))
+        #expect(result.status == 1 && result.out.contains("behind") && result.out.contains("timedatectl"), "\(result)")
     }
 
     @Test func `a healthy cluster gets one line and 0`() async {

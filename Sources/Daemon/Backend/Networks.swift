@@ -79,7 +79,7 @@ extension NodeBackend {
     }
 
     /// Nodes asked for one answer, at most.
-    private static let nodesAsked = 20
+    static let nodesAsked = 20
 
     /// Looks twice and reports what was wrong both times: while a task starts or ends, state and kernel differ for a
     /// moment.

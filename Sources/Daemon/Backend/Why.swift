@@ -81,6 +81,7 @@ extension NodeBackend {
         for (node, name) in homes.sorted(by: { $0.value < $1.value }) {
             items += (obstacles[node] ?? []).map { WhyView.Item(about: "node \(name)", reason: $0) }
         }
+        items += try await namesAndClocks(of: Set(homes.keys), app: key)
         items += WhyApp.taken(publisher.refusedPorts, of: app, on: identity.name)
         for (node, ports) in await portsTakenElsewhere(among: WhyApp.published(app)) {
             items += WhyApp.taken(ports, of: app, on: node)
@@ -110,6 +111,31 @@ extension NodeBackend {
             answer += "; release \(rollout.release) failed, and the one before it runs"
         }
         return WhyView(kind: "app", name: key.name, answer: answer, items: items)
+    }
+
+    /// A node that does not answer is left out.
+    /// - Parameter app: whose questions for names are looked at.
+    private func namesAndClocks(of wanted: Set<NodeID>, app: ObjectKey?) async throws -> [WhyView.Item] {
+        let nodes: [NodeRow] = try await state.read { try $0.nodes() }.filter { wanted.contains($0.id) }
+        let alerts: [Alert] = try await state.read { try $0.alerts() }.filter { $0.endedAt == nil }.map(\.alert)
+        var lookups: [NodeID: NameLookups] = [identity.id: effects.names.lookups()]
+        let ready: [NodeID] = nodes.filter { $0.liveness == .ready }.map(\.id)
+        let asked = Set(ready.prefix(Self.nodesAsked))
+        for (node, result) in try await calls.askOthers(.lookups, among: asked, deadline: .seconds(1)) {
+            if case .success(let answer) = result { lookups[node.id] = answer.lookups }
+        }
+        var items: [WhyView.Item] = []
+        var missed: Set<String> = []
+        for node in nodes.sorted(by: { $0.name < $1.name }) {
+            if let item = WhyNodes.clock(of: node.name, alerts) { items.append(item) }
+            guard let found = lookups[node.id] else { continue }
+            if let item = WhyNodes.upstream(of: node.name, found) { items.append(item) }
+            for miss in found.misses where miss.app == app { missed.insert(miss.name) }
+        }
+        guard let app, !missed.isEmpty else { return items }
+        let rows: [ServiceRow] = try await state.read { try $0.services() }
+        let services = rows.filter { !$0.removed }.map { WhyNodes.Named(app: $0.app, service: $0.name) }
+        return items + missed.sorted().compactMap { WhyNodes.missed($0, by: app, among: services) }
     }
 
     /// What a task wrote at its end; nil where that is not kept, or its node does not tell.
@@ -164,6 +190,7 @@ extension NodeBackend {
         items += (await obstacles(of: [node.id])[node.id] ?? []).map {
             WhyView.Item(about: "traffic on node \(node.name)", reason: $0)
         }
+        items += try await namesAndClocks(of: [node.id], app: row?.app)
         return WhyView(kind: "task", name: task.id.raw, answer: answer, items: items)
     }
 
@@ -183,6 +210,7 @@ extension NodeBackend {
             WhyView.Item(about: "traffic on node \(node.name)", reason: $0)
         }
         items += gone.map { Self.item($0, on: node.name) }
+        items += try await namesAndClocks(of: [node.id], app: nil)
         guard node.availability == .drained else {
             return WhyView(kind: "node", name: node.name, answer: answer, items: items)
         }

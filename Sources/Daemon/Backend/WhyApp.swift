@@ -12,7 +12,7 @@ enum WhyApp {
     private static let electionMilliseconds: Int64 = 1_000
 
     /// What the commands that are named end with.
-    private static func context(of key: ObjectKey) -> String {
+    static func context(of key: ObjectKey) -> String {
         key.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(key.namespace)"
     }
 

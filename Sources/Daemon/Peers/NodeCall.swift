@@ -81,6 +81,8 @@ enum NodeCall: Codable, Sendable {
     case copyLogs(LogCopyCall)
     /// As `selectLogs`, of what is kept there for a node that is away.
     case copiedLogs(CopiedLogsCall)
+    /// What its name server was asked in vain.
+    case lookups
 }
 
 /// How a machine that wants to join is tried. It does its part at the same time.
@@ -180,4 +182,5 @@ struct NodeAnswer: Codable, Sendable {
     var lacking: [TaskID]?
     /// Of `copiedLogs`: the time of the last line.
     var copiedUntil: Timestamp?
+    var lookups: NameLookups?
 }

@@ -20,6 +20,7 @@ final class NodeCalls: Sendable {
 
     let logs: LocalLogs
     private let networking: any Networking
+    private let names: any NameService
     private let networkRepair: NetworkRepair
     private let webObstacles: WebObstacles
     private let volumes: any VolumeDriver
@@ -36,13 +37,14 @@ final class NodeCalls: Sendable {
     private let logTargets = Mutex<LogTargetDesk?>(nil)
 
     init(
-        logs: LocalLogs, networking: any Networking, networkRepair: NetworkRepair,
+        logs: LocalLogs, networking: any Networking, names: any NameService, networkRepair: NetworkRepair,
         webObstacles: WebObstacles, volumes: any VolumeDriver, files: ClusterFiles, metrics: MetricStore,
         copies: LogCopies, log: Logger
     ) {
         self.logs = logs
         jobProgress = LocalJobProgress(logs: logs)
         self.networking = networking
+        self.names = names
         self.networkRepair = networkRepair
         self.webObstacles = webObstacles
         self.volumes = volumes
@@ -409,6 +411,7 @@ final class NodeCalls: Sendable {
         case .knock(let call): return NodeAnswer(knock: try await knock(call))
         case .volumes(let call): return NodeAnswer(volumes: try await ownVolumes(call))
         case .obstacles: return NodeAnswer(obstacles: networkRepair.obstacles)
+        case .lookups: return NodeAnswer(lookups: names.lookups())
         case .hiddenDevices:
             let reason = await (logs.runtime as? any DeviceFinding)?.hiddenDevices()
             return NodeAnswer(obstacles: reason.map { [$0] })

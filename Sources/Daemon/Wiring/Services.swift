@@ -60,7 +60,7 @@ struct Services {
         let copies = LogCopies(dataDirectory: configuration.dataDirectory)
         let calls = NodeCalls(
             logs: LocalLogs(own: identity.id, state: state, runtime: effects.runtime, requests: requests),
-            networking: effects.networking,
+            networking: effects.networking, names: effects.names,
             networkRepair: networkRepair, webObstacles: webObstacles, volumes: effects.volumes, files: files,
             metrics: history, copies: copies,
             log: log)

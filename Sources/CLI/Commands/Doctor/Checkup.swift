@@ -29,8 +29,9 @@ struct Checkup: Sendable {
         async let network = part("network", network)
         async let disks = part("disks", disks)
         async let certificates = part("certificates", certificates)
+        async let clocks = part("clocks", clocks)
         async let apps = part("apps", apps)
-        let rest = await [nodes, network, disks, certificates, apps].flatMap(\.self)
+        let rest = await [nodes, network, disks, certificates, clocks, apps].flatMap(\.self)
         // A node tells of itself what the others say of it, too.
         var seen: Set<String> = []
         let limits = status.value.runtime.isReady ? status.value.runtime.conditions : []
@@ -131,6 +132,13 @@ struct Checkup: Sendable {
                 about: "node `\(certificate.node)`",
                 problem: days < 0 ? "its certificate has expired" : "its certificate ends in \(days) days",
                 remedy: "hivemind security certs renew \(certificate.node)")
+        }
+    }
+
+    private func clocks() async throws -> [Finding] {
+        let alerts: Answer<ItemList<AlertView>> = try await client.get("/v1/alerts")
+        return alerts.value.items.filter { $0.rule == AlertRule.clockApart.rawValue && $0.endedAt == nil }.map {
+            Finding(about: "node `\($0.name)`", problem: $0.message, remedy: $0.hint)
         }
     }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Model
 
 /// What was probably meant by a key that does not exist: another word, or another place.
 enum UnknownKey {

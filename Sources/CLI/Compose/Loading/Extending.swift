@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Model
 
 extension ModelLoader {
     /// Services that extend one another, and files that include one another.

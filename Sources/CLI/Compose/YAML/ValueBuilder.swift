@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Model
 import Yams
 
 /// Makes values of Yams' nodes: anchors and `<<` are put in, variables replaced, lines kept.
