@@ -19,6 +19,25 @@ import Testing
         return fixture
     }
 
+    @Test func `the timeline tells what is new about a certificate, once`() throws {
+        let fixture = try Self.fixture()
+        try fixture.apply(Self.route("a.example", "web"))
+        var row = WebCertificateRow(name: "a.example", source: .local, sealed: "AA==", triedAt: fixture.now)
+        try fixture.apply(.putWebCertificate(row))
+        row.fault = "too many"
+        for faults in 1...2 {
+            row.faults = faults
+            try fixture.apply(.putWebCertificate(row))
+        }
+        for sealed in ["AQ==", "Ag==", "Ag=="] {
+            row = WebCertificateRow(name: "a.example", source: .acme, sealed: sealed, triedAt: fixture.now)
+            try fixture.apply(.putWebCertificate(row))
+        }
+        let lines = try fixture.state.read { try $0.timeline(TimelineFilter(namespace: "default", app: "web")) }
+        let told: [String] = lines.filter { $0.kind == "certificate" }.sorted { $0.index < $1.index }.map(\.what)
+        #expect(told == ["issued", "refused", "issued", "renewed"])
+    }
+
     @Test func `a domain leads to an app that is there, stays with its namespace, and goes with the app`() throws {
         let fixture = try Self.fixture()
         #expect(try fixture.apply(Self.route("a.example", "web")).outcome == .done(.created))

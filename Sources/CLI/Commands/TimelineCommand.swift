@@ -105,7 +105,7 @@ enum TimelineText {
     private static func paint(_ item: TimelineView) -> Paint {
         if item.actor != nil { return .plain }
         switch item.what {
-        case "released", "ready", "completed", "canary_well", "prepared", "switched": return .good
+        case "released", "ready", "completed", "canary_well", "prepared", "switched", "issued", "renewed": return .good
         case "cancelled": return .dim
         default: return .bad
         }

@@ -64,11 +64,16 @@ extension Applier {
     func changeCertificates(_ change: CertificateChange) throws -> Applied.Outcome {
         switch change {
         case .record(let node, let shown):
-            guard try db.row("SELECT id FROM nodes WHERE id = ?", [node.raw]) != nil else {
+            guard let name = try db.row("SELECT name FROM nodes WHERE id = ?", [node.raw])?.text("name") else {
                 return .refused(Self.noNode(node))
             }
             let known = try db.row("SELECT * FROM certificates WHERE node = ?", [node.raw]).map(CertificateRow.init)
             guard known?.shown != shown else { return .done(.unchanged) }
+            if let known, known.shown.serial != shown.serial {
+                try happened(
+                    .node, ObjectKey(namespace: "", name: name), "renewed",
+                    detail: "its certificate, until \(shown.notAfter)")
+            }
             // What was asked for is done with when another serial is shown.
             let renew = known?.renewSerial == shown.serial ? known?.renewSerial : nil
             try db.run(

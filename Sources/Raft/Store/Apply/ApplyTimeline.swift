@@ -42,6 +42,35 @@ extension Applier {
             detail: detail.map { String($0.prefix(500)) }, times: 1)
     }
 
+    /// Notes what is new about a certificate, before it is written down. The same refusal again is no news.
+    func noteCertificate(_ row: WebCertificateRow) throws {
+        guard row.source == .local || row.source == .acme || row.source == .account else { return }
+        let old = try db.row("SELECT * FROM web_certificates WHERE name = ?", [row.name])
+        let sealed: String? = old?.optionalText("sealed")
+        let what: String
+        var detail: String
+        if row.source != .account, row.sealed != nil, row.sealed != sealed {
+            what = sealed != nil && old?.text("source") == row.source.rawValue ? "renewed" : "issued"
+            detail = row.source == .acme ? "by the public authority" : "by the cluster's own authority"
+            if let end = row.endsAt { detail += ", until \(end)" }
+        } else if let fault = row.fault, fault != old?.optionalText("fault") {
+            what = "refused"
+            detail = String(fault.prefix(500))
+        } else {
+            return
+        }
+        let route = try db.row(
+            """
+            SELECT namespace, nullif(json_extract(spec, '$.app'), '') AS target FROM web_routes WHERE domain = ?
+            ORDER BY namespace, target LIMIT 1
+            """, [row.name])
+        happenings += 1
+        try insert(
+            sub: happenings - 1, at: now, kind: "certificate", namespace: route?.text("namespace") ?? "",
+            name: row.name,
+            app: route?.optionalText("target"), actor: nil, what: what, detail: detail, times: 1)
+    }
+
     private func insert(
         sub: Int, at: Timestamp, kind: String, namespace: String, name: String, app: String?, actor: String?,
         what: String, detail: String?, times: Int

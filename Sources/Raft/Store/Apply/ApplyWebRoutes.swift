@@ -174,6 +174,7 @@ extension Applier {
             try db.run("DELETE FROM web_certificate_times WHERE name = ?", [row.name])
             return .done(isChange ? .changed : .unchanged)
         }
+        try noteCertificate(row)
         try db.run(
             """
             INSERT INTO web_certificates VALUES (?, ?, ?, ?, ?, ?, ?, ?)
