@@ -44,6 +44,25 @@ import Testing
             log: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
     }
 
+    @Test func `what was asked without a token is renewed after a day`() async throws {
+        try await Self.withHub { moody, hub, directory in
+            let reader = try Self.reader(hub, directory.file("own"))
+            let main = reader.question("a/m", revision: "main")
+            var answer = try await reader.find(main, takesOld: true).answer
+            let later = answer.at + HubRenewer.ageMilliseconds
+            #expect(HubRenewer.due([answer], now: answer.at).isEmpty)
+            #expect(HubRenewer.due([answer], now: later) == [main.hub])
+            answer.question.token = "00"
+            #expect(HubRenewer.due([answer], now: later).isEmpty)
+
+            let next = String(repeating: "d1", count: 20)
+            moody.commit.withLock { $0 = next }
+            await HubRenewer(catalogue: reader.catalogue, log: reader.log).renew(main.hub)
+            let kept = await reader.catalogue.find(main)
+            #expect(kept?.model?.commit == next)
+        }
+    }
+
     @Test func `a silent hub is answered for, with the time it spoke last`() async throws {
         try await Self.withHub { moody, hub, directory in
             let reader = try Self.reader(hub, directory.file("own"))

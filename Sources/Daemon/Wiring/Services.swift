@@ -117,6 +117,7 @@ struct Services {
             WeightsKeeper(
                 node: identity.id, core: core, state: state, seal: seal, calls: calls, volumes: effects.volumes,
                 desk: calls.weights, log: log),
+            HubRenewer(catalogue: HubCatalogue(beside: state), log: log),
             WebPublisher(
                 node: identity.id, core: core, state: state, networking: effects.networking, seal: seal,
                 obstacles: webObstacles, log: log),

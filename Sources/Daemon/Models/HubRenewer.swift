@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Logging
+internal import Model
+internal import ServiceLifecycle
+
+/// Asks hubs again, once a day, what this node has kept of them. A node that has kept nothing asks nobody.
+struct HubRenewer: Service {
+    static let ageMilliseconds: Int64 = 86_400_000
+    private static let interval = Duration.seconds(3_600)
+
+    let catalogue: HubCatalogue
+    let log: Logger
+
+    func run() async throws {
+        await cancelWhenGracefulShutdown {
+            var tried: [String: Timestamp] = [:]
+            while true {
+                do { try await Task.sleep(for: Self.interval) } catch { return }
+                let now = Clock.now()
+                tried = tried.filter { now - $0.value < Self.ageMilliseconds }
+                let kept = await catalogue.all()
+                for hub in Self.due(kept, now: now) where tried[hub] == nil {
+                    tried[hub] = now
+                    await renew(hub)
+                }
+            }
+        }
+    }
+
+    /// Hubs with an answer that is a day old. Tokens are not kept: what was asked with one is left to its owner.
+    static func due(_ answers: [HubCatalogue.Answer], now: Timestamp) -> [String] {
+        let old = answers.filter { $0.question.token == nil && now - $0.at >= ageMilliseconds }
+        return Set(old.map(\.question.hub)).sorted()
+    }
+
+    func renew(_ hub: String) async {
+        do {
+            let reader = HubReader(
+                hub: try HubAddress(hub), token: nil, client: .shared, catalogue: catalogue, others: { _ in [] },
+                log: log)
+            let views = try await reader.refresh(nil)
+            guard let reason = views.compactMap(\.reason).first else { return }
+            log.info("not all answers of a hub are renewed", metadata: ["hub": "\(hub)", "why": "\(reason.message)"])
+        } catch {
+            log.warning("the answers of a hub are not renewed", metadata: ["hub": "\(hub)", "why": "\(error)"])
+        }
+    }
+}
