@@ -78,7 +78,8 @@ let package = Package(
     ],
     targets: [
         // Values and pure rooms.
-        .target(name: "Model", exclude: ["Programs", "Threads"], swiftSettings: strict + quick),
+        .target(name: "Model", exclude: ["Programs", "Spelling", "Threads"], swiftSettings: strict + quick),
+        .target(name: "Spelling", path: "Sources/Model/Spelling", swiftSettings: strict),
         .target(name: "Threads", path: "Sources/Model/Threads", swiftSettings: strict),
         .target(
             name: "Programs", dependencies: ["CLinux"], path: "Sources/Model/Programs", swiftSettings: strict),
@@ -162,7 +163,7 @@ let package = Package(
             name: "Daemon",
             dependencies: [
                 "Model", "Raft", "Store", "Orchestrator", "ContainerRuntime", "ContainerNetwork", "Volumes",
-                "Discovery", "CLinux", "HTTPClient", "PageFiles", "Programs", "Threads",
+                "Discovery", "CLinux", "HTTPClient", "PageFiles", "Programs", "Spelling", "Threads",
                 certificates, crypto, hummingbird, hummingbirdCore, httpTypes, lifecycle, logging, nioCore, nioPosix,
                 nioSSL, nioTLS, signals,
             ],
@@ -174,12 +175,14 @@ let package = Package(
         .target(
             name: "PageFiles", path: "Sources/Daemon/Page", exclude: ["Assets"], linkerSettings: [.linkedLibrary("z")]),
         .target(name: "CICUData", path: "Sources/CLI/CICUData"),
-        .target(name: "Compose", dependencies: [yams], path: "Sources/CLI/Compose", swiftSettings: strict + quick),
+        .target(
+            name: "Compose", dependencies: ["Spelling", yams], path: "Sources/CLI/Compose",
+            swiftSettings: strict + quick),
         .executableTarget(
             name: "CLI",
             dependencies: [
-                "Model", "HTTPClient", "Archive", "Compose", "Threads", "Daemon", "PageFiles", "CICUData",
-                argumentParser, crypto, yams,
+                "Model", "HTTPClient", "Archive", "Compose", "Spelling", "Threads", "Daemon", "PageFiles", "CICUData",
+                "Programs", argumentParser, crypto, yams,
             ],
             exclude: ["CICUData", "Compose"],
             swiftSettings: strict

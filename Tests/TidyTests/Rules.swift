@@ -67,6 +67,7 @@ enum Rules {
     /// design: allowed imports. The longest prefix that fits decides.
     static let rooms: [(prefix: String, modules: Set<String>)] = [
         ("Sources/Model/", ["FoundationEssentials"]),
+        ("Sources/Model/Spelling/", []),
         ("Sources/Model/Threads/", ["Glibc"]),
         ("Sources/Model/Programs/", ["CLinux", "Glibc"]),
         ("Sources/Raft/Consensus/", []),
@@ -118,19 +119,19 @@ enum Rules {
                 "Discovery",
                 "CLinux", "Hummingbird", "HummingbirdCore", "HTTPTypes", "ServiceLifecycle", "Logging", "NIOCore",
                 "NIOPosix", "NIOHTTPTypes", "NIOSSL", "NIOTLS", "UnixSignals", "X509", "SwiftASN1", "Crypto",
-                "FoundationEssentials", "Glibc", "HTTPClient", "PageFiles", "Programs", "Synchronization",
+                "FoundationEssentials", "Glibc", "HTTPClient", "PageFiles", "Programs", "Spelling", "Synchronization",
                 "Threads",
             ]
         ),
         ("Sources/Daemon/Metrics/", ["Model", "FoundationEssentials", "Glibc", "Synchronization", "Threads"]),
-        ("Sources/CLI/Compose/", ["Yams"]),
+        ("Sources/CLI/Compose/", ["Spelling", "Yams"]),
         // Dispatch: Ctrl-C as an event, in one file; a signal handler may call nothing of ours.
         (
             "Sources/CLI/",
             [
                 "Model", "Archive", "Compose", "HTTPClient", "Daemon", "PageFiles", "ArgumentParser", "Crypto", "Yams",
                 "FoundationEssentials",
-                "Dispatch", "Glibc", "Programs",
+                "Dispatch", "Glibc", "Programs", "Spelling",
                 "Synchronization",
                 "Threads",
             ]

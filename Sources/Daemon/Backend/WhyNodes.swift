@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Model
+internal import Spelling
 internal import Store
 
 /// What `hivemind why` says of names that are not found, and of clocks. Pure.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Compose
 internal import Model
+internal import Spelling
 
 /// The file that defines a served model, with what is wrong in it and where.
 struct ModelServeFile: Sendable {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+internal import Spelling
 
 /// What no single key shows: names that nobody declared, values that contradict each other.
 struct Checks {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+internal import Spelling
 
 /// Which services are there: those that profiles turn on, or of those the ones that were asked for, with what they depend on.
 struct Selection {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+internal import Spelling
 
 /// Numbers that are said twice, in the old words and under `deploy`.
 enum Amounts {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+internal import Spelling
 
 /// What was probably meant by a key that does not exist: another word, or another place.
 enum UnknownKey {

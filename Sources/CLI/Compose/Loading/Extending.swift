@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+internal import Spelling
 
 extension ModelLoader {
     /// Services that extend one another, and files that include one another.

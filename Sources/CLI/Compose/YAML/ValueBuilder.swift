@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+internal import Spelling
 import Yams
 
 /// Makes values of Yams' nodes: anchors and `<<` are put in, variables replaced, lines kept.
