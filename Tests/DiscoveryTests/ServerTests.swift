@@ -80,6 +80,39 @@ func withServer(
         }
     }
 
+    @Test func `each of ten thousand names is answered with its own address`() async throws {
+        try await withServer { server, port, _ in
+            let vips = addresses("10.211.0.1", 10_000).map(\.description)
+            let services = vips.indices.map { service("app\($0)", "web", isAppDefault: true, vip: vips[$0]) }
+            await server.publish(NameTable(index: 8, services: services, clients: []))
+            let wrong = try await wronglyAnswered(vips, port: port)
+            #expect(wrong.isEmpty, "\(wrong.count), as \(wrong.prefix(5))")
+            let beyond = try await exchange(question("app10000.default.hive.internal"), port: port, on: group)
+            #expect(beyond.answers.isEmpty && beyond.hasSOA)
+        }
+    }
+
+    /// Numbers of the apps whose answer is not their address. Few ask at once, so that no datagram is dropped.
+    private func wronglyAnswered(_ vips: [String], port: Int) async throws -> [Int] {
+        let askers = 16
+        return try await withThrowingTaskGroup(of: [Int].self) { tasks in
+            for first in 0..<askers {
+                tasks.addTask {
+                    var wrong: [Int] = []
+                    for number in stride(from: first, to: vips.count, by: askers) {
+                        let query = try question("app\(number).default.hive.internal", id: UInt16(number))
+                        let answer = try await exchange(query, port: port, on: MultiThreadedEventLoopGroup.singleton)
+                        if answer.id != query.id || answer.addresses != [vips[number]] { wrong.append(number) }
+                    }
+                    return wrong
+                }
+            }
+            var all: [Int] = []
+            for try await some in tasks { all += some }
+            return all
+        }
+    }
+
     @Test func `a taken port is an error that names it, and the loser leaves the winner alone`() async throws {
         try await withServer { _, port, _ in
             let second = DNSServer(
