@@ -248,6 +248,26 @@ extension RealNetwork {
                 ["nsenter", "--net=\(container.namespace)", "python3", "-c", server, name], log: directory.file(name))
         }
 
+        /// - Parameter app: runs `RawApp`.
+        private func speaksProtocols(_ node: TestNode, _ networking: KernelNetworking, to app: Container) async throws {
+            func target(_ address: String, _ port: UInt16) throws -> WebTarget {
+                WebTarget(
+                    address: try WebAddress(address), spec: WebRouteSpec(app: "a"), servers: [app.address], port: port)
+            }
+            var targets = [
+                try target("h2.example", 81), try target("named.example", 82), try target("raw.example", 83),
+            ]
+            targets[0].spec.http2 = true
+            targets[1].spec.proxyProtocol = true
+            #expect(try await networking.serve(WebTable(targets: targets)).isEmpty)
+            try await eventually("the app listens") { try await ask(node, "raw.example", "/").contains("plain") }
+            for client in ["--http1.1", "--http2-prior-knowledge"] {
+                let said = try await ask(node, "h2.example", "/", [client, "-H", "TE: trailers"])
+                #expect(said.contains("by frames") && said.contains("grpc-status: 0"), "\(client): \(said)")
+            }
+            #expect(try await ask(node, "named.example", "/").contains("introduced \(TestNode.outsideAddress)"))
+        }
+
         @Test func `requests are told apart by headers and shared by weight, and a front says who asks`() async throws {
             try await TestNode.with { node, networking in
                 let (a, b) = (try await node.attach(networking, "a", 5), try await node.attach(networking, "b", 6))
@@ -285,7 +305,13 @@ extension RealNetwork {
                     return zip(now, before).map { $0.forwarded - $1.forwarded } == [own, others].map(Int64.init)
                 }
 
+                let raw = try ChildProcess(
+                    ["nsenter", "--net=\(a.namespace)", "python3", "-c", RawApp.program], log: directory.file("raw"))
+                defer { raw.signalGroup(SIGKILL) }
+                try await speaksProtocols(node, networking, to: a)
+
                 // Whoever is no front is asked by its own address.
+                #expect(try await networking.serve(table).isEmpty)
                 let sender = "\(TestNode.outsideAddress)"
                 let said = ["-H", "X-Forwarded-For: 6.6.6.6, 203.0.113.9", "-H", "X-Forwarded-Proto: https"]
                 #expect(try await ask(node, "a.example", "/", said).contains("a / \(sender) None http\n"))
