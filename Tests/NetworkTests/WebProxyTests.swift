@@ -266,6 +266,9 @@ extension RealNetwork {
                 #expect(said.contains("by frames") && said.contains("grpc-status: 0"), "\(client): \(said)")
             }
             #expect(try await ask(node, "named.example", "/").contains("introduced \(TestNode.outsideAddress)"))
+            #expect(try await ask(node, "raw.example", "/poison").contains("502 "))
+            let seen = try await ask(node, "raw.example", "/seen")
+            #expect(seen.ranges(of: "/poison").count == 1, "what reached an app is not sent again: \(seen)")
         }
 
         @Test func `requests are told apart by headers and shared by weight, and a front says who asks`() async throws {

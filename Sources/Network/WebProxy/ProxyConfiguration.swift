@@ -118,6 +118,8 @@ struct ProxyConfiguration: Hashable, Sendable {
         }.joined(separator: "\n")
     }
 
+    /// Only a request that reached nobody is sent again: one that ends its replica would end the others, too. No connection to an
+    /// app is used again, so none is met that the app is just closing.
     private var body: String {
         ([
             """
@@ -133,10 +135,11 @@ struct ProxyConfiguration: Hashable, Sendable {
             defaults
                 mode http
                 option http-server-close
+                http-reuse never
                 option redispatch
                 option idle-close-on-response
                 retries 3
-                retry-on conn-failure empty-response
+                retry-on conn-failure
                 timeout connect 5s
                 timeout http-request 10s
                 timeout http-keep-alive 60s
@@ -189,8 +192,6 @@ struct ProxyConfiguration: Hashable, Sendable {
             "    http-request return status 431 content-type text/plain string "
                 + "\"the headers of this request have more than \(Self.headerBytesMax >> 10) KiB: most often cookies have grown\\n\" "
                 + "if { req.hdrs,length gt \(Self.headerBytesMax) }",
-            // Whoever sends a request twice must have meant it.
-            "    http-request disable-l7-retry unless { method GET HEAD OPTIONS }",
             // An app may take `//docs` and `/%64ocs` for `/docs`, so its route must, too. The request itself stays as it came.
             "    http-request set-var(txn.uri) pathq",
             "    http-request set-path %[path,url_dec]",
@@ -300,11 +301,10 @@ struct ProxyConfiguration: Hashable, Sendable {
             lines.append("    http-request track-sc2 str(\(name)) table \(Self.asked)")
             // With several servers it is awake, and another one takes over from one that is gone.
             if servers.count < 2 {
-                // A request that ends the app is not to do so sixty times: only one that reached nobody is sent again.
                 lines += [
                     // One that is chosen again each time may have got another address meanwhile.
                     target.isOnNodes ? "    option redispatch 1" : "    no option redispatch",
-                    "    retries \(Self.wakeSeconds)", "    retry-on conn-failure",
+                    "    retries \(Self.wakeSeconds)",
                     "    http-error status 503 content-type text/plain string "
                         + "\"no replica of this app answers yet: try again soon\\n\" hdr Retry-After 10",
                 ]
