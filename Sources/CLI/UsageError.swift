@@ -61,6 +61,9 @@ enum UsageError {
         if isStranger, message.contains("--format") {
             hint = "write --format json, or --format '{{.Name}}' for a field; \(help)"
         }
+        if path.last != RouteAdd.self, message.contains("--balance"), message.contains("'least") {
+            hint = "the web proxy does that: `hivemind route add DOMAIN --app NAME --balance least-connections`"
+        }
         if path.last == LoginCommand.self, isStranger {
             hint = "for a registry write `hivemind image login REGISTRY -u USER`; \(help)"
         }

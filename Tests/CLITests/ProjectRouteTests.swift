@@ -202,12 +202,17 @@ import Testing
         #expect(top.refused.map(\.key) == ["x-hivemind.routes"])
     }
 
+    @Test func `who asks an app for least connections is sent to its route`() async {
+        let result = await hivemind("app", "deploy", "web", "--image", "web:1", "--balance", "least-connections")
+        #expect(result.status == 2 && result.err.contains("route add DOMAIN"), "\(result)")
+    }
+
     @Test func `routes that are exported and read again are the same`() throws {
         var spec = WebRouteSpec(app: "shop", service: "web", port: 8080)
         (spec.https, spec.certificate, spec.stripPath, spec.maintenance) = (.only, "tls", true, true)
         (spec.timeoutMilliseconds, spec.bodyBytesMax, spec.requestsPerSecond, spec.users) = (90_500, 1001, 7, "people")
         (spec.allow, spec.sticky, spec.http2) = ([IPSubnet("2001:db8::/32")].compactMap(\.self), true, true)
-        spec.logQueries = true
+        (spec.logQueries, spec.balance) = (true, .leastConnections)
         (spec.proxyProtocol, spec.headers) = (true, ["X-Price": "$5 & more: #1"])
         let routes = [ProjectRoute(address: try WebAddress("shop.example.com/api"), spec: spec)]
         let services = [ServiceSpec(name: "web", image: "web:1"), ServiceSpec(name: "db", image: "db:1")]

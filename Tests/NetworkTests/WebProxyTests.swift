@@ -200,6 +200,27 @@ import Testing
         #expect(configuration.identity != Self.configuration([target]).identity)
     }
 
+    @Test func `replicas of a route that counts connections come and go within one configuration`() throws {
+        var spec = WebRouteSpec(app: "a")
+        spec.balance = .leastConnections
+        let all = (1...16).map { IPv4Address(value: 10 << 24 | $0) }
+        var target = WebTarget(address: try WebAddress("a.example"), spec: spec, servers: [all[0], all[1]], port: 80)
+        let (first, name) = (Self.configuration([target]), ProxyConfiguration.backend(target.address))
+        #expect(first.text.contains("balance leastconn\n    server s1 10.0.0.1:80\n"))
+        let answer = "1\n3 \(name) 1 s1 10.0.0.1 2 0\n3 \(name) 2 s2 10.0.0.2 2 4\n3 \(name) 3 s3 127.0.0.1 0 5\n"
+        #expect(ProxySeats.commands(for: target, answer)?.isEmpty == true)
+        target.servers = [all[1], all[2]]
+        #expect(Self.configuration([target]).identity == first.identity)
+        let wanted = [
+            "set server \(name)/s3 addr 10.0.0.3; set server \(name)/s3 state ready",
+            "set server \(name)/s1 state maint",
+        ]
+        #expect(ProxySeats.commands(for: target, answer) == wanted)
+        target.servers = all
+        #expect(
+            Self.configuration([target]).identity != first.identity && ProxySeats.commands(for: target, answer) == nil)
+    }
+
     @Test func `another certificate is another configuration`() throws {
         var table = WebTable(certificates: ["a.example": SecretBytes([1])])
         func identity() -> String {
@@ -312,6 +333,32 @@ extension RealNetwork {
                     ["nsenter", "--net=\(a.namespace)", "python3", "-c", RawApp.program], log: directory.file("raw"))
                 defer { raw.signalGroup(SIGKILL) }
                 try await speaksProtocols(node, networking, to: a)
+
+                // Who holds a request gets no other, also after a replica has come: the process that counts is the same.
+                let second = try ChildProcess(
+                    ["nsenter", "--net=\(b.namespace)", "python3", "-c", RawApp.program], log: directory.file("second"))
+                defer { second.signalGroup(SIGKILL) }
+                var least = try target("least.example", b)
+                (least.spec.balance, least.port) = (.leastConnections, 83)
+                for container in [b, a] {
+                    least.servers = [container.address]
+                    #expect(try await networking.serve(WebTable(targets: [least])).isEmpty)
+                    try await eventually("it answers") { try await ask(node, "least.example", "/").contains("plain") }
+                }
+                let holder = try ChildProcess(
+                    [
+                        "nsenter", "--net=\(node.outside)", "curl", "-sS", "-H", "Host: least.example",
+                        "http://\(TestNode.nodeAddress)/hold",
+                    ], log: directory.file("holder"))
+                defer { holder.signalGroup(SIGKILL) }
+                try await eventually("it is held") { try await ask(node, "least.example", "/seen").contains("/hold") }
+                least.servers = [a.address, b.address]
+                #expect(try await networking.serve(WebTable(targets: [least])).isEmpty)
+                for _ in 0..<4 {
+                    let seen = try await ask(node, "least.example", "/seen")
+                    #expect(seen.contains("200 OK") && !seen.contains("/hold"), "\(seen)")
+                }
+                holder.signalGroup(SIGKILL)
 
                 // Whoever is no front is asked by its own address.
                 #expect(try await networking.serve(table).isEmpty)

@@ -37,6 +37,17 @@ import Testing
         #expect(try ground.state.read { try WebPlan.make($0, node: "n1") } == .empty)
     }
 
+    @Test func `a route that counts connections goes to the replicas themselves`() throws {
+        var spec = WebRouteSpec(app: "shop")
+        spec.balance = .leastConnections
+        var ground = try Self.ground([("a.example", spec)])
+        let shop = ObjectKey(name: "shop")
+        _ = try ground.settle(shop)
+        let replicas = try ground.state.read { try $0.tasks(app: shop) }.filter { $0.service == "web" }.map(\.address)
+        let plan = try ground.state.read { try WebPlan.make($0, node: "n1") }
+        #expect(!replicas.isEmpty && plan.routes.map(\.target.servers) == [replicas.sorted()])
+    }
+
     @Test func `what has the network of its nodes, or of another service, is asked there`() throws {
         var ground = try Self.ground([])
         let key = ObjectKey(name: "edge")

@@ -11,6 +11,7 @@ extension EndpointMode: ExpressibleByArgument {}
 extension BalanceMode: ExpressibleByArgument {}
 extension ServiceMode: ExpressibleByArgument {}
 extension WebRouteSpec.HTTPS: ExpressibleByArgument {}
+extension WebRouteSpec.Balance: ExpressibleByArgument {}
 extension UpdateRules.Order: ExpressibleByArgument {}
 extension UpdateRules.Mode: ExpressibleByArgument {}
 extension UpdateRules.FailureAction: ExpressibleByArgument {}

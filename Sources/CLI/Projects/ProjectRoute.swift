@@ -106,7 +106,7 @@ private struct RouteEntry {
     private static let keys = [
         "domain", "match_headers", "weights", "port", "https", "certificate", "strip_path", "redirect", "maintenance",
         "timeout", "max_body",
-        "rate", "users", "allow", "sticky", "headers", "http2", "proxy_protocol", "log_queries",
+        "rate", "users", "allow", "sticky", "balance", "headers", "http2", "proxy_protocol", "log_queries",
     ]
 
     init(_ entry: Value, _ standard: WebRouteSpec, _ names: [String: String]) throws(CLIError) {
@@ -206,6 +206,12 @@ private struct RouteEntry {
             }
             route.spec.allow = subnets
         case "sticky": route.spec.sticky = try flag()
+        case "balance":
+            let text = try word()
+            guard let mode = WebRouteSpec.Balance(rawValue: text) else {
+                throw .usage("balance is `\(text)`", hint: "write least-connections or service")
+            }
+            route.spec.balance = mode == .service ? nil : mode
         case "headers":
             guard let map = value.map else { throw .usage("headers is no map", hint: "write it like {X-Team: shop}") }
             var headers: [String: String] = [:]
@@ -251,6 +257,7 @@ extension ProjectRoute {
             "users": spec.users.map { .text($0) },
             "allow": spec.allow.map { .array($0.map { .text($0.description) }) },
             "sticky": yes(spec.sticky),
+            "balance": spec.balance.map { .text($0.rawValue) },
             // Variables in it are not to be put in anew.
             "headers": spec.headers.map { .object($0.mapValues { .text($0.replacing("$", with: "$$")) }) },
             "http2": yes(spec.http2),

@@ -32,7 +32,9 @@ struct ReleaseMapping: Sendable {
                     reloadSignal = signal
                 case "balance":
                     guard let mode = BalanceMode(rawValue: value.text ?? "") else {
-                        throw CLIError.usage("there is no such mode", hint: "write round-robin, random or source")
+                        throw CLIError.usage(
+                            "there is no such mode",
+                            hint: "write round-robin, random or source; least-connections is the `balance` of a route")
                     }
                     balance = mode == .roundRobin ? nil : mode
                 default:

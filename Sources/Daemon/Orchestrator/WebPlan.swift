@@ -121,7 +121,7 @@ public struct WebPlan: Hashable, Sendable {
         return services.first { $0.name == name && !$0.removed } ?? service
     }
 
-    /// The VIP that leads to a service, or its endpoints where a browser stays with one. What has the network of its nodes is at
+    /// The VIP that leads to a service, or its endpoints where the proxy chooses among them. What has the network of its nodes is at
     /// their addresses.
     private static func servers(
         of service: ServiceRow, _ services: [ServiceRow], _ spec: WebRouteSpec, _ state: StateView
@@ -129,7 +129,7 @@ public struct WebPlan: Hashable, Sendable {
         if seclusion(of: service) != nil { return [] }
         if service.spec.options?.network == .host { return try nodes(of: service, state) }
         let home = home(of: service, services)
-        if spec.sticky == true {
+        if spec.sticky == true || spec.balance == .leastConnections {
             let tasks = try state.tasks(app: service.app)
             let ready = tasks.filter { $0.service == home.name && Tables.isEndpoint($0) }.map(\.address).sorted()
             if !ready.isEmpty { return ready }

@@ -10,6 +10,14 @@ public struct WebRouteSpec: Hashable, Codable, Sendable {
         case off
     }
 
+    /// Which replica a request comes to.
+    public enum Balance: String, Codable, Sendable, CaseIterable {
+        /// As with every connection to the service.
+        case service
+        /// The one that has the fewest requests open, of those that came by the same node.
+        case leastConnections = "least-connections"
+    }
+
     /// Of the route's namespace.
     public var app: String
     public var service: String?
@@ -39,6 +47,8 @@ public struct WebRouteSpec: Hashable, Codable, Sendable {
     public var allow: [IPSubnet]?
     /// A browser stays with the replica that answered it first.
     public var sticky: Bool?
+    /// Nil: `service`.
+    public var balance: Balance?
     /// Set on requests to the app.
     public var headers: [String: String]?
     /// The app speaks HTTP/2 without TLS, as gRPC does.

@@ -42,7 +42,7 @@ public struct WebTarget: Hashable, Sendable {
 
     public var address: WebAddress
     public var spec: WebRouteSpec
-    /// The service's VIP, or its endpoints where a browser stays with one or there is no VIP. None: nobody could answer.
+    /// The service's VIP, or its endpoints where the proxy chooses among them or there is no VIP. None: nobody could answer.
     public var servers: [IPv4Address]
     /// Of the container.
     public var port: UInt16

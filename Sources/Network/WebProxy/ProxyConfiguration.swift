@@ -31,8 +31,8 @@ struct ProxyConfiguration: Hashable, Sendable {
     /// The machine has IPv6 as well.
     let hasIPv6: Bool
 
-    /// Tells one configuration from another, also after the daemon has started anew.
-    var identity: String { String(StableHash.of(body.utf8, salt: certificatesHash), radix: 16) }
+    /// Tells one configuration from another, also after the daemon has started anew. Who has which of `ProxySeats` is no part of it.
+    var identity: String { String(StableHash.of(body(hasEmptySeats: true).utf8, salt: certificatesHash), radix: 16) }
 
     private var certificatesHash: UInt64 {
         table.certificates.sorted { $0.key < $1.key }.reduce(0) { StableHash.of($1.value.bytes, salt: $0) }
@@ -109,7 +109,7 @@ struct ProxyConfiguration: Hashable, Sendable {
 
     // MARK: - Text
 
-    var text: String { "global\n    description \(identity)\n\(body)" }
+    var text: String { "global\n    description \(identity)\n\(body(hasEmptySeats: false))" }
 
     /// The same lines but for the one that has every certificate read: to find out whether the others are good.
     var textWithoutCertificates: String {
@@ -120,7 +120,7 @@ struct ProxyConfiguration: Hashable, Sendable {
 
     /// Only a request that reached nobody is sent again: one that ends its replica would end the others, too. No connection to an
     /// app is used again, so none is met that the app is just closing.
-    private var body: String {
+    private func body(hasEmptySeats: Bool) -> String {
         ([
             """
                 stats socket \(directory)/\(Self.socket) mode 600 level admin
@@ -155,7 +155,7 @@ struct ProxyConfiguration: Hashable, Sendable {
 
             """,
             sleepers,
-        ] + table.targets.flatMap { [userList($0), backend($0)] }).joined()
+        ] + table.targets.flatMap { [userList($0), backend($0, hasEmptySeats: hasEmptySeats)] }).joined()
     }
 
     private var sleepers: String {
@@ -234,8 +234,11 @@ struct ProxyConfiguration: Hashable, Sendable {
         return text
     }
 
-    private func backend(_ target: WebTarget) -> String {
-        let (spec, name, servers) = (target.spec, Self.backend(target.address), ProxyServer.all(of: target))
+    private func backend(_ target: WebTarget, hasEmptySeats: Bool) -> String {
+        let (spec, name) = (target.spec, Self.backend(target.address))
+        let servers =
+            ProxySeats.areUsed(by: target)
+            ? ProxySeats.all(of: target, isEmpty: hasEmptySeats) : ProxyServer.all(of: target)
         var lines = ["backend \(name)"]
         if spec.logQueries == true { lines.append("    http-request set-var(txn.asked) var(txn.uri)") }
         if let allow = spec.allow {
@@ -311,6 +314,7 @@ struct ProxyConfiguration: Hashable, Sendable {
             }
         }
         if let time = spec.timeoutMilliseconds { lines.append("    timeout server \(time)ms") }
+        if spec.balance == .leastConnections { lines.append("    balance leastconn") }
         let isSticky = spec.sticky == true && servers.count > 1
         if isSticky { lines.append("    cookie hivemind_replica insert indirect nocache httponly") }
         for server in servers {
@@ -319,6 +323,7 @@ struct ProxyConfiguration: Hashable, Sendable {
             if spec.http2 == true { line += " proto h2" }
             if spec.proxyProtocol == true { line += " send-proxy-v2" }
             if isSticky { line += " cookie \(String(StableHash.of("\(server.address)".utf8), radix: 16))" }
+            if server.isFree { line += " disabled" }
             lines.append(line)
         }
         return lines.joined(separator: "\n") + "\n"

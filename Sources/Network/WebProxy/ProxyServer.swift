@@ -8,7 +8,7 @@ struct ProxyServer: Hashable, Sendable {
     private static let sharing = "goal"
     /// Where nobody ever answers, for a service whose address is not known before it is awake. Requests that wait are led away
     /// from there by `ProxyConfiguration.leading`.
-    private static let nobody = ProxyServer(name: "s1", address: IPv4Address(value: 127 << 24 | 1), port: 1)
+    static let nobody = ProxyServer(name: "s1", address: IPv4Address(value: 127 << 24 | 1), port: 1)
     /// Stands in the configuration where services share the requests of a route, and nowhere else.
     static let mark = "\n    server \(sharing)"
 
@@ -17,6 +17,8 @@ struct ProxyServer: Hashable, Sendable {
     var port: UInt16
     /// Against those of the others; nil where all are alike.
     var weight: Int?
+    /// Gets no requests: one of `ProxySeats` that no replica has.
+    var isFree = false
 
     static func all(of target: WebTarget) -> [ProxyServer] {
         guard !target.shares.isEmpty else {

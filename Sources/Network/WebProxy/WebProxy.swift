@@ -112,8 +112,28 @@ actor WebProxy {
             endSurplus()
             break
         }
+        try seat(configuration.table)
         last = (table, obstacles)
         return obstacles
+    }
+
+    /// Replicas come and go in the process that runs. Its file stays as it is: it is written anew before it is read again.
+    private func seat(_ table: WebTable) throws(NetworkError) {
+        for target in table.targets where ProxySeats.areUsed(by: target) {
+            func missing() -> [String]? {
+                ask(ProxySeats.question(target)).flatMap { ProxySeats.commands(for: target, $0) }
+            }
+            let commands = missing()
+            if commands?.isEmpty == true { continue }
+            for command in commands ?? [] { _ = ask(command) }
+            guard missing()?.isEmpty == true else {
+                // Half of it may be in force, also when the table of before is asked for again.
+                last?.table.targets.removeAll { $0.address == target.address }
+                throw NetworkError(
+                    .kernel, "the web proxy did not take up the replicas of the route `\(target.address)`",
+                    hint: "it is tried again; those that it knew before go on")
+            }
+        }
     }
 
     /// What was counted of the routes that are served, since the daemon began.

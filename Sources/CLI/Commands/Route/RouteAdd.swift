@@ -61,6 +61,8 @@ struct RouteAdd: AsyncParsableCommand {
     var allow: [String] = []
     @Flag(help: "A browser stays with the replica that answered it first.")
     var sticky = false
+    @Option(help: ArgumentHelp("Which replica a request comes to (default as the service has it).", valueName: "mode"))
+    var balance: WebRouteSpec.Balance?
     @Option(help: ArgumentHelp("Set a header of requests to the app; repeatable.", valueName: "name: value"))
     var header: [String] = []
     @Flag(name: .customLong("http2"), help: "The app speaks HTTP/2 without TLS, as gRPC does.")
@@ -116,6 +118,7 @@ struct RouteAdd: AsyncParsableCommand {
         }
         if stripPath { spec.stripPath = true }
         if sticky { spec.sticky = true }
+        if let balance { spec.balance = balance == .service ? nil : balance }
         if http2 { spec.http2 = true }
         if proxyProtocol { spec.proxyProtocol = true }
         if let timeout { spec.timeoutMilliseconds = Int(try DurationParser.milliseconds(timeout, flag: "--timeout")) }
