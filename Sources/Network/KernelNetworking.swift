@@ -96,6 +96,8 @@ public final class KernelNetworking: Networking {
     /// Of TCP, and where its service has others.
     public func silence(task: TaskID) async throws { try await engine.silence(task) }
 
+    public func refusing() async -> [IPv4Address] { (try? await engine.refusing()) ?? [] }
+
     /// TCP connections of the task end here; until then they go on, in service or not.
     public func detach(task: TaskID) async throws { try await engine.detach(task) }
 

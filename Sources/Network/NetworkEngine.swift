@@ -241,6 +241,11 @@ actor NetworkEngine {
         for firewall in handles.firewalls { try firewall.silence(address, true) }
     }
 
+    func refusing() throws(NetworkError) -> [IPv4Address] {
+        guard !attachments.isEmpty else { return [] }
+        return try handles().firewall.refusing()
+    }
+
     /// To be called when the rules are those of `state`: who is in service again is heard at once.
     private func endSilence(_ handles: Handles, _ state: RuleState) throws(NetworkError) {
         for (address, wasLeftOut) in silent {

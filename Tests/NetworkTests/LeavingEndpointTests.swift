@@ -220,6 +220,11 @@ extension RealNetwork {
                 for _ in 0..<3 {
                     #expect(throws: (any Error).self) { try ask(from: client.namespace, node.vip(2), 81) }
                 }
+                try await eventually("its node knows who refuses, also without a service") {
+                    _ = try? ask(from: client.namespace, a.address, 80)
+                    return await networking.refusing().contains(a.address)
+                }
+                #expect(await !networking.refusing().contains(client.address))
                 withExtendedLifetime(server) {}
             }
         }

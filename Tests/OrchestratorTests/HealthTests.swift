@@ -42,6 +42,8 @@ import Testing
 
         var container: ContainerID { ContainerID(task: row.id, attempt: attempt) }
 
+        mutating func refuse() { _ = reconciler.observe(.refusing([row.address]), now: now) }
+
         /// What the node says of the task now.
         mutating func report() -> TaskReport? { look().reports.first }
 
@@ -108,6 +110,25 @@ import Testing
         #expect(look(.passed) == true)
         #expect(node.report()?.status.reason == nil)
         #expect(node.stops == 0)
+    }
+
+    @Test func `what refuses a connection is looked at at once, and not for each of them`() throws {
+        var node = try Node(Self.web)
+        #expect(node.question() != nil)
+        node.answer(.passed)
+        node.refuse()
+        #expect(node.question() != nil)
+        node.answer(.passed)
+        node.refuse()
+        #expect(node.question() == nil)
+        node.now = node.now + 5000
+        #expect(node.question() == nil)
+        node.refuse()
+        #expect(node.question() != nil)
+        node.answer(.failed)
+        #expect(node.question(within: 1000) != nil)
+        node.answer(.failed)
+        #expect(node.report()?.status.ready == false)
     }
 
     @Test func `a node that cannot look takes no traffic away`() throws {

@@ -54,6 +54,7 @@ final class Agent: Service {
     func run() async throws {
         await withDiscardingTaskGroup { group in
             group.addTask { await self.followEvents() }
+            group.addTask { await self.followRefusals() }
             for await action in actions.cancelOnGracefulShutdown() {
                 switch action {
                 // In the order of the actions, so that no start misses its cancellation.
@@ -80,6 +81,14 @@ final class Agent: Service {
                 case .resync: report(.resync)
                 }
             }
+        }
+    }
+
+    private func followRefusals() async {
+        while !Task.isCancelled {
+            let addresses = await effects.networking.refusing()
+            if !addresses.isEmpty { report(.refusing(Set(addresses))) }
+            try? await Task.sleep(for: .seconds(1))
         }
     }
 

@@ -61,6 +61,8 @@ public enum Observation: Hashable, Sendable {
     case startFailed(TaskID, attempt: Int, Reason)
     case exited(ContainerID, ExitStatus)
     case probed(ContainerID, ProbeResult)
+    /// Tasks with these addresses have just refused a connection.
+    case refusing(Set<IPv4Address>)
     /// Its processes are frozen, or go on.
     case paused(ContainerID, Bool)
     case pauseFailed(ContainerID, Bool, Reason)

@@ -37,6 +37,8 @@ struct Health: Hashable, Sendable {
     private var hasListened = false
     private var calmPause = Self.calmPauseMilliseconds
     private var partlySince: Timestamp?
+    /// When a refusal last had it asked.
+    private var refusedAt: Timestamp?
     private var isAsking = false
     /// Answers to come until one is of the time since `doubt`.
     private var answersAwaited = 0
@@ -90,6 +92,7 @@ struct Health: Hashable, Sendable {
     mutating func clockWasSetBack(by milliseconds: Int64) {
         startedAt = startedAt + -milliseconds
         partlySince = partlySince.map { $0 + -milliseconds }
+        refusedAt = refusedAt.map { $0 + -milliseconds }
         due = due.map { $0 + -milliseconds }
     }
 
@@ -101,6 +104,15 @@ struct Health: Hashable, Sendable {
         guard due != nil else { return }
         answersAwaited = isAsking ? 2 : 1
         due = now + Self.doubtPauseMilliseconds
+    }
+
+    /// It has refused a connection: while it gets traffic it is asked at once. Not again and again, since clients may go on asking
+    /// for a port that it never had.
+    mutating func refused(now: Timestamp) {
+        guard let due, isReady, !isAsking, !isInDoubt, failures == 0 else { return }
+        if let refusedAt, now - refusedAt < Self.calmPauseMilliseconds { return }
+        refusedAt = now
+        self.due = min(due, now)
     }
 
     /// Its answer does not count; it is asked again.

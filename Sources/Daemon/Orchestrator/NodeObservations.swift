@@ -37,6 +37,10 @@ extension NodeReconciler {
         case .exited(let container, let exit): edit(container) { Self.exited(&$0, exit, now: now) }
         case .outOfMemory(let container, let at): edit(container) { Self.ranOutOfMemory(&$0, at: at) }
         case .probed(let container, let result): return probed(container, result, now: now)
+        case .refusing(let addresses):
+            for (task, local) in locals where addresses.contains(local.row.address) {
+                locals[task]?.health?.refused(now: now)
+            }
         case .paused(let container, let isFrozen):
             edit(container) {
                 $0.freeze.succeeded(isFrozen)

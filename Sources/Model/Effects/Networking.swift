@@ -20,6 +20,9 @@ public protocol Networking: Sendable {
     /// are led to another one by then. Ends by itself, or when the task is in service again.
     func silence(task: TaskID) async throws
 
+    /// Addresses of tasks here that have refused a connection within the last two seconds, sorted.
+    func refusing() async -> [IPv4Address]
+
     /// Removes namespace, interface, routes and open connections of a task. No error when there is nothing.
     func detach(task: TaskID) async throws
 
@@ -102,6 +105,7 @@ extension Networking {
     public func handshakes() async throws -> [NodeID: Timestamp] { [:] }
     public func portTraffic() async -> [PortTraffic] { [] }
     public func silence(task: TaskID) async throws {}
+    public func refusing() async -> [IPv4Address] { [] }
 }
 
 public struct NodeNetwork: Hashable, Codable, Sendable {

@@ -106,6 +106,9 @@ final class Firewall {
         return ports.map { PortTraffic(port: $0, led: led[$0] ?? 0, refused: refused[$0] ?? 0) }
     }
 
+    /// Containers that have just refused a connection.
+    func refusing() -> [IPv4Address] { context.refusing() }
+
     /// Whether the table is that of `ruleset`, this run's or an earlier one's.
     func holds(_ ruleset: Ruleset) -> Bool { context.hasChain(ruleset.marker) }
 

@@ -81,6 +81,8 @@ struct RuleContext: ~Copyable {
         PortCounts.packets(output(of: "list set \(family.table) \(set.rawValue)"))
     }
 
+    func refusing() -> [IPv4Address] { Refusals.addresses(output(of: "list set \(family.table) \(Refusals.name)")) }
+
     /// Nil when it went away meanwhile.
     func list(_ table: String) -> String? {
         let text = output(of: "list table \(table)")

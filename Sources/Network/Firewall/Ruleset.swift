@@ -214,6 +214,7 @@ struct Ruleset: Hashable, Sendable {
         set ranges { typeof numgen inc mod 1024 . ip daddr; flags interval; }
         set port_ranges { typeof numgen inc mod 1024 . ip daddr . meta l4proto . th dport; flags interval; }
         \(Self.silence(family).set)
+        \(Refusals.set)
         \(patience.sets)
         \(patience.chain)
         chain balance {
@@ -244,6 +245,7 @@ struct Ruleset: Hashable, Sendable {
             \(twins)\(overlay.inner)
             \(strangers)
             iifname "\(LinkName.prefix)*" iifname . ip saddr != @antispoof drop
+            \(Refusals.rule)
         }
         \(overlay.chains)
         \(names)
