@@ -46,6 +46,23 @@ import Testing
         }
     }
 
+    @Test(arguments: [true, false])
+    func `tasks that only get other files are foretold to stay`(hasSignal: Bool) throws {
+        var ground = try Ground(nodes: 2)
+        try ground.apply(.raiseLevel(RaiseLevel(level: .newest)))
+        let config = ObjectKey(name: "site")
+        try ground.apply(.putConfig(PutConfig(config: config, data: "a", condition: .none)))
+        var spec = ServiceSpec(name: "web", image: "web:1", replicas: 2)
+        spec.configs = [FileSpec(name: "site", target: "/site")]
+        spec.reloadSignal = hasSignal ? "SIGHUP" : nil
+        try ground.deploy(Self.key, [spec])
+        _ = try ground.settle(Self.key)
+        try ground.apply(.putConfig(PutConfig(config: config, data: "b", condition: .none)))
+        let foretold = try #require(try Self.forecast(ground, [spec]).first)
+        #expect(foretold.isReplaced == !hasSignal && foretold.starts.isEmpty == hasSignal, "\(foretold)")
+        #expect(foretold.stays.values.reduce(0, +) == (hasSignal ? 2 : 0))
+    }
+
     private static let kinds: [String: @Sendable (inout ServiceSpec) -> Void] = [
         "plain": { _ in },
         "volume": { $0.mounts = [MountSpec(source: .volume("data"), target: "/data")] },

@@ -71,8 +71,14 @@ private struct Maker {
             addInterruption(ofGuest: service, among: there, to: &result)
             return result
         }
-        let old = there.filter { $0.generation != service.generation }
-        var current = there.filter { $0.generation == service.generation }
+        let mayReload = !picture.hasGuests(service) && !picture.isComing(service)
+        let down = picture.down
+        func stays(_ task: TaskRow) -> Bool {
+            task.generation == service.generation
+                || mayReload && !down.contains(task.node) && task.takesFiles(of: service.spec)
+        }
+        let old = there.filter { !stays($0) }
+        var current = there.filter(stays)
         result.isReplaced = !old.isEmpty
         (result.interruption, result.interruptionReason) = interruption(
             of: service, replacing: old.filter { !$0.status.state.isTerminal },

@@ -13,8 +13,8 @@ extension Rollout {
             picture.services.contains(where: { $0.name == service.name && $0.generation == service.generation })
         else { return [] }
         return tasks(of: service).filter { task in
-            task.generation != service.generation && task.goal == .run && task.status.state < .stopping
-                && !task.isQuiet && !picture.down.contains(task.node) && service.spec.isReload(of: task.spec)
+            task.generation != service.generation && !picture.down.contains(task.node)
+                && task.takesFiles(of: service.spec)
         }
     }
 
@@ -52,6 +52,11 @@ extension Rollout {
 }
 
 extension TaskRow {
+    /// Whether it goes on, and other files make it one of `wanted`.
+    func takesFiles(of wanted: ServiceSpec) -> Bool {
+        goal == .run && status.state < .stopping && !isQuiet && wanted.isReload(of: spec)
+    }
+
     /// When it came to its generation.
     var renewedAt: Timestamp { reload?.askedAt ?? createdAt }
 
