@@ -88,6 +88,7 @@ extension Validation {
         if options.extraHosts?.isEmpty == true { options.extraHosts = nil }
         if options.groupAdd?.isEmpty == true { options.groupAdd = nil }
         if options.devices?.isEmpty == true { options.devices = nil }
+        options.unconfined = Confinement.lifted(by: (options.unconfined ?? []).map(\.option))
         if options.privileged == false { options.privileged = nil }
         if options.initProcess == false { options.initProcess = nil }
         if options.hostProcesses == false { options.hostProcesses = nil }

@@ -35,13 +35,16 @@ public struct ContainerOptions: Hashable, Codable, Sendable {
     public var dnsSearch: [String]?
     /// Of its resolver: `ndots:2`.
     public var dnsOptions: [String]?
+    /// What it runs without; one that is privileged is without all of them.
+    public var unconfined: [Confinement]?
 
     public init(
         sysctls: [String: String]? = nil, ulimits: [String: ResourceLimit]? = nil, shmSize: Int64? = nil,
         extraHosts: [ExtraHost]? = nil, groupAdd: [String]? = nil, devices: [DeviceSpec]? = nil,
         privileged: Bool? = nil, initProcess: Bool? = nil, network: ContainerNetworkMode? = nil,
         networkOf: String? = nil, facts: [String: ContainerFact]? = nil, hostProcesses: Bool? = nil,
-        logSize: Int64? = nil, dns: [String]? = nil, dnsSearch: [String]? = nil, dnsOptions: [String]? = nil
+        logSize: Int64? = nil, dns: [String]? = nil, dnsSearch: [String]? = nil, dnsOptions: [String]? = nil,
+        unconfined: [Confinement]? = nil
     ) {
         self.sysctls = sysctls
         self.ulimits = ulimits
@@ -59,9 +62,29 @@ public struct ContainerOptions: Hashable, Codable, Sendable {
         self.dns = dns
         self.dnsSearch = dnsSearch
         self.dnsOptions = dnsOptions
+        self.unconfined = unconfined
     }
 
     public var isEmpty: Bool { self == ContainerOptions() }
+}
+
+/// What keeps a container from its node, by the words of `security_opt`.
+public enum Confinement: String, Hashable, Codable, Sendable, CaseIterable {
+    /// The filter of system calls.
+    case seccomp
+    case apparmor
+    /// Parts of `/proc` and `/sys` are hidden, or read-only.
+    case systempaths
+
+    /// What switches it off: `seccomp=unconfined`.
+    public var option: String { "\(rawValue)=unconfined" }
+
+    /// Those that `options` switch off, in their one order; nil for none. `:` separates as `=` does.
+    public static func lifted(by options: [String]) -> [Confinement]? {
+        let words = options.map { $0.split(separator: ":").joined(separator: "=") }
+        let found = allCases.filter { words.contains($0.option) }
+        return found.isEmpty ? nil : found
+    }
 }
 
 /// What a container can be told of itself.

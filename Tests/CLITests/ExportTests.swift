@@ -37,7 +37,7 @@ import Testing
             shmSize: 1 << 20,
             extraHosts: [ExtraHost(name: "a", address: "host-gateway")], groupAdd: ["7"],
             devices: [DeviceSpec(source: "/dev/null")], privileged: true, hostProcesses: true, logSize: 50 << 20,
-            dns: ["192.0.2.53"], dnsSearch: ["lan"], dnsOptions: ["ndots:2"])
+            dns: ["192.0.2.53"], dnsSearch: ["lan"], dnsOptions: ["ndots:2"], unconfined: [.seccomp, .systempaths])
         web.secrets = [FileSpec(name: "key", target: "/run/secrets/key")]
         web.networks = ["closed", "proxy", "shop_back"]
         var db = ServiceSpec(name: "db", image: "db", mode: .global)

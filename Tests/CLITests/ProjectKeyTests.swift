@@ -59,6 +59,14 @@ import Testing
         #expect(plan.findings.allSatisfy { $0.verdict == .honoured }, "\(plan.findings)")
     }
 
+    @Test func `profiles are switched off one by one, and one of a file is named`() throws {
+        let plan = try Self.plan("security_opt: ['apparmor:unconfined', seccomp=unconfined]")
+        #expect(plan.services.first?.options?.unconfined == [.seccomp, .apparmor])
+        #expect(plan.findings.allSatisfy { $0.verdict == .honoured }, "\(plan.findings)")
+        let own = try Self.plan("security_opt: [seccomp=own.json]")
+        #expect(own.findings.contains { $0.verdict == .changed && $0.message.contains("own.json") })
+    }
+
     @Test func `a share of the processor is a limit, in either form`() throws {
         #expect(try Self.plan("cpu_quota: 50000").services.first?.resources.cpuMillis == 500)
         #expect(try Self.plan("cpu_quota: 50000, cpu_period: 25000").services.first?.resources.cpuMillis == 2000)

@@ -445,6 +445,7 @@ import Testing
             { $0.options = ContainerOptions(devices: [DeviceSpec(source: "nvidia.com/gpu=all")]) },
             { $0.resources.reservedDevices = [DeviceReservation(kind: "nvidia.com/gpu", count: 1)] },
             { $0.options = ContainerOptions(hostProcesses: true) },
+            { $0.options = ContainerOptions(unconfined: [.seccomp]) },
         ]
         for wish in wishes {
             var service = ServiceSpec(name: "web", image: "web:1")

@@ -40,7 +40,7 @@ import Testing
             extraHosts: [ExtraHost(name: "a", address: "192.0.2.1")], groupAdd: ["7"],
             devices: [DeviceSpec(source: "/dev/null")], privileged: true, initProcess: true, network: .host,
             networkOf: "db", facts: ["NODE": .node], hostProcesses: true, logSize: 1 << 20, dns: ["192.0.2.53"],
-            dnsSearch: ["lan"], dnsOptions: ["ndots:2"])
+            dnsSearch: ["lan"], dnsOptions: ["ndots:2"], unconfined: [.seccomp])
         spec.aliases = ["front"]
         spec.dependsOn = [ServiceDependency(service: "db", condition: .healthy, restart: true)]
         spec.networks = ["shop_back"]

@@ -50,6 +50,10 @@ struct OCISpecTests {
         #expect(own.linux.namespaces.first { $0.type == "network" }?.path == "/run/netns/x")
         let host = try document { $0.options = ContainerOptions(network: .host) }
         #expect(!host.linux.namespaces.contains { $0.type == "network" } && host.linux.sysctl.isEmpty)
+        let unfiltered = try document { $0.options = ContainerOptions(unconfined: [.seccomp]) }
+        #expect(unfiltered.linux.seccomp == nil && !unfiltered.linux.maskedPaths.isEmpty)
+        let unmasked = try document { $0.options = ContainerOptions(unconfined: [.systempaths]) }
+        #expect(unmasked.linux.seccomp != nil && unmasked.linux.maskedPaths.isEmpty)
         let watcher = try document { $0.options = ContainerOptions(hostProcesses: true) }
         #expect(own.linux.namespaces.contains { $0.type == "pid" })
         #expect(!watcher.linux.namespaces.contains { $0.type == "pid" })

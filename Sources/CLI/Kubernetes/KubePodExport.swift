@@ -161,7 +161,14 @@ struct KubePodExport: Sendable {
         }
         let user = (service.user ?? "").split(separator: ":").map { Int64($0) }
         if user.contains(nil) { lose("the user \(service.user ?? ""): write its number") }
+        func profile(_ confinement: Confinement) -> JSONValue? {
+            options.unconfined?.contains(confinement) == true ? .object(["type": .text("Unconfined")]) : nil
+        }
+        if options.unconfined?.contains(.systempaths) == true {
+            lose("systempaths=unconfined: `procMount: Unmasked` is for pods with `hostUsers: false` alone")
+        }
         return Self.map([
+            "seccompProfile": profile(.seccomp), "appArmorProfile": profile(.apparmor),
             "runAsUser": user.first.flatMap(\.self).map { .integer($0) },
             "runAsGroup": user.count > 1 ? user[1].map { .integer($0) } : nil,
             "readOnlyRootFilesystem": service.readOnlyRoot ? true : nil,

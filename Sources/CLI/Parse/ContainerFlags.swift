@@ -208,6 +208,7 @@ extension ContainerOptions {
         merged.dns = other.dns ?? dns
         merged.dnsSearch = other.dnsSearch ?? dnsSearch
         merged.dnsOptions = other.dnsOptions ?? dnsOptions
+        merged.unconfined = Confinement.lifted(by: ((unconfined ?? []) + (other.unconfined ?? [])).map(\.option))
         merged.privileged = other.privileged ?? privileged
         merged.initProcess = other.initProcess ?? initProcess
         merged.hostProcesses = other.hostProcesses ?? hostProcesses

@@ -35,10 +35,11 @@ struct DockerOptions: ParsableArguments {
             case "no-new-privileges=false": isForbidding = false
             // There is no SELinux here to be switched off.
             case "label=disable": break
+            case let option where Confinement.lifted(by: [option]) != nil: break
             default:
                 throw .usage(
                     "--security-opt `\(text)`: the profiles of containers cannot be changed",
-                    hint: "leave it out, or name what the app needs with --cap-add")
+                    hint: "name what the app needs with --cap-add, or switch one off, as with seccomp=unconfined")
             }
         }
         return isForbidding

@@ -164,7 +164,7 @@ struct ComposeExport: Sendable {
             "deploy": deploy(spec),
             "read_only": spec.readOnlyRoot ? .bool(true) : nil,
             "cap_add": list(spec.capabilitiesAdd), "cap_drop": list(spec.capabilitiesDrop),
-            "security_opt": spec.noNewPrivileges == true ? list(["no-new-privileges:true"]) : nil,
+            "security_opt": list(spec.securityOptions),
             "stop_signal": spec.stopSignal.map { .text($0) },
             "stop_grace_period": duration(Int64(spec.stopTimeoutMilliseconds)),
             "secrets": files(.secret, of: spec, names.files),
@@ -335,5 +335,14 @@ struct ComposeExport: Sendable {
             if !entry.isEmpty { deploy["placement"] = .object(entry) }
         }
         return .object(deploy)
+    }
+}
+
+extension ServiceSpec {
+    /// As `security_opt` says them; nil for none.
+    fileprivate var securityOptions: [String]? {
+        var words: [String] = noNewPrivileges == true ? ["no-new-privileges:true"] : []
+        words += (options?.unconfined ?? []).map(\.option)
+        return words.isEmpty ? nil : words
     }
 }

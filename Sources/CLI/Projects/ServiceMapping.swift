@@ -412,7 +412,9 @@ struct ServiceMapping: Sendable {
             case "no-new-privileges", "no-new-privileges=true": spec.noNewPrivileges = true
             case "no-new-privileges=false", "label=disable": break
             case let option where option.hasPrefix("label"): break
-            default: say(.changed, "security_opt", "`\(text)`: the standard profile is in force; privileged is without")
+            case let option where Confinement.lifted(by: [option]) != nil: break
+            default:
+                say(.changed, "security_opt", "`\(text)`: the standard profile is in force; `unconfined` is without")
             }
         }
     }
@@ -441,7 +443,7 @@ struct ServiceMapping: Sendable {
             initProcess: service["init"]?.bool == true ? true : nil, network: network,
             networkOf: networkOf, hostProcesses: service.pidNamespace == "host" ? true : nil,
             logSize: try? service.logSize(), dns: filled(service.dns), dnsSearch: filled(service.dnsSearch),
-            dnsOptions: filled(service.dnsOptions))
+            dnsOptions: filled(service.dnsOptions), unconfined: Confinement.lifted(by: service.securityOptions))
     }
 
     /// `gpus`, and the devices that `deploy` reserves. Docker lets any number of containers use them at once.

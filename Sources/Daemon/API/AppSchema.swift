@@ -290,6 +290,7 @@ enum AppSchema {
         Field("dns", .list(.text(), most: 8), "Addresses of the servers for names outside of the cluster."),
         Field("dns_search", .list(.text(), most: 16), "Where short names are looked for."),
         Field("dns_options", .list(.text(), most: 16), "Of its resolver, as ndots:2."),
+        Field("unconfined", .list(words(Confinement.self), most: 3), "What it runs without."),
     ]
 }
 

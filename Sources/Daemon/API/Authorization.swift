@@ -249,6 +249,11 @@ extension Authorization {
                     .forbidden, "\(caller) is bound to namespace `\(own)` and may not use the network of the node",
                     hint: hint)
             }
+            if let lifted = service.options?.unconfined?.first {
+                throw Problem(
+                    .forbidden, "\(caller) is bound to namespace `\(own)` and may not run with \(lifted.option)",
+                    hint: hint)
+            }
             if service.options?.hostProcesses == true {
                 throw Problem(
                     .forbidden, "\(caller) is bound to namespace `\(own)` and may not see the processes of the node",

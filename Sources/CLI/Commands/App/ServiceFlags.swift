@@ -23,6 +23,10 @@ struct ServiceFlags: Sendable {
     func spec(name: String, command: [String], terminal: Terminal) throws -> ServiceSpec {
         var spec = try options.spec(name: name, command: command, docker, health, terminal: terminal)
         spec.options = try container.options()
+        if let lifted = Confinement.lifted(by: docker.securityOpt) {
+            spec.options = spec.options ?? ContainerOptions()
+            spec.options?.unconfined = lifted
+        }
         spec.resources.reservedDevices = try container.reservations()
         spec.aliases = container.alias.isEmpty ? nil : container.alias
         spec.dependsOn = try container.dependencies()

@@ -39,7 +39,7 @@ struct OCISpec {
                 noNewPrivileges: service.noNewPrivileges == true || host.forbidsNewPrivileges,
                 // Never below this process's own: that needs a capability, and runc's error would name something else.
                 oomScoreAdj: max(0, host.oomScoreAdjustment),
-                apparmorProfile: isPrivileged ? nil : host.appArmorProfile
+                apparmorProfile: isWithout(.apparmor) ? nil : host.appArmorProfile
             ),
             root: .init(readonly: service.readOnlyRoot),
             hostname: container.hostname,
@@ -49,10 +49,10 @@ struct OCISpec {
                 cgroupsPath: Self.cgroupPath(node: node, container: container.id),
                 namespaces: namespaces(),
                 resources: resources(),
-                maskedPaths: isPrivileged ? [] : Self.maskedPaths,
-                readonlyPaths: isPrivileged ? [] : Self.readonlyPaths,
+                maskedPaths: isWithout(.systempaths) ? [] : Self.maskedPaths,
+                readonlyPaths: isWithout(.systempaths) ? [] : Self.readonlyPaths,
                 sysctl: sysctls(),
-                seccomp: isPrivileged ? nil : SeccompProfile.make(capabilities: Set(capabilities)),
+                seccomp: isWithout(.seccomp) ? nil : SeccompProfile.make(capabilities: Set(capabilities)),
                 devices: devices.isEmpty ? nil : devices.map(\.node)
             ),
             annotations: [

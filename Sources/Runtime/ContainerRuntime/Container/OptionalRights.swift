@@ -6,6 +6,10 @@ internal import Model
 extension OCISpec {
     var isPrivileged: Bool { container.service.options?.privileged == true }
 
+    func isWithout(_ confinement: Confinement) -> Bool {
+        isPrivileged || container.service.options?.unconfined?.contains(confinement) == true
+    }
+
     /// Where this process may not raise limits, a container has at most its own.
     func limits() -> [OCIDocument.ResourceLimit] {
         var limits = [
