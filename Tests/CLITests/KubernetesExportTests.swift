@@ -12,6 +12,22 @@ import Testing
         return (export, try export.objects.map { try JSONText.yaml($0) }.joined(separator: "---\n"))
     }
 
+    @Test func `routes become an Ingress, and what that cannot say is named`() throws {
+        var guarded = WebRouteSpec(app: "shop", service: "web", port: 80)
+        guarded.users = "staff"
+        let routes = [
+            ProjectRoute(address: WebAddress(domain: "shop.example", path: "/admin"), spec: guarded),
+            ProjectRoute(address: WebAddress(domain: "vague.example", path: "/"), spec: WebRouteSpec(app: "shop")),
+        ]
+        let export = KubeExport(app: "shop", [ServiceSpec(name: "web", image: "web:1")], routes: routes)
+        let text = try JSONText.yaml(try #require(export.objects.last))
+        for word in ["Ingress", "shop.example", "/admin", "web-routed", "shop-tls"] { #expect(text.contains(word)) }
+        #expect(!text.contains("vague.example"))
+        for word in ["passwords", "vague.example", "shop-tls"] {
+            #expect(export.losses.contains { $0.contains(word) }, "\(export.losses)")
+        }
+    }
+
     @Test func `what is exported and imported again is the same app`() throws {
         var web = ServiceSpec(
             name: "web", image: "nginx:1.27", replicas: 2, entrypoint: ["/run"], command: ["a $(HOME)", "$$b"],

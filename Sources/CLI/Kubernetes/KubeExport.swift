@@ -13,13 +13,17 @@ struct KubeExport: Sendable {
     /// All of it as one object.
     var list: JSONValue { .object(["apiVersion": "v1", "kind": "List", "items": .array(objects)]) }
 
-    init(app: String, _ services: [ServiceSpec]) {
+    init(app: String, _ services: [ServiceSpec], routes: [ProjectRoute] = []) {
         self.app = app
         var workloads: [JSONValue] = []
+        let web = KubeRouteExport(app: app, services, routes: routes)
         for spec in services {
             workloads.append(workload(spec))
             workloads += names(spec)
+            if let ports = web.ports[spec.name] { workloads.append(routed(spec, ports)) }
         }
+        if let ingress = web.ingress { workloads.append(ingress) }
+        losses += web.losses
         objects = claims.sorted { $0.key < $1.key }.map { Self.claim($0.key, isShared: $0.value) } + workloads
         if !claims.isEmpty {
             losses.append("volumes: each asks for 1Gi; say how much it takes, and copy what is in it")
@@ -117,6 +121,17 @@ struct KubeExport: Sendable {
     }
 
     // MARK: - Names and ports
+
+    /// What an Ingress leads to has to name its ports.
+    private func routed(_ spec: ServiceSpec, _ numbers: Set<UInt16>) -> JSONValue {
+        let ports = numbers.sorted().map { number -> JSONValue in
+            ["name": .text("tcp-\(number)"), "port": .integer(Int64(number))]
+        }
+        return [
+            "apiVersion": "v1", "kind": "Service", "metadata": ["name": .text(KubeRouteExport.name(of: spec.name))],
+            "spec": ["selector": .object(labels(spec)), "ports": .array(ports)],
+        ]
+    }
 
     /// A name leads to the containers, at every port; what is published is a service of its own.
     private mutating func names(_ spec: ServiceSpec) -> [JSONValue] {

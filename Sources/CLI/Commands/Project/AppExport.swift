@@ -59,7 +59,8 @@ struct AppExport: AsyncParsableCommand {
             let yaml = try JSONText.yaml(export.file)
             try output.show(json: Array(export.file.plainText.utf8), names: [name]) { _ in yaml }
         case .kube:
-            let export = KubeExport(app: name, services)
+            let routes = try await Self.routes(of: view.value, global.client(namespace: scope.namespace))
+            let export = KubeExport(app: name, services, routes: routes)
             for loss in export.losses { output.terminal.note("note: \(loss.printable)") }
             let yaml = try export.objects.map { try JSONText.yaml($0) }.joined(separator: "---\n")
             try output.show(json: Array(export.list.plainText.utf8), names: [name]) { _ in yaml }
