@@ -67,6 +67,15 @@ import Testing
         #expect(own.findings.contains { $0.verdict == .changed && $0.message.contains("own.json") })
     }
 
+    @Test func `volumes of another service are mounted as it has them`() throws {
+        let plan = try Self.plan("volumes_from: ['b:ro']", "  b: {image: b, volumes: [/data]}\n")
+        let mine = try #require(plan.services.first { $0.name == "a" })
+        let theirs = try #require(plan.services.first { $0.name == "b" }?.mounts.first)
+        #expect(mine.mounts == [MountSpec(source: theirs.source, target: "/data", readOnly: true)])
+        #expect(mine.dependsOn?.map(\.service) == ["b"] && plan.refused.isEmpty)
+        #expect(try Self.plan("volumes_from: ['container:x']").refused.map(\.key) == ["volumes_from"])
+    }
+
     @Test func `a share of the processor is a limit, in either form`() throws {
         #expect(try Self.plan("cpu_quota: 50000").services.first?.resources.cpuMillis == 500)
         #expect(try Self.plan("cpu_quota: 50000, cpu_period: 25000").services.first?.resources.cpuMillis == 2000)

@@ -7,6 +7,7 @@ enum KeyTable {
         "build", "container_name", "deploy", "dns", "environment", "healthcheck", "image", "logging", "network_mode",
         "networks",
         "pid", "platform", "ports", "pull_policy", "runtime", "security_opt", "stdin_open", "tmpfs", "volumes",
+        "volumes_from",
     ]
 
     /// Of `gpus`, and of the devices that `deploy` reserves.
@@ -86,7 +87,6 @@ enum KeyTable {
         "user": (.honoured, ""),
         "userns_mode": (.ignored, "users of a container are those of the node, as in Docker"),
         "uts": (.refused, "containers have a host name of their own"),
-        "volumes_from": (.refused, "name the volumes in both services"),
         "working_dir": (.honoured, ""),
     ]
 }

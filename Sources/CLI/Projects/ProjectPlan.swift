@@ -66,10 +66,11 @@ struct ProjectPlan: Sendable {
             project.services.compactMap { service in
                 service.containerName.flatMap { own in names[service.name].map { (own, $0) } }
             }, uniquingKeysWith: { first, _ in first })
+        var borrowed: [String: BorrowedMounts] = [:]
         for service in project.services {
             var mapping = ServiceMapping(
                 service, app: app, project: project.name, names: names, containers: containers, volumes: known,
-                sources: sources, ground: ground)
+                sources: sources, borrowed: BorrowedMounts.of(service, in: project, known: &borrowed), ground: ground)
             take(&mapping, of: service, networks)
             let name = names[service.name] ?? ObjectName.make(service.name)
             takeRoutes(RouteMapping(service, app: app, name: name, others: names), of: service)

@@ -10,6 +10,7 @@ struct ServiceMapping: Sendable {
     private let names: [String: String]
     private let containers: [String: String]
     private let sources: FileSources
+    private let borrowed: BorrowedMounts
     private(set) var mounts: MountMapping
     private(set) var findings: [KeyFinding] = []
     /// How its image is made; nil for one that is taken as it is.
@@ -20,8 +21,10 @@ struct ServiceMapping: Sendable {
     ///   - containers: the same by the names of their containers.
     init(
         _ service: Project.Service, app: String, project: String, names: [String: String],
-        containers: [String: String], volumes: ProjectVolumes, sources: FileSources, ground: ProjectPlan.Ground
+        containers: [String: String], volumes: ProjectVolumes, sources: FileSources, borrowed: BorrowedMounts,
+        ground: ProjectPlan.Ground
     ) {
+        self.borrowed = borrowed
         self.service = service
         self.project = project
         self.names = names
@@ -355,6 +358,11 @@ struct ServiceMapping: Sendable {
             let entry = entries.first { $0["target"]?.text == mount.target }
             let verdicts = mounts.add(mount, of: name, mode: entry?["tmpfs"]?["mode"]?.text)
             for (verdict, message) in verdicts { say(verdict, "volumes[\(mount.target)]", message, at: mount.place) }
+        }
+        for (verdict, message) in borrowed.verdicts { say(verdict, "volumes_from", message) }
+        for (target, entry) in borrowed.mounts.sorted(by: { $0.key < $1.key }) {
+            let verdicts = mounts.add(entry.mount, of: names[entry.owner] ?? name)
+            for (verdict, message) in verdicts { say(verdict, "volumes_from[\(target)]", message) }
         }
         spec.mounts = mounts.mounts
         for text in service.temporary {

@@ -33,7 +33,10 @@ enum WeighedKeys {
             let own = "\(ImagePlatform.own.os)/\(ImagePlatform.own.architecture)"
             let isOwn = service.platform == own || service.platform?.hasPrefix("\(own)/") == true
             if isThisMachine, isOwn { return (.honoured, "") }
-            return (.changed, "each node takes the image for its own kind of machine")
+            return (
+                .changed,
+                "each node takes the image for its own kind of machine; choose nodes by labels and constraints"
+            )
         case "runtime":
             let name = service["runtime"]?.text ?? ""
             if name == "runc" || name == "io.containerd.runc.v2" { return (.honoured, "") }

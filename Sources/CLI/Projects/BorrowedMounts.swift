@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Compose
+
+/// What `volumes_from` gives a service: the mounts that the file names for others, also those that these have borrowed.
+struct BorrowedMounts: Sendable {
+    /// By target, with the service that names it, as the file calls it.
+    private(set) var mounts: [String: (mount: Project.Mount, owner: String)] = [:]
+    private(set) var verdicts: [MountMapping.Verdict] = []
+
+    /// - Parameter known: of services that were looked at before; gets this one.
+    static func of(
+        _ service: Project.Service, in project: Project, known: inout [String: BorrowedMounts]
+    ) -> BorrowedMounts {
+        if let found = known[service.name] { return found }
+        var result = BorrowedMounts()
+        // A circle ends here.
+        known[service.name] = result
+        for text in (service["volumes_from"]?.list ?? []).compactMap(\.text) {
+            let parts = text.split(separator: ":").map(String.init)
+            guard !text.hasPrefix("container:"), let lender = project.services.first(where: { $0.name == parts.first })
+            else {
+                result.verdicts.append((.refused, "`\(text)` is no service of this file: name the volumes in both"))
+                continue
+            }
+            var lent = of(lender, in: project, known: &known).mounts
+            for mount in lender.mounts where mount.kind != .tmpfs { lent[mount.target] = (mount, lender.name) }
+            if lent.isEmpty {
+                result.verdicts.append(
+                    (.changed, "volumes that only the image of `\(lender.name)` names are not shared: write them there")
+                )
+            }
+            for (target, entry) in lent {
+                var mount = entry.mount
+                if parts.dropFirst().contains("ro") { mount.isReadOnly = true }
+                result.mounts[target] = (mount, entry.owner)
+            }
+        }
+        for mount in service.mounts { result.mounts[mount.target] = nil }
+        if service["volumes_from"] != nil, result.verdicts.isEmpty {
+            result.verdicts.append((.honoured, "it has what the file mounts there, not what an image alone names"))
+        }
+        known[service.name] = result
+        return result
+    }
+}
