@@ -20,7 +20,7 @@ import Testing
 
     @Test(arguments: [
         ("platform: linux/s390x", "platform"), ("runtime: nvidia", "runtime"), ("cpuset: '0,1'", "cpuset"),
-        ("pull_policy: never", "pull_policy"), ("dns: [127.0.0.1, 192.0.2.53]", "dns"),
+        ("pull_policy: daily", "pull_policy"), ("dns: [127.0.0.1, 192.0.2.53]", "dns"),
         ("environment: [NOWHERE]", "environment"), ("healthcheck: {interval: 5s}", "healthcheck"),
         (
             "deploy: {restart_policy: {condition: on-failure, max_attempts: 3}}",
@@ -74,6 +74,15 @@ import Testing
         #expect(mine.mounts == [MountSpec(source: theirs.source, target: "/data", readOnly: true)])
         #expect(mine.dependsOn?.map(\.service) == ["b"] && plan.refused.isEmpty)
         #expect(try Self.plan("volumes_from: ['container:x']").refused.map(\.key) == ["volumes_from"])
+    }
+
+    @Test func `the registry is asked for what is missing, unless the file says otherwise`() throws {
+        #expect(try Self.plan("init: true").pull == ["a": .missing])
+        let words: [String: PullPolicy] = [
+            "if_not_present": .missing, "never": .never, "always": .always, "every_12h": .always, "build": .missing,
+        ]
+        for (word, policy) in words { #expect(try Self.plan("pull_policy: \(word)").pull == ["a": policy]) }
+        #expect(try Self.plan("pull_policy: build, build: .").rebuilt == ["a"])
     }
 
     @Test func `a share of the processor is a limit, in either form`() throws {

@@ -25,6 +25,17 @@ import Testing
 
     private static func refusal(_ code: Reason.Code) -> ImageError { ImageError(code, "the registry gives none") }
 
+    @Test func `without the registry a tag means what came into the cluster last`() {
+        #expect(Self.meaning().stored == nil)
+        let old = Self.held("sha256:a", storedAt: 1), pulled = Self.held("sha256:b", storedAt: 5)
+        let lateCopy = Self.held("sha256:a", storedAt: 9)
+        #expect(Self.meaning(own: old, ["a": pulled, "b": lateCopy]).stored?.digest == "sha256:b")
+        #expect(Self.meaning(own: old, silent: ["c"]).stored?.doubt != nil)
+        let built = Self.held("sha256:c", importedAt: 7, storedAt: 7)
+        let anew = Self.meaning(own: built, ["a": pulled], silent: ["c"]).stored
+        #expect(anew?.digest == "sha256:c" && anew?.doubt == nil)
+    }
+
     @Test func `the registry says what a tag means, and who imported another image is told`() {
         let meaning = Self.meaning(["a": Self.held("sha256:b", importedAt: 5)])
         #expect(meaning.known == nil)

@@ -70,7 +70,7 @@ enum KeyTable {
         "privileged": (.honoured, ""),
         "profiles": (.honoured, ""),
         "provider": (.refused, "there are no providers here"),
-        "pull_refresh_after": (.ignored, "each deploy asks the registry"),
+        "pull_refresh_after": (.ignored, "`pull_policy: refresh` asks the registry each time"),
         "read_only": (.honoured, ""),
         "restart": (.honoured, ""),
         "scale": (.honoured, ""),

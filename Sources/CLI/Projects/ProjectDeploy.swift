@@ -11,14 +11,18 @@ struct ProjectDeploy: Sendable {
     /// Names of services that are there and not what this is about: of other profiles, or not chosen.
     let kept: Set<String>
     let current: CurrentApp?
+    /// By service: when its registry is asked.
+    let policies: [String: PullPolicy]
 
     init(
-        _ project: Project, _ client: Client, isSocket: Bool, chosen: ChosenServices = ChosenServices()
+        _ project: Project, _ client: Client, isSocket: Bool, chosen: ChosenServices = ChosenServices(),
+        pull: PullPolicy? = nil
     ) async throws {
         self.project = project
         let current = try await CurrentApp.find(ObjectName.make(project.name), client)
         let ground = try await ProjectPlan.Ground.find(client, isSocket: isSocket, present: current)
         plan = try chosen.plan(ProjectPlan(project, on: ground), of: project)
+        policies = plan.pull.mapValues { pull ?? $0 }
         var services = plan.services
         for index in services.indices { services[index].labels[UpCommand.label] = project.name }
         // What another profile has brought up goes on, as with Docker.
@@ -54,6 +58,8 @@ struct ProjectDeploy: Sendable {
             guard try await file.isNew(client) else { continue }
             given["\(file.kind.rawValue)/\(file.name)"] = PutAppRequest.mark(of: file.content.bytes)
         }
-        return PutAppRequest(services: services, given: given)
+        var request = PutAppRequest(services: services, given: given)
+        request.pull = policies
+        return request
     }
 }

@@ -22,7 +22,9 @@ extension ProjectPlan {
     func openBuilds(_ client: Client, all: Bool) async throws -> [ImageBuild] {
         guard !all, !builds.isEmpty else { return builds }
         let there: Answer<ItemList<ImageSummary>> = try await client.get("/v1/images")
-        return builds.filter { image in !there.value.items.contains { image.isNamed($0.name) } }
+        return builds.filter { image in
+            rebuilt.contains(image.image) || !there.value.items.contains { image.isNamed($0.name) }
+        }
     }
 
     /// Makes them, and says so.

@@ -34,6 +34,10 @@ struct ProjectPlan: Sendable {
     private(set) var unreadFiles: [GivenFile] = []
     /// Images that are made of the project's own directories.
     private(set) var builds: [ImageBuild] = []
+    /// Those of them that are built each time.
+    private(set) var rebuilt: Set<String> = []
+    /// By service.
+    private(set) var pull: [String: PullPolicy] = [:]
     /// Directories of this machine that are mounted and not there yet.
     private(set) var directories: [String] = []
     /// Volumes of the project's own, and those it takes from elsewhere.
@@ -112,6 +116,8 @@ struct ProjectPlan: Sendable {
         let release = ReleaseMapping(service)
         release.apply(to: &spec)
         services.append(spec)
+        pull[spec.name] = service.pull
+        if service.pullPolicy == "build", let build = mapping.build { rebuilt.insert(build.image) }
         let found = mapping.findings + release.findings
         findings += found
         if !found.contains(where: { $0.verdict == .refused }) {

@@ -45,17 +45,24 @@ enum WeighedKeys {
             if !service.deviceRequests.isEmpty { return (.honoured, "") }
             return (.changed, "all containers are run by runc; write `gpus: all` for one with the GPUs")
         case "pull_policy":
-            if service.pullPolicy == "build", service.build != nil {
-                return (.changed, "the image is built when it is missing; `hivemind up --build` builds it anew")
+            switch service.pullPolicy ?? "missing" {
+            case "always", "missing", "never": return (.honoured, "")
+            case "build" where service.build != nil: return (.honoured, "each `hivemind up` builds the image")
+            case "build": return (.changed, "it has no `build`: the image is pulled when no node has it")
+            default: return (.changed, "each `hivemind up` asks the registry, however lately it was asked")
             }
-            let verdict: KeyFinding.Verdict = service.pullPolicy == "never" ? .changed : .ignored
-            return (verdict, "each deploy asks the registry for the image, and takes what is there when it is silent")
         default: return nil
         }
     }
 }
 
 extension Project.Service {
+    /// What `pull_policy` comes to. Those that name a time ask each time.
+    var pull: PullPolicy {
+        let word = pullPolicy ?? "missing"
+        return word == "build" ? .missing : PullPolicy(rawValue: word) ?? .always
+    }
+
     /// As `logging` says it for the drivers that write files; nil when it says none.
     func logSize() throws(CLIError) -> Int64? {
         guard ["json-file", "local"].contains(self["logging"]?["driver"]?.text ?? "local") else { return nil }

@@ -27,9 +27,10 @@ enum AppRoutes {
                     throw Problem(
                         .invalidSpec, "a plan is of a release for all replicas", hint: "leave out `canary` or `plan`")
                 }
-                written = try await request.backend.putApp(spec, condition, plan: plan, given: body.given ?? [:])
+                written = try await request.backend.putApp(
+                    spec, condition, plan: plan, given: body.given ?? [:], pull: body.pull ?? [:])
             } else {
-                written = try await request.backend.putApp(spec, condition, canary: canary)
+                written = try await request.backend.putApp(spec, condition, canary: canary, pull: body.pull ?? [:])
             }
             return try accepted(written, written.operation == nil ? .ok : .accepted)
         },
@@ -39,7 +40,7 @@ enum AppRoutes {
             try Authorization.judge(request.caller, spec)
             let index = await request.backend.appliedIndex()
             let plan = try await request.backend.planApp(
-                spec, given: body.given ?? [:], expecting: request.query["plan"])
+                spec, given: body.given ?? [:], expecting: request.query["plan"], pull: body.pull ?? [:])
             return try .json(plan, index: index)
         },
         Route(.delete, "/v1/apps/{name}", takesCondition: true) { request in

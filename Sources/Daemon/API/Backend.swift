@@ -22,13 +22,15 @@ protocol Backend: Sendable {
     func app(_ key: ObjectKey) async throws -> AppView
     /// Accepts the spec and starts a rollout; returns before the tasks run.
     /// - Parameter canary: how many replicas get the release for now; nil for all.
-    func putApp(_ spec: AppSpec, _ condition: Precondition, canary: CanaryShare?) async throws -> Written<AppView>
+    func putApp(_ spec: AppSpec, _ condition: Precondition, canary: CanaryShare?, pull: [String: PullPolicy])
+        async throws -> Written<AppView>
     /// The same for all replicas, if the plan with this id still holds.
     func putApp(
-        _ spec: AppSpec, _ condition: Precondition, plan id: String, given: [String: String]
+        _ spec: AppSpec, _ condition: Precondition, plan id: String, given: [String: String], pull: [String: PullPolicy]
     ) async throws -> Written<AppView>
     /// What it would do; changes nothing.
-    func planApp(_ spec: AppSpec, given: [String: String], expecting id: String?) async throws -> AppPlanView
+    func planApp(_ spec: AppSpec, given: [String: String], expecting id: String?, pull: [String: PullPolicy])
+        async throws -> AppPlanView
     /// With an operation where something goes on.
     func guideRollout(
         _ key: ObjectKey, _ step: RolloutRequest.Step, idempotencyKey: String?

@@ -33,10 +33,10 @@ extension NodeBackend {
     }
 
     func putApp(
-        _ spec: AppSpec, _ condition: Precondition, canary: CanaryShare?
+        _ spec: AppSpec, _ condition: Precondition, canary: CanaryShare?, pull: [String: PullPolicy]
     ) async throws -> Written<AppView> {
         try await refuseTakenPorts(of: spec.services)
-        return try await put(try await chooseImages(of: spec, resolve), condition, canary: canary)
+        return try await put(try await chooseImages(of: spec, pull: pull, resolve), condition, canary: canary)
     }
 
     /// Writes an app whose images are chosen.
@@ -67,7 +67,8 @@ extension NodeBackend {
     /// is there keeps it, also when the tag has moved or its registry does not answer.
     /// - Parameter find: what a name means; nil leaves it open.
     func chooseImages(
-        of spec: AppSpec, _ find: @escaping @Sendable (String) async throws -> ResolvedImage?
+        of spec: AppSpec, pull: [String: PullPolicy],
+        _ find: @escaping @Sendable (String) async throws -> ResolvedImage?
     ) async throws -> ChosenApp {
         let key = spec.key
         var chosen = ChosenApp(spec: spec)
@@ -82,17 +83,23 @@ extension NodeBackend {
             }
             return sent.imageDigest == nil || !isKept
         }
-        let found = try await ImageQuestions.answers(to: open.map { spec.services[$0].image }) { [self] image in
+        let running = present.filter { !$0.removed }.map { row -> ServiceSpec in
+            var service = row.spec
+            service.mounts.removeAll { !ImageVolumes.made($0, service: row.name, app: key.name, formerly: former) }
+            return service
+        }
+        let asked = open.map { spec.services[$0] }
+        let stored = try await storedImages(of: asked, pull, present: running)
+        let names = asked.filter { stored[$0.name] == nil }.map(\.image)
+        let found = try await ImageQuestions.answers(to: names) { [self] image in
             try await naming(otherTagsOf: image, in: key.namespace) { try await find(image) }
         }
         for index in open {
             let sent = spec.services[index]
-            let image = found[sent.image] ?? nil
+            let image: ResolvedImage? = stored[sent.name] ?? (found[sent.image] ?? nil)
             chosen.spec.services[index].imageDigest = image?.digest
             if let doubt = image?.doubt { chosen.doubts.append(doubt) }
-            let kept = present.first { !$0.removed && $0.name == sent.name }?.spec.mounts.filter {
-                ImageVolumes.made($0, service: sent.name, app: key.name, formerly: former)
-            }
+            let kept = running.first { $0.name == sent.name }?.mounts
             chosen.spec.services[index].mounts += ImageVolumes.mounts(
                 image?.volumes ?? [], for: sent, of: key.name, kept: kept ?? [])
         }

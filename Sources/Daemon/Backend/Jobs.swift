@@ -133,6 +133,10 @@ extension NodeBackend {
 
     /// As `docker run` does, a job takes the image that is there: short work does not wait for a registry each time.
     private func digest(of image: String, _ pull: PullPolicy) async throws -> String {
+        if pull == .never {
+            guard let stored = try await storedImage(image) else { throw Self.neverPulled(image) }
+            return stored.digest
+        }
         if pull == .missing {
             do {
                 if let held = try await effects.runtime.held(image: image), held.arrival == nil { return held.digest }

@@ -11,11 +11,16 @@ extension NodeBackend {
     ///   - given: see `PutAppRequest`.
     ///   - id: of an earlier plan, which must still hold; nil for none.
     /// - Throws: what the deploy itself would be refused for, but for images: the plan says of each where it is.
-    func planApp(_ spec: AppSpec, given: [String: String], expecting id: String?) async throws -> AppPlanView {
+    func planApp(_ spec: AppSpec, given: [String: String], expecting id: String?, pull: [String: PullPolicy])
+        async throws -> AppPlanView
+    {
         try await refuseTakenPorts(of: spec.services)
         try await checkRoutes(given, of: spec)
         let asked = Mutex<[String: ImagePlanView]>([:])
-        var chosen = try await chooseImages(of: spec) { [self] name in
+        // What is to be built is looked for nowhere.
+        let unbuilt = Set(spec.services.filter { given["image/\($0.image)"] == nil }.map(\.name))
+        let policies = pull.filter { unbuilt.contains($0.key) }
+        var chosen = try await chooseImages(of: spec, pull: policies) { [self] name in
             guard given["image/\(name)"] == nil else { return nil }
             do {
                 let found = try await effects.runtime.resolve(image: name)
@@ -55,11 +60,11 @@ extension NodeBackend {
 
     /// - Throws: `preconditionFailed` when something is not as it was when the plan was made.
     func putApp(
-        _ spec: AppSpec, _ condition: Precondition, plan id: String, given: [String: String]
+        _ spec: AppSpec, _ condition: Precondition, plan id: String, given: [String: String], pull: [String: PullPolicy]
     ) async throws -> Written<AppView> {
         try await catchUp()
         try await refuseTakenPorts(of: spec.services)
-        let chosen = try await chooseImages(of: spec, resolve)
+        let chosen = try await chooseImages(of: spec, pull: pull, resolve)
         var previewed = chosen.spec
         let outlook = try await outlook(of: &previewed, given)
         try outlook.facts(asked: spec, given, chosen: chosen.spec, salt: identity.clusterID).check(id, of: spec.key)

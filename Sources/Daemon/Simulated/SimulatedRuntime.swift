@@ -101,6 +101,13 @@ final class SimulatedRuntime: Runtime {
         return ResolvedImage(reference: name.text, digest: source.image.digest, isLocal: true)
     }
 
+    func resolve(stored reference: String) async throws -> ResolvedImage? {
+        let name = try SimulatedImage(reference)
+        var digest = state.withLock { $0.images[name.text]?.digest }
+        if digest == nil { digest = await elsewhere(name.text).sources.first?.image.digest }
+        return digest.map { ResolvedImage(reference: name.text, digest: $0, isLocal: true) }
+    }
+
     func pull(image reference: String, digest: String) async throws {
         let name = try SimulatedImage(reference)
         let isHere = try state.withLock { state in

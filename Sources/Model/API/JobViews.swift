@@ -16,11 +16,13 @@ public struct JobRequest: Hashable, Codable, Sendable {
     }
 }
 
-/// When the registry is asked what the tag of a job's image means.
+/// When the registry is asked what the tag of an image means.
 public enum PullPolicy: String, Hashable, Codable, Sendable, CaseIterable {
-    /// Unless the node that is asked has an image of that name.
+    /// Unless an image of that name is at hand.
     case missing
     case always
+    /// It is an error when no node has it.
+    case never
 }
 
 public struct JobView: Hashable, Codable, Sendable {

@@ -8,6 +8,8 @@ public struct PutAppRequest: Hashable, Codable, Sendable {
     public var given: [String: String]?
     /// `10%` or `2`: only so many replicas get the release until somebody promotes it.
     public var canary: String?
+    /// By service; `always` for those that are not named.
+    public var pull: [String: PullPolicy]?
 
     public init(services: [ServiceSpec], given: [String: String]? = nil, canary: String? = nil) {
         self.services = services

@@ -9,6 +9,10 @@ public protocol Runtime: Sendable {
     /// Finds what `reference` means now, without fetching layers: the registry first, then what is stored here or elsewhere.
     func resolve(image reference: String) async throws -> ResolvedImage
 
+    /// What `reference` means by the images that are stored here or elsewhere, whatever the registry says by now.
+    /// - Returns: nil when nobody has one; with a doubt when somebody who is silent may have a later one.
+    func resolve(stored reference: String) async throws -> ResolvedImage?
+
     /// Fetches and unpacks the image unless it is complete here already, from other sources that have it or its registry.
     /// - Parameter digest: what `resolve` gave; the content is checked against it.
     func pull(image reference: String, digest: String) async throws

@@ -230,6 +230,21 @@ public final class ContainerdRuntime: Runtime {
         }
     }
 
+    public func resolve(stored reference: String) async throws -> ResolvedImage? {
+        let images = images
+        return try await withDeadline(
+            .seconds(50),
+            ImageError(
+                .registryUnreachable, "the nodes did not say within 50 s what \(reference) is",
+                hint: "`hivemind node ls` shows which of them answer", isTransient: true)
+        ) { () async throws -> ResolvedImage? in
+            guard var resolved = try await images.resolve(stored: reference) else { return nil }
+            let declared = try await images.declarations(of: reference, digest: resolved.digest)
+            (resolved.volumes, resolved.ports) = (declared.volumes, declared.ports)
+            return resolved
+        }
+    }
+
     public func pull(image reference: String, digest: String) async throws {
         try await images.pull(image: reference, digest: digest)
     }

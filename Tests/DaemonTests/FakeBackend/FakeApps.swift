@@ -24,7 +24,7 @@ extension FakeBackend {
     }
 
     func putApp(
-        _ spec: AppSpec, _ condition: Precondition, canary: CanaryShare?
+        _ spec: AppSpec, _ condition: Precondition, canary: CanaryShare?, pull: [String: PullPolicy]
     ) async throws -> Written<AppView> {
         let unchanged = state.withLock { state in
             state.puts.append((spec, condition))
@@ -34,13 +34,15 @@ extension FakeBackend {
     }
 
     func putApp(
-        _ spec: AppSpec, _ condition: Precondition, plan id: String, given: [String: String]
+        _ spec: AppSpec, _ condition: Precondition, plan id: String, given: [String: String], pull: [String: PullPolicy]
     ) async throws -> Written<AppView> {
         guard id == "5-plan" else { throw Problem(.preconditionFailed, "the plan does not hold any more") }
-        return try await putApp(spec, condition, canary: nil)
+        return try await putApp(spec, condition, canary: nil, pull: pull)
     }
 
-    func planApp(_ spec: AppSpec, given: [String: String], expecting id: String?) async throws -> AppPlanView {
+    func planApp(_ spec: AppSpec, given: [String: String], expecting id: String?, pull: [String: PullPolicy])
+        async throws -> AppPlanView
+    {
         guard id == nil || id == "5-plan" else {
             throw Problem(.preconditionFailed, "the plan does not hold any more")
         }

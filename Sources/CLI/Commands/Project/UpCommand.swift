@@ -38,13 +38,13 @@ struct UpCommand: AsyncParsableCommand {
     var scale: [String] = []
     @Flag(help: "Replace also tasks that are as the file says.")
     var forceRecreate = false
+    @Option(help: ArgumentHelp("When registries are asked, whatever pull_policy says.", valueName: "when"))
+    var pull: PullPolicy?
     /// What `docker compose up` needs and this one does anyway.
     @Flag(name: [.customShort("d"), .customLong("detach")], help: .hidden) var detach = false
     @Flag(help: .hidden) var removeOrphans = false
     @Flag(name: .customLong("wait"), help: .hidden) var waits = false
     @Flag(help: .hidden) var quietPull = false
-    /// Each deploy asks the registry.
-    @Option(help: .hidden) var pull: String?
     @Flag(help: .hidden) var noBuild = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -72,7 +72,8 @@ struct UpCommand: AsyncParsableCommand {
                 "a plan is of all services, as the file says", hint: "leave out --plan, or what is named beside it")
         }
         let deploy = try await ProjectDeploy(
-            try source.load(terminal, naming: names), client, isSocket: try global.isSocket(terminal), chosen: chosen)
+            try source.load(terminal, naming: names), client, isSocket: try global.isSocket(terminal), chosen: chosen,
+            pull: pull)
         let (made, services) = (deploy.plan, deploy.services)
         if dryRun { return try await show(deploy, client, output) }
 
@@ -92,6 +93,7 @@ struct UpCommand: AsyncParsableCommand {
         try await routes.check(client)
         try await routes.checkPorts(client, of: services) { try await deploy.request(client) }
         var request = PutAppRequest(services: services)
+        request.pull = deploy.policies
         var condition: String?
         if let plan {
             guard !build else {

@@ -25,6 +25,27 @@ struct ImageMeaning {
     /// Nil when the registry has to be asked.
     var known: ResolvedImage? { isImportedHere ? imported.map(taken) : nil }
 
+    /// Where the registry is not to be asked: the image that came into the cluster last, by a pull or an import. A copy that a node
+    /// takes later does not make an image newer.
+    var stored: ResolvedImage? {
+        let images = (survey.sources.map(\.image) + [own].compactMap { $0 }).filter { $0.arrival == nil }
+        let came = Dictionary(grouping: images, by: \.digest).values.compactMap { copies -> (Timestamp, HeldImage)? in
+            if let last = copies.compactMap(\.importedAt).max() {
+                return copies.first { $0.importedAt == last }.map { (last, $0) }
+            }
+            return copies.min { $0.storedAt < $1.storedAt }.map { ($0.storedAt, $0) }
+        }
+        guard let image = came.max(by: { ($0.0, $0.1.digest) < ($1.0, $1.1.digest) })?.1 else { return nil }
+        var resolved = taken(image)
+        if image.importedAt == nil, !survey.silent.isEmpty {
+            resolved.doubt = Reason(
+                .digestMismatch,
+                "nodes that may have a later `\(name)` do not answer: \(survey.silent.sorted().joined(separator: ", "))",
+                hint: "to have the one of its registry: hivemind up --pull always")
+        }
+        return resolved
+    }
+
     /// - Parameter digest: what the registry says.
     func resolved(_ digest: String) -> ResolvedImage {
         var resolved = ResolvedImage(reference: name, digest: digest, isLocal: false)

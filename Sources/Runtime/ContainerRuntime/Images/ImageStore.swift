@@ -95,6 +95,13 @@ public final class ImageStore: Sendable {
         }
     }
 
+    /// Without a word to the registry; nil when no node has it.
+    public func resolve(stored text: String) async throws -> ResolvedImage? {
+        let name = try ImageReference(text).description
+        let own = try await held(image: text)
+        return ImageMeaning(name: name, own: own, survey: await elsewhere(name)).stored
+    }
+
     /// What others may take of an image; nil when nothing of it is here.
     public func held(image text: String) async throws -> HeldImage? {
         let reference = try ImageReference(text)

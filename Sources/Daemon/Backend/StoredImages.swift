@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Model
+
+/// Images that are chosen without asking their registry.
+extension NodeBackend {
+    /// - Parameters:
+    ///   - present: what the app's services are now, with the volumes alone that their images asked for.
+    /// - Returns: by service; without those for which the registry has to be asked.
+    /// - Throws: `notFound` for one that no node has and that is never to be pulled.
+    func storedImages(
+        of services: [ServiceSpec], _ pull: [String: PullPolicy], present: [ServiceSpec]
+    ) async throws -> [String: ResolvedImage] {
+        let services = services.filter { (pull[$0.name] ?? .always) != .always }
+        let found = try await ImageQuestions.answers(to: services.map(\.image)) { [self] image in
+            try await storedImage(image)
+        }
+        var images: [String: ResolvedImage] = [:]
+        for service in services {
+            let stored = found[service.image] ?? nil
+            if stored == nil, pull[service.name] == .never { throw Self.neverPulled(service.image) }
+            images[service.name] = Self.chosenImage(
+                stored, running: present.first { $0.name == service.name && $0.image == service.image })
+        }
+        return images
+    }
+
+    /// A service keeps its image unless the nodes have another one for certain.
+    static func chosenImage(_ stored: ResolvedImage?, running: ServiceSpec?) -> ResolvedImage? {
+        if let stored, stored.doubt == nil { return stored }
+        guard let running, let digest = running.imageDigest else { return stored }
+        if var same = stored, same.digest == digest {
+            same.doubt = nil
+            return same
+        }
+        var kept = ResolvedImage(
+            reference: running.image, digest: digest, isLocal: true, volumes: running.mounts.map(\.target))
+        kept.doubt = stored?.doubt
+        return kept
+    }
+
+    func storedImage(_ image: String) async throws -> ResolvedImage? {
+        do {
+            return try await effects.runtime.resolve(stored: image)
+        } catch {
+            throw problem(for: error)
+        }
+    }
+
+    static func neverPulled(_ image: String) -> Problem {
+        Problem(
+            .notFound, "no node has image `\(image)`, and its pull policy is `never`",
+            hint: "bring it first: hivemind image pull \(image), or hivemind image import")
+    }
+}
