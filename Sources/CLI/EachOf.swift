@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import ArgumentParser
 
 /// The same done to several things. As with docker, what one of them meets does not keep the others waiting.
 enum EachOf {
@@ -29,6 +30,30 @@ enum EachOf {
             isFirst = false
             try await work(name)
         }
+    }
+
+    /// For work that says itself why it failed, and throws an exit code alone: the first one counts.
+    static func judge(_ names: [String], _ work: (String) async throws -> Void) async throws {
+        var first: ExitCode?
+        try await run(names) { name in
+            do { try await work(name) } catch let code as ExitCode { first = first ?? code }
+        }
+        if let first { throw first }
+    }
+
+    /// A step that all take before the first goes on; what each met is kept for its turn.
+    static func tried<Value>(
+        _ names: [String], _ work: (String) async throws -> Value
+    ) async throws -> [String: Result<Value, CLIError>] {
+        var results: [String: Result<Value, CLIError>] = [:]
+        for name in names {
+            do { results[name] = .success(try await work(name)) } catch let error as CLIError
+                where !common.contains(error.exit)
+            {
+                results[name] = .failure(error)
+            }
+        }
+        return results
     }
 
     /// `a`, `b`

@@ -94,6 +94,18 @@ struct JobWatch: Sendable {
         return job
     }
 
+    /// Begins a job for each name, all before the first is followed.
+    /// - Parameter path: of the API, which makes the job of a name.
+    func begin(_ names: [String], isWaiting: Bool, at path: (String) -> String) async throws {
+        let begun = try await EachOf.tried(names) { name in try await client.beginJob(path(name), output.terminal) }
+        try await EachOf.judge(names) { name in
+            guard let made = try begun[name]?.get() else { return }
+            if isWaiting { return try finish(try await follow(made.value.id, within: nil)) }
+            try output.show(json: made.body, names: [made.value.id]) { _ in "\(made.value.id)\n" }
+            output.next("job wait \(made.value.id)")
+        }
+    }
+
     /// - Throws: an exit code for a job that did not complete; why is said before.
     func finish(_ job: Answer<JobView>) throws {
         if output.format.isForPrograms { try output.show(json: job.body, names: [job.value.id]) { _ in "" } }

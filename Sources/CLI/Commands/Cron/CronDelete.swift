@@ -7,22 +7,25 @@ struct CronDelete: AsyncParsableCommand {
         commandName: "delete", abstract: "Delete a schedule; its jobs stay.",
         discussion: "Example:\n  hivemind cron delete backup --yes", aliases: ["rm"])
 
-    @OptionGroup var cron: NameArgument
+    @OptionGroup var crons: NamesArgument
     @Flag(name: [.customShort("y"), .long], help: "Do not ask.")
     var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let name = try cron.required("schedule")
+        let names = try crons.required("schedule")
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
-        if !yes, output.terminal.canAsk {
-            let _: Answer<CronView> = try await client.get("/v1/crons/\(Client.escape(name))")
+        if !yes, output.terminal.canAsk, names.count == 1 {
+            let _: Answer<CronView> = try await client.get("/v1/crons/\(Client.escape(names[0]))")
         }
-        try output.terminal.confirm("delete schedule `\(name)`", yes: yes)
-        let reply = try await client.call("DELETE", "/v1/crons/\(Client.escape(name))")
-        try output.show(json: reply.body, names: [name]) { _ in "schedule `\(name)` is deleted\n" }
+        let kind = names.count == 1 ? "schedule" : "schedules"
+        try output.terminal.confirm("delete \(kind) \(EachOf.list(names))", yes: yes)
+        try await EachOf.run(names) { name in
+            let reply = try await client.call("DELETE", "/v1/crons/\(Client.escape(name))")
+            try output.show(json: reply.body, names: [name]) { _ in "schedule `\(name)` is deleted\n" }
+        }
         output.next("cron ls")
     }
 }

@@ -6,18 +6,20 @@ struct CronInfo: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "info", abstract: "Show a schedule.", discussion: "Example:\n  hivemind cron info backup")
 
-    @OptionGroup var cron: NameArgument
+    @OptionGroup var crons: NamesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var read: ReadOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let name = try cron.required("schedule")
+        let names = try crons.required("schedule")
         let output = try global.result(namespace: scope.namespace)
-        let view: Answer<CronView> = try await global.client(namespace: scope.namespace)
-            .get("/v1/crons/\(Client.escape(name))", read.query)
-        let now = output.terminal.now()
-        try output.show(json: view.body, names: [name]) { CronText.block(view.value, now: now).rendered($0) }
-        output.next("cron history \(name)", afterReading: true)
+        try await EachOf.show(names, output) { name in
+            let view: Answer<CronView> = try await global.client(namespace: scope.namespace)
+                .get("/v1/crons/\(Client.escape(name))", read.query)
+            let now = output.terminal.now()
+            try output.show(json: view.body, names: [name]) { CronText.block(view.value, now: now).rendered($0) }
+            output.next("cron history \(name)", afterReading: true)
+        }
     }
 }

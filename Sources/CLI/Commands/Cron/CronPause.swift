@@ -7,17 +7,19 @@ struct CronPause: AsyncParsableCommand {
         commandName: "pause", abstract: "Let a schedule pass its times until it is resumed.",
         discussion: "Jobs that wait or run go on.\n\nExample:\n  hivemind cron pause backup")
 
-    @OptionGroup var cron: NameArgument
+    @OptionGroup var crons: NamesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let name = try cron.required("schedule")
+        let names = try crons.required("schedule")
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
-        let view: Answer<CronView> = try client.decode(
-            try await client.call("POST", "/v1/crons/\(Client.escape(name))/pause"))
-        try output.show(json: view.body, names: [name]) { _ in "schedule `\(name)` is paused\n" }
-        output.next("cron resume \(name)")
+        try await EachOf.run(names) { name in
+            let view: Answer<CronView> = try client.decode(
+                try await client.call("POST", "/v1/crons/\(Client.escape(name))/pause"))
+            try output.show(json: view.body, names: [name]) { _ in "schedule `\(name)` is paused\n" }
+        }
+        output.next("cron resume \(names.joined(separator: " "))")
     }
 }

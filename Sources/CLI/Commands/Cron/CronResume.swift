@@ -7,17 +7,19 @@ struct CronResume: AsyncParsableCommand {
         commandName: "resume", abstract: "Let a schedule come due again, from now on.",
         discussion: "Times that passed meanwhile are not made up for.\n\nExample:\n  hivemind cron resume backup")
 
-    @OptionGroup var cron: NameArgument
+    @OptionGroup var crons: NamesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let name = try cron.required("schedule")
+        let names = try crons.required("schedule")
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
-        let view: Answer<CronView> = try client.decode(
-            try await client.call("POST", "/v1/crons/\(Client.escape(name))/resume"))
-        try output.show(json: view.body, names: [name]) { _ in "schedule `\(name)` goes on\n" }
-        output.next("cron info \(name)")
+        try await EachOf.run(names) { name in
+            let view: Answer<CronView> = try client.decode(
+                try await client.call("POST", "/v1/crons/\(Client.escape(name))/resume"))
+            try output.show(json: view.body, names: [name]) { _ in "schedule `\(name)` goes on\n" }
+        }
+        output.next("cron info \(names.joined(separator: " "))")
     }
 }

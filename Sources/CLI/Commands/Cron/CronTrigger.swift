@@ -12,22 +12,18 @@ struct CronTrigger: AsyncParsableCommand {
               hivemind cron trigger backup
             """, aliases: ["run"])
 
-    @OptionGroup var cron: NameArgument
+    @OptionGroup var crons: NamesArgument
     @Flag(name: .customLong("no-wait"), help: "Print its id and return at once.")
     var isNotWaiting = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let name = try cron.required("schedule")
+        let names = try crons.required("schedule")
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
-        let made = try await client.beginJob("/v1/crons/\(Client.escape(name))/trigger", output.terminal)
-        if isNotWaiting {
-            try output.show(json: made.body, names: [made.value.id]) { _ in "\(made.value.id)\n" }
-            return output.next("job wait \(made.value.id)")
+        try await JobWatch(client: client, output: output).begin(names, isWaiting: !isNotWaiting) {
+            "/v1/crons/\(Client.escape($0))/trigger"
         }
-        let watch = JobWatch(client: client, output: output)
-        try watch.finish(try await watch.follow(made.value.id, within: nil))
     }
 }

@@ -13,20 +13,22 @@ struct JobCancel: AsyncParsableCommand {
               hivemind job cancel import-512
             """, aliases: ["stop"])
 
-    @OptionGroup var job: NameArgument
+    @OptionGroup var jobs: NamesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let name = try job.required("job")
+        let names = try jobs.required("job")
         let output = try global.result(namespace: scope.namespace)
-        let reply = try await global.client(namespace: scope.namespace)
-            .call("POST", "/v1/jobs/\(Client.escape(name))/cancel")
-        let view: Answer<JobView> = try global.client().decode(reply)
-        try output.show(json: view.body, names: [view.value.id]) { _ in
-            "job `\(view.value.id)` is \(view.value.state.rawValue)\n"
+        try await EachOf.run(names) { name in
+            let reply = try await global.client(namespace: scope.namespace)
+                .call("POST", "/v1/jobs/\(Client.escape(name))/cancel")
+            let view: Answer<JobView> = try global.client().decode(reply)
+            try output.show(json: view.body, names: [view.value.id]) { _ in
+                "job `\(view.value.id)` is \(view.value.state.rawValue)\n"
+            }
+            // Nothing is left of an installation.
+            if InstallationJob.model(of: view.value.id) == nil { output.next("job retry \(view.value.id)") }
         }
-        // Nothing is left of an installation.
-        if InstallationJob.model(of: view.value.id) == nil { output.next("job retry \(view.value.id)") }
     }
 }

@@ -7,21 +7,34 @@ struct JobDelete: AsyncParsableCommand {
         commandName: "delete", abstract: "Forget a job that has ended, with its output.",
         discussion: "Example:\n  hivemind job delete import-512 --yes", aliases: ["rm"])
 
-    @OptionGroup var job: NameArgument
+    @OptionGroup var jobs: NamesArgument
     @Flag(name: [.customShort("y"), .long], help: "Do not ask.")
     var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let name = try job.required("job")
+        let names = try jobs.required("job")
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
-        let view: Answer<JobView> = try await client.get("/v1/jobs/\(Client.escape(name))")
-        let id = view.value.id
-        try output.terminal.confirm("delete job `\(id)` and its output", yes: yes)
-        let reply = try await client.call("DELETE", "/v1/jobs/\(Client.escape(id))")
-        try output.show(json: reply.body, names: [id]) { _ in "job `\(id)` is deleted\n" }
+        // A name stands for its newest job, which is another once that is deleted.
+        let found = try await EachOf.tried(names) { name in
+            try await client.get("/v1/jobs/\(Client.escape(name))", as: JobView.self).value.id
+        }
+        var left: [String] = []
+        for name in names {
+            if case .success(let id)? = found[name], !left.contains(id) { left.append(id) }
+        }
+        if !left.isEmpty {
+            let (kind, whose) = left.count == 1 ? ("job", "its") : ("jobs", "their")
+            try output.terminal.confirm("delete \(kind) \(EachOf.list(left)) and \(whose) output", yes: yes)
+        }
+        try await EachOf.run(names) { name in
+            guard let id = try found[name]?.get(), left.contains(id) else { return }
+            left.removeAll { $0 == id }
+            let reply = try await client.call("DELETE", "/v1/jobs/\(Client.escape(id))")
+            try output.show(json: reply.body, names: [id]) { _ in "job `\(id)` is deleted\n" }
+        }
         output.next("job ls")
     }
 }

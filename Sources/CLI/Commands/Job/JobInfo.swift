@@ -12,18 +12,22 @@ struct JobInfo: AsyncParsableCommand {
               hivemind job info migrate
             """)
 
-    @OptionGroup var job: NameArgument
+    @OptionGroup var jobs: NamesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var read: ReadOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let name = try job.required("job")
+        let names = try jobs.required("job")
         let output = try global.result(namespace: scope.namespace)
-        let view: Answer<JobView> = try await global.client(namespace: scope.namespace)
-            .get("/v1/jobs/\(Client.escape(name))", read.query)
-        let now = output.terminal.now()
-        try output.show(json: view.body, names: [view.value.id]) { JobText.block(view.value, now: now).rendered($0) }
-        output.next("job logs \(view.value.id)", afterReading: true)
+        try await EachOf.show(names, output) { name in
+            let view: Answer<JobView> = try await global.client(namespace: scope.namespace)
+                .get("/v1/jobs/\(Client.escape(name))", read.query)
+            let now = output.terminal.now()
+            try output.show(json: view.body, names: [view.value.id]) {
+                JobText.block(view.value, now: now).rendered($0)
+            }
+            output.next("job logs \(view.value.id)", afterReading: true)
+        }
     }
 }

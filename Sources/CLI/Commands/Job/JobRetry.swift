@@ -12,22 +12,18 @@ struct JobRetry: AsyncParsableCommand {
               hivemind job retry import-512
             """)
 
-    @OptionGroup var job: NameArgument
+    @OptionGroup var jobs: NamesArgument
     @Flag(name: .customLong("no-wait"), help: "Print its id and return at once.")
     var isNotWaiting = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let name = try job.required("job")
+        let names = try jobs.required("job")
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
-        let made = try await client.beginJob("/v1/jobs/\(Client.escape(name))/retry", output.terminal)
-        if isNotWaiting {
-            try output.show(json: made.body, names: [made.value.id]) { _ in "\(made.value.id)\n" }
-            return output.next("job wait \(made.value.id)")
+        try await JobWatch(client: client, output: output).begin(names, isWaiting: !isNotWaiting) {
+            "/v1/jobs/\(Client.escape($0))/retry"
         }
-        let watch = JobWatch(client: client, output: output)
-        try watch.finish(try await watch.follow(made.value.id, within: nil))
     }
 }

@@ -6,25 +6,32 @@ struct JobWait: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "wait", abstract: "Follow a job to its end, and end with its exit code.",
         discussion: """
-            A name stands for its newest job.
+            A name stands for its newest job. Of several the first that failed counts.
 
             Example:
               hivemind job wait import-512
             """, aliases: ["watch"])
 
-    @OptionGroup var job: NameArgument
+    @OptionGroup var jobs: NamesArgument
     @Option(help: ArgumentHelp("Stop waiting after this time (default: never).", valueName: "duration"))
     var timeout: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let name = try job.required("job")
+        let names = try jobs.required("job")
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         let limit = try timeout.map { Duration.milliseconds(try DurationParser.milliseconds($0, flag: "--timeout")) }
-        let view: Answer<JobView> = try await client.get("/v1/jobs/\(Client.escape(name))")
+        let found = try await EachOf.tried(names) { name in
+            try await client.get("/v1/jobs/\(Client.escape(name))", as: JobView.self).value.id
+        }
         let watch = JobWatch(client: client, output: output)
-        try watch.finish(try await watch.follow(view.value.id, within: limit))
+        let begun = output.terminal.elapsed()
+        try await EachOf.judge(names) { name in
+            guard let id = try found[name]?.get() else { return }
+            let left: Duration? = limit.map { $0 - (output.terminal.elapsed() - begun) }
+            try watch.finish(try await watch.follow(id, within: left))
+        }
     }
 }

@@ -12,13 +12,23 @@ struct RouteCheck: AsyncParsableCommand {
               hivemind route check shop.example.com
             """)
 
-    @OptionGroup var target: RouteArgument
+    @OptionGroup var targets: RoutesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let address = try target.address()
+        let (names, addresses) = try targets.addresses()
         let output = try global.result(namespace: scope.namespace)
+        try await EachOf.judge(names) { name in
+            guard let address = addresses[name] else { return }
+            if names.count > 1, !output.format.isForPrograms {
+                output.terminal.print(name == names[0] ? "\(name):" : "\n\(name):")
+            }
+            try await show(address, output)
+        }
+    }
+
+    private func show(_ address: WebAddress, _ output: Output) async throws {
         let check: Answer<WebRouteCheckView> = try await global.client(namespace: scope.namespace).get(
             "/v1/route-checks/\(address.urlPath)")
         let steps = check.value.steps

@@ -7,22 +7,26 @@ struct RouteDelete: AsyncParsableCommand {
         commandName: "delete", abstract: "Let a domain lead nowhere any more.",
         discussion: "Example:\n  hivemind route delete shop.example.com/api --yes", aliases: ["rm"])
 
-    @OptionGroup var target: RouteArgument
+    @OptionGroup var targets: RoutesArgument
     @Flag(name: [.customShort("y"), .long], help: "Do not ask.")
     var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let address = try target.address()
+        let (names, addresses) = try targets.addresses()
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
-        if !yes, output.terminal.canAsk {
+        if !yes, output.terminal.canAsk, names.count == 1, let address = addresses[names[0]] {
             let _: Answer<WebRouteView> = try await client.get("/v1/routes/\(address.urlPath)")
         }
-        try output.terminal.confirm("take the route `\(address)` away", yes: yes)
-        let reply = try await client.call("DELETE", "/v1/routes/\(address.urlPath)")
-        try output.show(json: reply.body, names: [address.description]) { _ in "route `\(address)` is gone\n" }
+        let kind = names.count == 1 ? "route" : "routes"
+        try output.terminal.confirm("take the \(kind) \(EachOf.list(names)) away", yes: yes)
+        try await EachOf.run(names) { name in
+            guard let address = addresses[name] else { return }
+            let reply = try await client.call("DELETE", "/v1/routes/\(address.urlPath)")
+            try output.show(json: reply.body, names: [address.description]) { _ in "route `\(address)` is gone\n" }
+        }
         output.next("route ls")
     }
 }

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+import Model
+import Testing
+
+@testable import CLI
+
+/// What people expect of verbs that they know from elsewhere.
+struct EverydayVerbTests {
+    @Test(arguments: [
+        ("job cancel", "POST /v1/jobs/b/cancel"), ("job rm --yes", "GET /v1/jobs/b"), ("job info", "GET /v1/jobs/b"),
+        ("job retry", "POST /v1/jobs/b/retry"), ("job wait", "GET /v1/jobs/b"), ("cron info", "GET /v1/crons/b"),
+        ("cron rm --yes", "DELETE /v1/crons/b"), ("cron pause", "POST /v1/crons/b/pause"),
+        ("cron resume", "POST /v1/crons/b/resume"), ("cron trigger", "POST /v1/crons/b/trigger"),
+    ])
+    func `a name that is not there does not keep the next waiting`(verb: String, last: String) async {
+        let daemon = FakeDaemon()
+        let result = await hivemind(verb.split(separator: " ").map(String.init) + ["a", "b"], daemon: daemon)
+        #expect(result.status == 6 && daemon.log.last?.hasPrefix(last) == true, "\(result) \(daemon.log)")
+    }
+
+    @Test func `several routes are checked and taken away, each once`() async {
+        for verb in [["route", "check"], ["route", "rm", "--yes"]] {
+            let daemon = FakeDaemon()
+            let result = await hivemind(verb + ["a.example", "b.example", "a.example"], daemon: daemon)
+            #expect(result.status == 6 && daemon.log.count == 2, "\(result) \(daemon.log)")
+        }
+    }
+}
