@@ -25,4 +25,14 @@ struct EverydayVerbTests {
             #expect(result.status == 6 && daemon.log.count == 2, "\(result) \(daemon.log)")
         }
     }
+
+    @Test func `what names no registry is pushed to the cluster`() async {
+        #expect(["app", "app:1.2", "team/app:1"].allSatisfy { PushWay($0) == .local })
+        #expect(["-", "app.tar", "./app", "out.d/app.tar.gz"].allSatisfy { PushWay($0) == .archive })
+        #expect(["r:5000/app", "docker.io/team/app:1", "localhost/app"].allSatisfy { PushWay($0) == .registry })
+        let daemon = FakeDaemon()
+        let none = await hivemind("push", "app:1", daemon: daemon, options: .init(environment: ["PATH": "/nowhere"]))
+        #expect(none.status == 1 && none.err.contains("names no registry") && daemon.log.isEmpty, "\(none)")
+        #expect(await hivemind("push", "app:1", "r:5000/app:1", "--from", "docker").status == 2)
+    }
 }

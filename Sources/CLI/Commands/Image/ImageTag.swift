@@ -24,6 +24,6 @@ struct ImageTag: AsyncParsableCommand {
         try output.show(json: image.body, names: [image.value.name]) { _ in
             "`\(source.printable)` is also `\(image.value.name.printable)`\n"
         }
-        output.next("image push \(target)")
+        output.next(PushWay(target) == .registry ? "image push \(target)" : "app deploy NAME --image \(target)")
     }
 }
