@@ -35,4 +35,25 @@ struct EverydayVerbTests {
         #expect(none.status == 1 && none.err.contains("names no registry") && daemon.log.isEmpty, "\(none)")
         #expect(await hivemind("push", "app:1", "r:5000/app:1", "--from", "docker").status == 2)
     }
+
+    @Test func `a drain names every volume that stays, and a node that takes them`() {
+        func node(_ name: String, _ availability: String?) -> NodeView {
+            var node = Sample.node
+            (node.name, node.availability) = (name, availability)
+            return node
+        }
+        func volume(_ name: String, of app: String) -> VolumeView {
+            var volume = Sample.volume
+            (volume.name, volume.usedBy) = (name, [app])
+            return volume
+        }
+        var task = Sample.task("t1")
+        (task.app, task.namespace) = ("web", "default")
+        let volumes = [volume("data", of: "web"), volume("logs", of: "web"), volume("idle", of: "other")]
+        let closed = [node("alpha", "drained"), node("beta", "drained")]
+        let found = StayingVolumes(on: "alpha", tasks: [task], volumes: volumes, nodes: closed + [node("gamma", nil)])
+        #expect(found.hint.hasSuffix("move data --to gamma\nhivemind volume move logs --to gamma"), "\(found.hint)")
+        #expect(found.question != nil)
+        #expect(StayingVolumes(on: "alpha", tasks: [task], volumes: volumes, nodes: closed).question == nil)
+    }
 }

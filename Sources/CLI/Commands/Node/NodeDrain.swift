@@ -8,24 +8,29 @@ struct NodeDrain: AsyncParsableCommand {
         discussion: """
             A replacement runs before what it replaces is stopped; jobs, and what runs once
             (`--restart no`), go on to their end. Tasks that write a volume of the node
-            stay: their data is there, and `hivemind volume move` takes both elsewhere. It
+            stay unless that moves too: a terminal is asked, --move-volumes says yes. It
             waits until the others are gone; Ctrl-C ends the waiting, not the moving. When
             only tasks are left that stay, it ends with 7 and says which and why.
 
-            Example:
+            Examples:
               hivemind node drain beta
+              hivemind node drain beta --move-volumes
             """)
 
     @OptionGroup var nodes: NamesArgument
+    @Flag(help: "Also move volumes that keep tasks there; their apps stop for a moment.") var moveVolumes = false
     @Flag(help: "Do not wait.") var noWait = false
     @Option(help: ArgumentHelp("Give up waiting after this long (10m).", valueName: "time")) var timeout = "10m"
     @OptionGroup(title: "Common") var global: GlobalOptions
 
     func run() async throws {
         let names = try nodes.required("node")
+        guard !moveVolumes || !noWait else {
+            throw CLIError.usage("--move-volumes has to wait, --no-wait does not", hint: "leave one of them out")
+        }
         let output = try global.result()
         let client = global.client()
-        let end = ContinuousClock.now + .milliseconds(try DurationParser.milliseconds(timeout, flag: "--timeout"))
+        var end = ContinuousClock.now + .milliseconds(try DurationParser.milliseconds(timeout, flag: "--timeout"))
         // All of them first: what leaves one is not to come to the next.
         var answers: [String: Result<Answer<NodeView>, any Error>] = [:]
         for name in names {
@@ -38,7 +43,7 @@ struct NodeDrain: AsyncParsableCommand {
         try await EachOf.run(names) { name in
             guard let view = try answers[name]?.get() else { return }
             let node = view.value.name
-            if !noWait { try await waitUntilEmpty(node, until: end, client, output) }
+            if !noWait { try await waitUntilEmpty(node, until: &end, client, output) }
             try output.show(json: view.body, names: [node]) { _ in "node `\(node)` is drained\n" }
         }
         output.next("node uncordon \(names.joined(separator: " "))", "node ls")
@@ -46,9 +51,10 @@ struct NodeDrain: AsyncParsableCommand {
 
     /// - Throws: `CLIError` when only tasks are left that stay, or the time is over.
     private func waitUntilEmpty(
-        _ node: String, until end: ContinuousClock.Instant, _ client: Client, _ output: Output
+        _ node: String, until end: inout ContinuousClock.Instant, _ client: Client, _ output: Output
     ) async throws {
         var left = Int.max
+        var hasMoved = false
         var staying = Staying(), told: Set<String> = []
         while true {
             let tasks: Answer<ItemList<TaskView>> = try await client.get("/v1/tasks")
@@ -58,7 +64,21 @@ struct NodeDrain: AsyncParsableCommand {
                 left = own.count
                 output.terminal.note("\(left) tasks are still on `\(node)`")
             }
-            if try await Self.stays(on: node, client, &staying) { throw Self.refusal(of: staying.items, on: node) }
+            if try await Self.stays(on: node, client, &staying) {
+                var refusal = Self.refusal(of: staying.items, on: node)
+                guard let volumes = try await StayingVolumes.find(on: node, staying.items, among: own, client) else {
+                    throw refusal
+                }
+                refusal.hint = volumes.hint
+                let begun = ContinuousClock.now
+                guard !hasMoved, let question = volumes.question else { throw refusal }
+                do { try output.terminal.confirm(question, yes: moveVolumes) } catch { throw refusal }
+                try await volumes.move(global)
+                // Copying takes as long as there is data.
+                end = end.advanced(by: ContinuousClock.now - begun)
+                (hasMoved, staying) = (true, Staying())
+                continue
+            }
             for item in staying.ending where told.insert(item.about).inserted {
                 output.terminal.note("\(item.about) \(item.reason?.message ?? ""); \(item.reason?.hint ?? "")")
             }

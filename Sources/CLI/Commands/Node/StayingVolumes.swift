@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import ArgumentParser
+internal import Model
+
+/// The volumes that keep tasks on a drained node, and where they could go.
+struct StayingVolumes {
+    let node: String
+    let volumes: [VolumeView]
+    /// The best first.
+    let targets: [String]
+
+    /// - Parameter tasks: those that stay for their volumes.
+    init(on node: String, tasks: [TaskView], volumes: [VolumeView], nodes: [NodeView]) {
+        self.node = node
+        self.volumes = volumes.filter { volume in
+            volume.node == node && tasks.contains { $0.namespace == volume.namespace && volume.usedBy.contains($0.app) }
+        }
+        func rank(_ node: NodeView) -> (Int, Int64, String) {
+            (node.taints?.count ?? 0, node.allocated.memoryBytes - node.capacity.memoryBytes, node.name)
+        }
+        let open = nodes.filter { $0.name != node && $0.state == "ready" && ($0.availability ?? "active") == "active" }
+        targets = open.sorted { rank($0) < rank($1) }.map(\.name)
+    }
+
+    /// - Returns: nil where no task stays for a volume that can move.
+    static func find(
+        on node: String, _ staying: [WhyView.Item], among tasks: [TaskView], _ client: Client
+    ) async throws -> Self? {
+        // Those that write a path of the node have the same code, and another way out.
+        let bound = staying.filter {
+            $0.reason?.hint?.contains(" --to ") == true && $0.reason?.code == .volumeElsewhere
+        }
+        guard !bound.isEmpty else { return nil }
+        let volumes: Answer<ItemList<VolumeView>> = try await client.get("/v1/volumes")
+        let nodes: Answer<ItemList<NodeView>> = try await client.get("/v1/nodes")
+        let kept = tasks.filter { task in bound.contains { $0.about.hasPrefix("task \(task.id) ") } }
+        let found = Self(on: node, tasks: kept, volumes: volumes.value.items, nodes: nodes.value.items)
+        return found.volumes.isEmpty ? nil : found
+    }
+
+    private var names: String {
+        let keys = volumes.map { ObjectKey(namespace: $0.namespace, name: $0.name).description }
+        return "\(keys.count == 1 ? "volume" : "volumes") \(EachOf.list(keys))"
+    }
+
+    /// Nil where they can go nowhere.
+    var question: String? {
+        guard let first = targets.first else { return nil }
+        let other = targets.count > 1 ? " or another node that can run them" : ""
+        return "move \(names) with the apps, which stop for a moment, to `\(first)`\(other)"
+    }
+
+    var hint: String {
+        guard let first = targets.first else { return "no other node could take \(names): hivemind node ls" }
+        let commands = volumes.map { volume in
+            let scope = volume.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(volume.namespace)"
+            return "hivemind volume move \(volume.name) --to \(first)\(scope)"
+        }
+        return (["hivemind node drain \(node) --move-volumes, or one by one:"] + commands).joined(separator: "\n")
+    }
+
+    /// One after the other. What a move says goes to standard error: the result is the node.
+    func move(_ global: GlobalOptions) async throws {
+        var terminal = Terminal.current
+        terminal.write = terminal.writeError
+        for volume in volumes {
+            let now: Answer<VolumeView> = try await global.client(namespace: volume.namespace)
+                .get("/v1/volumes/\(Client.escape(volume.name))")
+            // It may have gone with another one of the same tasks.
+            guard now.value.node == node else { continue }
+            try await Terminal.$current.withValue(terminal) { try await move(volume, global) }
+        }
+    }
+
+    /// To the first node that is not refused.
+    private func move(_ volume: VolumeView, _ global: GlobalOptions) async throws {
+        var verb = try await VolumeMove.asyncParse([volume.name, "--namespace", volume.namespace])
+        verb.global = global
+        verb.global.output = .table
+        var refusal: CLIError?
+        for target in targets {
+            verb.to = target
+            do { return try await verb.run() } catch let error as CLIError where error.exit == .conflict {
+                refusal = refusal ?? error
+            }
+        }
+        if let refusal { throw refusal }
+    }
+}
