@@ -56,4 +56,10 @@ struct EverydayVerbTests {
         #expect(found.question != nil)
         #expect(StayingVolumes(on: "alpha", tasks: [task], volumes: volumes, nodes: closed).question == nil)
     }
+
+    @Test func `what is left to itself is named in JSON`() async {
+        let daemon = FakeDaemon().on("PUT /v1/apps/once", .ok(Sample.app()))
+        let result = await hivemind("run", "-d", "--name", "once", "-o", "json", "busybox", daemon: daemon)
+        #expect(result.out.hasPrefix("{") && result.out.contains("\"once\""), "\(result)")
+    }
 }

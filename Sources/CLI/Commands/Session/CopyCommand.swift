@@ -47,13 +47,22 @@ struct CopyCommand: AsyncParsableCommand {
     func run() async throws {
         let terminal = Terminal.current
         let client = global.client(namespace: scope.namespace)
+        let output = try global.result(namespace: scope.namespace)
+        func tell(_ task: TaskView) throws {
+            // There the files themselves are the output.
+            guard output.format.isForPrograms, destination != "-" else { return }
+            let copy = ["source": source, "destination": destination, "app": task.app, "task": task.id.raw]
+            try output.show(json: Array(try JSON.encode(copy)), names: [destination]) { _ in "" }
+        }
         switch (try Side(source), try Side(destination)) {
         case (.here(let path), .there(let target, let inside)):
             let task = try await target.one(client, terminal)
             try await send(path, inside, task.id, client, terminal)
+            try tell(task)
         case (.there(let target, let inside), .here(let path)):
             let task = try await target.one(client, terminal)
             try await fetch(inside, path, task.id, client, terminal)
+            try tell(task)
         case (.here, .here):
             throw CLIError.usage(
                 "neither side is in a container",

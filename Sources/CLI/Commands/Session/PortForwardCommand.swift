@@ -7,6 +7,7 @@ struct PortForwardCommand: AsyncParsableCommand {
         commandName: "port-forward", abstract: "Reach a port of a container from this machine, published or not.",
         discussion: """
             Until Ctrl-C. Also what listens on the container's own 127.0.0.1 is reached.
+            With -o json it prints the ports once they listen.
 
             Examples:
               hivemind port-forward db 5432
@@ -39,8 +40,22 @@ struct PortForwardCommand: AsyncParsableCommand {
         }
     }
 
+    /// What a program is told once all ports listen.
+    private struct Listening: Encodable {
+        var app: String
+        var task: String
+        var address: String
+        var ports: [Forward]
+    }
+
+    private struct Forward: Encodable {
+        var local: Int
+        var remote: Int
+    }
+
     func run() async throws {
         let terminal = Terminal.current
+        let output = try global.result(namespace: scope.namespace)
         guard let address = IPv4Address(address == "localhost" ? "127.0.0.1" : address) else {
             throw CLIError.usage(
                 "--address `\(address)` is not an IPv4 address", hint: "write 127.0.0.1, or 0.0.0.0 for all")
@@ -54,6 +69,12 @@ struct PortForwardCommand: AsyncParsableCommand {
         }
         for (listener, port) in listeners {
             terminal.note("\(address):\(listener.port) leads to port \(port) of \(task.app) (task \(task.id))")
+        }
+        if output.format.isForPrograms {
+            let forwards = listeners.map { Forward(local: Int($0.listener.port), remote: Int($0.port)) }
+            let all = Listening(app: task.app, task: task.id.raw, address: "\(address)", ports: forwards)
+            let names = forwards.map { "\(address):\($0.local)" }
+            try output.show(json: Array(try JSON.encode(all)), names: names) { _ in "" }
         }
         _ = try await terminal.untilInterrupted { [global, scope] in
             await withDiscardingTaskGroup { group in

@@ -75,10 +75,12 @@ struct RunCommand: AsyncParsableCommand {
         if isDetached {
             // Without -t as well: what is logged has an input by a terminal alone.
             if interactive || tty { spec.attach = .console }
+            let output = try global.result(namespace: scope.namespace)
             try await run.begin(spec)
-            terminal.print(name)
+            let made = ["name": name, "namespace": run.client.namespace ?? ObjectKey.defaultNamespace]
+            try output.show(json: Array(try JSON.encode(made)), names: [name]) { _ in "\(name)\n" }
             try await run.started()
-            if spec.attach != nil { try global.result(namespace: scope.namespace).next("attach \(name)") }
+            if spec.attach != nil { output.next("attach \(name)") }
             return
         }
         let program = ProgramRun(
