@@ -62,4 +62,11 @@ struct EverydayVerbTests {
         let result = await hivemind("run", "-d", "--name", "once", "-o", "json", "busybox", daemon: daemon)
         #expect(result.out.hasPrefix("{") && result.out.contains("\"once\""), "\(result)")
     }
+
+    @Test func `prune needs no noun, and the logs of an app have the filters of all logs`() async {
+        #expect(DockerVerbs.translated(["prune", "--volumes"]) == ["system", "prune", "--volumes"])
+        #expect(DockerVerbs.translated(["compose", "prune"]) == nil)
+        let result = await hivemind("app", "logs", "web", "-f", "--previous")
+        #expect(result.status == 2 && result.err.contains("--previous has an end"), "\(result)")
+    }
 }

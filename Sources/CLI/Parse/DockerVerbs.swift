@@ -15,12 +15,13 @@ enum DockerVerbs {
         "service inspect": "service info", "app ps": "ps", "app inspect": "app info", "app exec": "exec",
         "container ls": "ps", "container list": "ps", "container update": "app update",
         "cordon": "node cordon", "uncordon": "node uncordon", "drain": "node drain", "taint": "node taint",
+        "prune": "system prune",
     ]
 
     /// Of `docker compose`, where they are called otherwise; nil for those that there are not.
     private static let compose: [String: String?] = [
         "config": "app config", "run": "app run", "build": "app build", "ls": "app ls", "rm": nil, "push": nil,
-        "create": nil, "watch": nil, "scale": nil,
+        "create": nil, "watch": nil, "scale": nil, "prune": nil,
     ]
     /// Those that read the file themselves, with these flags behind them.
     private static let readers: Set = ["up", "down", "config", "run", "build"]

@@ -23,6 +23,13 @@ struct AppLogs: AsyncParsableCommand {
     var tail: TailCount?
     @Option(help: ArgumentHelp("Lines from then on: 10m, 2h, or an RFC 3339 time.", valueName: "when"))
     var since: String?
+    @Option(help: ArgumentHelp("Lines up to then.", valueName: "when"))
+    var until: String?
+    @Flag(name: [.customShort("p"), .long], help: "What the container before the present one wrote.")
+    var previous = false
+    @Option(
+        help: ArgumentHelp("Lines that contain this regular expression; (?i) before it ignores case.", valueName: "re"))
+    var grep: String?
     @Option(help: ArgumentHelp("One service only.", valueName: "name"))
     var service: String?
     @Option(help: ArgumentHelp("One task only, by id or the start of it.", valueName: "id"))
@@ -34,6 +41,14 @@ struct AppLogs: AsyncParsableCommand {
 
     func run() async throws {
         let name = try app.required()
+        if until != nil || previous || grep != nil {
+            // The API's path of one app knows none of these.
+            let target: String = task ?? service.map { "\(name)/\($0)" } ?? name
+            var logs = try await LogsCommand.asyncParse([target])
+            (logs.follow, logs.tail, logs.since, logs.timestamps) = (follow, self.tail, since, timestamps)
+            (logs.until, logs.previous, logs.grep, logs.global, logs.scope) = (until, previous, grep, global, scope)
+            return try await logs.run()
+        }
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         let terminal = output.terminal
