@@ -69,4 +69,14 @@ struct EverydayVerbTests {
         let result = await hivemind("app", "logs", "web", "-f", "--previous")
         #expect(result.status == 2 && result.err.contains("--previous has an end"), "\(result)")
     }
+
+    @Test func `BuildKit is told the same in its own words`() {
+        let build = ImageBuild(image: "a:1", context: "src", file: "ci/File", arguments: ["A=1", "B", "C"])
+        let words = BuildKitCommand.words(build, archive: "/t/a.tar") { $0 == "B" ? "2" : nil }
+        let expected = """
+            buildctl build --frontend dockerfile.v0 --local context=src --local dockerfile=ci/ --opt filename=File \
+            --opt build-arg:A=1 --opt build-arg:B=2 --output type=docker,name=a:1,dest=/t/a.tar
+            """
+        #expect(words.joined(separator: " ") == expected)
+    }
 }

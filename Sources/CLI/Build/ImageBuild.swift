@@ -70,7 +70,7 @@ struct ImageBuild: Hashable, Sendable {
         let path = terminal.environment("PATH")
         if let wanted = terminal.setting("HIVEMIND_BUILDER") {
             guard let builder = Builder(rawValue: wanted) else {
-                throw .usage("HIVEMIND_BUILDER is `\(wanted)`", hint: "use docker, podman or buildah")
+                throw .usage("HIVEMIND_BUILDER is `\(wanted)`", hint: "use docker, podman, buildah or buildctl")
             }
             return builder
         }
@@ -81,7 +81,7 @@ struct ImageBuild: Hashable, Sendable {
         guard let builder = Builder.choose(among: there, hasDocker: hasDocker) else {
             throw CLIError(
                 .general, "this machine has no program that builds images",
-                hint: "install one: apt install buildah; docker and podman do as well")
+                hint: "install one: apt install buildah; docker, podman and buildctl do as well")
         }
         return builder
     }
@@ -99,10 +99,13 @@ struct ImageBuild: Hashable, Sendable {
 
     /// Builds it and brings it in.
     func run(_ client: Client, _ terminal: Terminal) async throws -> Answer<ItemList<ImageSummary>> {
-        let builder = try Self.builder(terminal)
+        let builder: Builder? = try BuildKitCommand.isChosen(terminal) ? nil : Self.builder(terminal)
         let archive = try TemporaryFile("image")
         defer { archive.remove() }
-        for command in builder.commands(self, archive: archive.path) {
+        let commands: [[String]] =
+            builder?.commands(self, archive: archive.path)
+            ?? [BuildKitCommand.words(self, archive: archive.path, environment: terminal.environment)]
+        for command in commands {
             try Self.execute(
                 command, terminal, fault: "image `\(image)` is not made",
                 hint: "what it wrote says why; HIVEMIND_BUILDER=buildah takes another program")

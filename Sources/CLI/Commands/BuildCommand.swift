@@ -6,9 +6,9 @@ struct BuildCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "build", abstract: "Build an image from a Dockerfile, for every node.",
         discussion: """
-            The work is done by docker, podman or buildah, the first that this machine has
-            (HIVEMIND_BUILDER names one); the result is brought in, and the other nodes
-            take it from there.
+            The work is done by docker, podman, buildah or BuildKit's buildctl, the first
+            that this machine has (HIVEMIND_BUILDER names one); the result is brought in,
+            and the other nodes take it from there.
 
             Examples:
               hivemind build -t shop:1.4 .

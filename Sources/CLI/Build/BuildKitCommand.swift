@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// BuildKit's own client. It keeps no images, so it writes the archive as it builds.
+enum BuildKitCommand {
+    static let program = "buildctl"
+
+    /// Where it is asked for, or no other builder is there.
+    static func isChosen(_ terminal: Terminal) -> Bool {
+        if let wanted = terminal.setting("HIVEMIND_BUILDER") { return wanted == program }
+        let path = terminal.environment("PATH")
+        return ChildProgram.find(program, path: path) != nil
+            && ImageBuild.Builder.allCases.allSatisfy { ChildProgram.find($0.rawValue, path: path) == nil }
+    }
+
+    /// - Parameter environment: for arguments that are a name alone, which it does not look up itself.
+    static func words(_ build: ImageBuild, archive: String, environment: (String) -> String?) -> [String] {
+        var words = [program, "build", "--frontend", "dockerfile.v0"]
+        var options: [String] = []
+        if build.context.contains("://") {
+            options.append("context=\(build.context)")
+            if let file = build.file { options.append("filename=\(file)") }
+        } else {
+            let file = build.file ?? "\(build.context)/Dockerfile"
+            let name = String(file.split(separator: "/").last ?? "")
+            let directory = String(file.dropLast(name.count))
+            words += ["--local", "context=\(build.context)"]
+            words += ["--local", "dockerfile=\(directory.isEmpty ? "." : directory)"]
+            options.append("filename=\(name)")
+        }
+        if let target = build.target { options.append("target=\(target)") }
+        for argument in build.arguments {
+            if argument.contains("=") {
+                options.append("build-arg:\(argument)")
+            } else if let value = environment(argument) {
+                options.append("build-arg:\(argument)=\(value)")
+            }
+        }
+        for label in build.labels { options.append(label.contains("=") ? "label:\(label)" : "label:\(label)=") }
+        if build.pulls { options.append("image-resolve-mode=pull") }
+        for option in options { words += ["--opt", option] }
+        if build.isWithoutCache { words.append("--no-cache") }
+        return words + ["--output", "type=docker,name=\(build.image),dest=\(archive)"]
+    }
+}
