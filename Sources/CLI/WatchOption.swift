@@ -8,6 +8,13 @@ struct WatchOption: ParsableArguments {
     @Flag(name: [.customShort("w"), .long], help: "Show it anew whenever it changes, until Ctrl-C.")
     var watch = false
 
+    /// As if it had not been typed.
+    static var once: Self {
+        var option = Self()
+        option.watch = false
+        return option
+    }
+
     private static let pause = Duration.seconds(1)
 
     /// - Parameter show: writes one table to `Terminal.current`.

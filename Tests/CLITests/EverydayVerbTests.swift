@@ -79,4 +79,13 @@ struct EverydayVerbTests {
             """
         #expect(words.joined(separator: " ") == expected)
     }
+
+    @Test(arguments: ["models describe a", "models history a", "weights info a", "weights usage"])
+    func `what a model manager shows can be watched`(line: String) async throws {
+        guard case .command(let words) = ManagerName.read(line.split(separator: " ").map(String.init) + ["--watch"])
+        else { throw CLIError(.general, "`\(line)` is no command") }
+        let daemon = FakeDaemon()
+        let result = await hivemind(words, daemon: daemon, options: .init(isInterrupted: true))
+        #expect(result.status != 2, "\(result)")
+    }
 }

@@ -41,6 +41,7 @@ struct InspectCommand: AsyncParsableCommand {
 
     private func showApp(_ name: String) async throws {
         var info = AppInfo()
+        info.watch = .once
         info.apps = NamesArgument.named(name)
         (info.global, info.read, info.scope) = (global, read, scope)
         try await info.run()

@@ -14,11 +14,14 @@ struct AppHistory: AsyncParsableCommand {
             """)
 
     @OptionGroup var app: AppNameArgument
+    @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var read: ReadOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws {
+    func run() async throws { try await watch.repeating { try await showOnce() } }
+
+    private func showOnce() async throws {
         let name = try app.required()
         let output = try global.result(namespace: scope.namespace)
         let releases: Answer<ItemList<ReleaseView>> = try await global.client(namespace: scope.namespace)

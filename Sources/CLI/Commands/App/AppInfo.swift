@@ -8,11 +8,14 @@ struct AppInfo: AsyncParsableCommand {
         discussion: "Example:\n  hivemind app info web")
 
     @OptionGroup var apps: NamesArgument
+    @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var read: ReadOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws {
+    func run() async throws { try await watch.repeating { try await showOnce() } }
+
+    private func showOnce() async throws {
         let words = try apps.required("app")
         let output = try global.result(namespace: scope.namespace)
         try await EachOf.show(words, output) { try await show($0, output) }

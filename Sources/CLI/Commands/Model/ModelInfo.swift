@@ -20,10 +20,13 @@ struct ModelInfo: AsyncParsableCommand {
     var revision: String?
     @OptionGroup var files: FileOptions
     @OptionGroup var hub: HubOptions
+    @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws {
+    func run() async throws { try await watch.repeating { try await showOnce() } }
+
+    private func showOnce() async throws {
         guard let model, !model.isEmpty else {
             throw CLIError.usage("which model? none is given", hint: "write `hivemind model info OWNER/NAME`")
         }
@@ -33,6 +36,9 @@ struct ModelInfo: AsyncParsableCommand {
             model.contains("/") || revision != nil || hub.endpoint != nil || files.included != nil
             || files.excluded != nil
         guard isOfHub else { return try await showInstalled(model, client, output) }
+        guard !watch.watch else {
+            throw CLIError.usage("--watch is for an installed model, not one of a hub", hint: "leave it out")
+        }
         let request = HubModelRequest(
             model: model, revision: revision, include: files.included, exclude: files.excluded,
             endpoint: try hub.address(output.terminal), token: hub.token(output.terminal))

@@ -10,9 +10,12 @@ struct ModelUsage: AsyncParsableCommand {
               hivemind model usage
             """)
 
+    @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions
 
-    func run() async throws {
+    func run() async throws { try await watch.repeating { try await showOnce() } }
+
+    private func showOnce() async throws {
         let output = try global.result()
         let found: Answer<ItemList<WeightsRoomView>> = try await global.client().get("/v1/weights-rooms")
         let rooms = found.value.items
