@@ -16,6 +16,7 @@ enum NameCompletion {
         "model": ("/v1/weights", .name), "route": ("/v1/routes", .address), "quota": ("/v1/quotas", .namespace),
         "alert": ("/v1/alerts", .id), "network": ("/v1/networks", .name),
         "network-policy": ("/v1/network-policies", .name),
+        "task": ("/v1/tasks", .id),
         // Of apps there are others.
         "service rm": ("/v1/external-services", .name),
         // Of both it is the tokens that are named.
@@ -77,6 +78,21 @@ enum NameCompletion {
 @Sendable
 func completeNames(words: [String], index: Int, prefix: String) async -> [String] {
     await NameCompletion.names(words: words)
+}
+
+@Sendable
+func completeNodeNames(words: [String], index: Int, prefix: String) async -> [String] {
+    await NameCompletion.names(of: "node", words: words)
+}
+
+/// Behind `why`: a kind or an app, and behind a kind its names.
+@Sendable
+func completeWhy(words: [String], index: Int, prefix: String) async -> [String] {
+    guard let kind = words.prefix(index).first(where: { WhyCommand.kinds.contains($0) }) else {
+        let apps = await NameCompletion.names(of: "app", words: words)
+        return WhyCommand.kinds + apps
+    }
+    return await NameCompletion.names(of: kind, words: words)
 }
 
 /// For what looks among all of these.

@@ -88,4 +88,13 @@ struct EverydayVerbTests {
         let result = await hivemind(words, daemon: daemon, options: .init(isInterrupted: true))
         #expect(result.status != 2, "\(result)")
     }
+
+    @Test func `the shell is told what can be asked why`() async {
+        let daemon = FakeDaemon().on("GET /v1/nodes", .ok(Sample.list(Sample.node)))
+        await Terminal.$current.withValue(FakeTerminal().terminal(daemon, .init())) {
+            #expect(await completeWhy(words: ["hivemind", "why", ""], index: 2, prefix: "") == WhyCommand.kinds)
+            #expect(await completeWhy(words: ["hivemind", "why", "node", ""], index: 3, prefix: "") == ["alpha"])
+            #expect(await completeNodeNames(words: ["hivemind"], index: 1, prefix: "") == ["alpha"])
+        }
+    }
 }

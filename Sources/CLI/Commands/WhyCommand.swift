@@ -12,13 +12,17 @@ struct WhyCommand: AsyncParsableCommand {
               hivemind why job import
             """)
 
-    @Argument(help: "app, task, node or job; an app may be named alone.") var kind: String
-    @Argument(help: "Name; of a task its id or the beginning of it.") var name: String?
+    static let kinds = ["app", "task", "node", "job"]
+
+    @Argument(help: "app, task, node or job; an app may be named alone.", completion: .custom(completeWhy))
+    var kind: String
+    @Argument(help: "Name; of a task its id or the beginning of it.", completion: .custom(completeWhy))
+    var name: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let kinds = ["app", "task", "node", "job"]
+        let kinds = Self.kinds
         guard name == nil ? !kinds.contains(kind) : kinds.contains(kind) else {
             throw CLIError.usage(
                 name == nil ? "which \(kind)? its name is missing" : "unknown kind `\(kind)`",

@@ -20,7 +20,9 @@ struct RouteLogs: AsyncParsableCommand {
               hivemind route logs --tail 50
             """)
 
-    @Argument(help: ArgumentHelp("Domain, with a path for what is below it (default all).", valueName: "domain[/path]"))
+    @Argument(
+        help: ArgumentHelp("Domain, with a path for what is below it (default all).", valueName: "domain[/path]"),
+        completion: .custom(completeNames))
     var route: String?
     @Flag(name: [.customShort("f"), .long], help: "Go on with new requests as they end.")
     var follow = false

@@ -14,7 +14,8 @@ struct SecurityCertsRenew: AsyncParsableCommand {
               hivemind security certs renew alpha beta
             """)
 
-    @Argument(help: "Names of nodes; without one all of them.") var nodes: [String] = []
+    @Argument(help: "Names of nodes; without one all of them.", completion: .custom(completeNodeNames))
+    var nodes: [String] = []
     @OptionGroup var waiting: CertificateWaiting
     @OptionGroup(title: "Common") var global: GlobalOptions
 
