@@ -19,6 +19,8 @@ struct APIRequest: Sendable {
     let consistency: ReadConsistency?
     /// Nil when the request has none.
     var idempotencyKey: String?
+    /// Nil for a write that is to be made.
+    var dryRun: DryRun?
     /// Nobody on the way can read it.
     var isEncrypted = false
     var body = ByteBuffer()
@@ -83,16 +85,11 @@ extension APIRequest {
 // MARK: What would be ignored
 
 extension APIRequest {
-    /// Refuses `dry_run`, `If-Match` and `If-None-Match` where they would be ignored: the write would be made without
+    /// Refuses `If-Match` and `If-None-Match` where they would be ignored: the write would be made without
     /// the care that was asked for.
     /// - Throws: `badRequest`.
     func refuseUnheeded(_ route: Route) throws(Problem) {
         guard route.method != .get, route.reads == nil else { return }
-        if try flag("dry_run") {
-            throw Problem(
-                .badRequest, "dry_run is not possible here: nothing was changed",
-                hint: "leave it out to make the change")
-        }
         guard !route.takesCondition else { return }
         for name in [HTTPField.Name.ifMatch, .ifNoneMatch] where headers[name] != nil {
             throw Problem(

@@ -86,6 +86,9 @@ struct Responder: Sendable {
         try Authorization.judge(caller, route, namespace: try context.namespaceFilter())
         try context.refuseUnheeded(route)
         context.idempotencyKey = try IdempotencyKey.of(request, namespace: try context.namespaceFilter())
+        context.dryRun = try DryRun.asked(by: context, of: route)
+        // A dry run neither uses up a key nor is answered by it.
+        if context.dryRun != nil { context.idempotencyKey = nil }
         let deadline = started + TimeAmount(route.isImageWork ? limits.image : limits.ordinary)
 
         if let take = route.take {
@@ -123,7 +126,7 @@ struct Responder: Sendable {
         } catch {
             result = .failure(error)
         }
-        if var act, case .success(let reply) = result, reply.status.code < 400 {
+        if var act, ready.dryRun == nil, case .success(let reply) = result, reply.status.code < 400 {
             act.note(reply)
             backend.record(act)
         }
@@ -153,6 +156,7 @@ struct Responder: Sendable {
     }
 
     private func run(_ route: Route, _ request: APIRequest) async throws -> APIReply {
+        if let dryRun = request.dryRun { return try await dryRun.answer(route, request) }
         if let standard = route.reads {
             let consistency = request.consistency ?? standard
             if consistency == .linearizable { return try await readWhileConfirmed(route, request) }

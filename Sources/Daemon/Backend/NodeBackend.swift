@@ -86,7 +86,8 @@ final class NodeBackend: Backend {
     func write(
         _ change: Change, idempotencyKey: String? = nil
     ) async throws -> (index: UInt64, effect: Applied.Effect) {
-        try await core.propose(change, request: idempotencyKey, deadline: Self.writeDeadline)
+        if let run = DryRun.current { throw try await tried(change, run) }
+        return try await core.propose(change, request: idempotencyKey, deadline: Self.writeDeadline)
     }
 
     var leaderlessMilliseconds: Int64? { core.consensus.leaderlessMilliseconds }

@@ -118,6 +118,10 @@ extension NodeBackend {
         guard try await state.read({ try $0.nodes().count }) > 1 else {
             throw Problem(.conflict, "`\(node.name)` is the only node of its cluster", hint: "stop its daemon instead")
         }
+        if let run = DryRun.current {
+            _ = try duties()
+            throw try await tried(.removeNode(NodeChange(node: node.id)), run)
+        }
         if node.id == identity.id, core.status.isLeader {
             // A node cannot decide about its own removal.
             _ = try await core.transferLeadership(to: nil)

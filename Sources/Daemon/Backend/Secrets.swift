@@ -20,7 +20,8 @@ extension NodeBackend {
         // Before a key is made for it.
         try await core.require(.level5)
         if let present = try await present(key, data) { return present }
-        let sealed = try await seal.seal(data.base64)
+        // Sealing may make the key of the cluster.
+        let sealed = DryRun.current == nil ? try await seal.seal(data.base64) : "unsealed"
         let (index, effect) = try await write(.putSecret(PutSecret(secret: key, sealedData: sealed)))
         log.notice("a secret has a new version", metadata: ["secret": "\(key)", "version": "\(index)"])
         return Written(value: try await secret(key), created: effect == .created, index: index, operation: nil)

@@ -66,7 +66,7 @@ extension CoreOwner {
     }
 
     /// A removal is taken as long as it can be written at all: it is what makes room again.
-    private func refusalForSpace(of change: Change) async throws -> Problem? {
+    func refusalForSpace(of change: Change) async throws -> Problem? {
         guard let text = status.condition else { return nil }
         let isWritable = condition.withLock { $0 } == nil
         if isWritable, try await state.read({ try change.isRemoval(in: $0) }) { return nil }

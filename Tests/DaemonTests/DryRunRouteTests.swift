@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+import HTTPTypes
+import Model
+import Testing
+
+@testable import Daemon
+
+struct DryRunRouteTests {
+    /// They do something beside the state, or make more than one change.
+    private static let refusing = """
+        DELETE:/v1/images PATCH:/v1/cluster POST:/v1/backup POST:/v1/cluster/init POST:/v1/cluster/join
+        POST:/v1/cluster/join/check POST:/v1/cluster/leave POST:/v1/cluster/tokens
+        POST:/v1/cluster/tokens/rotate POST:/v1/cluster/tokens/{id}/rotate POST:/v1/cluster/transfer-leader
+        POST:/v1/hub/model POST:/v1/hub/refresh POST:/v1/hub/search POST:/v1/images/import
+        POST:/v1/images/pull POST:/v1/images/push POST:/v1/images/tag POST:/v1/join
+        POST:/v1/log-targets/{name}/test POST:/v1/models/check POST:/v1/notify/{name}/test POST:/v1/page/links
+        POST:/v1/renew POST:/v1/security/authority/rotate POST:/v1/security/certificates/renew
+        POST:/v1/sessions POST:/v1/sessions/{id}/input POST:/v1/sessions/{id}/resize
+        POST:/v1/sessions/{id}/signal POST:/v1/snapshots POST:/v1/system/prune POST:/v1/tasks/{id}/kill
+        POST:/v1/tasks/{id}/pause POST:/v1/tasks/{id}/unpause POST:/v1/tokens POST:/v1/volumes/{name}/backups
+        POST:/v1/volumes/{name}/clone POST:/v1/volumes/{name}/files POST:/v1/volumes/{name}/restore
+        POST:/v1/weights POST:/v1/weights/{name}/verify PUT:/v1/apps/{name} PUT:/v1/log-targets/{name}
+        PUT:/v1/notify/{name} PUT:/v1/registries/{name...} PUT:/v1/sessions/{id}/input
+        PUT:/v1/volumes/{name}/backups
+        """
+
+    @Test func `every write can be tried, or is known to refuse`() {
+        let table = APIServer.routes(version: VersionView(version: "1", api: "v1"))
+        let refusing = Set(Self.refusing.split(whereSeparator: \.isWhitespace).map { String($0) })
+        for route in table.routes where route.method != .get && route.reads == nil {
+            let words = route.parts.map { part -> String in
+                switch part {
+                case .text(let word): word
+                case .name(let name): "{\(name)}"
+                case .rest(let name): "{\(name)...}"
+                }
+            }
+            let name = "\(route.method.rawValue):/\(words.joined(separator: "/"))"
+            let refuses = words.first != "v1" || refusing.contains(name)
+            #expect(DryRun.isPossible(route) != refuses, "\(name): prepare it for dry_run, or list it here")
+        }
+    }
+}
