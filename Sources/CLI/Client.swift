@@ -74,10 +74,15 @@ struct Client: Sendable {
         let reply = try await transport.send(request)
         guard reply.isSuccess else { throw Self.error(reply, request) }
         staleness.note(reply)
+        if method != "GET", let run = DryRun.current {
+            try run.note(reply)
+            return DryRun.reply
+        }
         return reply
     }
 
     func decode<Value: Decodable & Sendable>(_ reply: APIReply) throws -> Answer<Value> {
+        if reply == DryRun.reply { throw DryRun.Ended() }
         do {
             let value = try JSON.decode(Value.self, from: Data(reply.body))
             return Answer(value: value, body: reply.body, status: reply.status, operation: reply.operation)
@@ -141,7 +146,8 @@ struct Client: Sendable {
         _ method: String, _ path: String, _ query: [(String, String?)], body: APIRequest.Body = .none,
         headers: [String: String] = [:], timeout: Duration?
     ) -> APIRequest {
-        let pairs = ([("namespace", namespace)] + query).compactMap { name, value in
+        let dry: [(String, String?)] = method == "GET" ? [] : DryRun.current?.query ?? []
+        let pairs = ([("namespace", namespace)] + query + dry).compactMap { name, value in
             value.map { "\(name)=\(Self.escape($0))" }
         }
         var headers = headers

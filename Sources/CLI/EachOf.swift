@@ -9,17 +9,23 @@ enum EachOf {
     /// - Throws: what they met, after all others are done, with the exit code of the first.
     static func run(_ names: [String], _ work: (String) async throws -> Void) async throws {
         var failed: [CLIError] = []
+        var isTried = false
         for name in names {
             do { try await work(name) } catch let error as CLIError
                 where names.count > 1 && !common.contains(error.exit)
             {
                 failed.append(error)
+            } catch is DryRun.Ended {
+                isTried = true
             }
         }
+        if isTried, failed.isEmpty { throw DryRun.Ended() }
         guard let first = failed.first else { return }
         var told: [String] = []
         for message in failed.map(\.message) where !told.contains(message) { told.append(message) }
-        throw CLIError(first.exit, told.joined(separator: "; "), hint: first.hint ?? "the others are done")
+        throw CLIError(
+            first.exit, told.joined(separator: "; "),
+            hint: first.hint ?? (DryRun.current == nil ? "the others are done" : "leave it out"))
     }
 
     /// Shows each, for people with an empty line between.

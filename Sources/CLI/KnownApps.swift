@@ -17,6 +17,9 @@ struct KnownApps: Sendable {
             }
         }
         if names.isEmpty, let error = missing.first { throw error }
+        if let run = DryRun.current {
+            do { try end() } catch let error as CLIError { run.failLater(error) }
+        }
     }
 
     /// After the others are done.

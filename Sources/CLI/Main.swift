@@ -105,7 +105,9 @@ struct Hivemind: AsyncParsableCommand {
         do {
             let command = try await parsed(arguments)
             do {
-                try await Terminal.$current.withValue(terminal) { try await run(command) }
+                try await Terminal.$current.withValue(terminal) {
+                    try await DryRun.around(command) { try await run(command) }
+                }
                 return ExitStatus.ok.rawValue
             } catch let error as CLIError {
                 return report(error, terminal)

@@ -104,6 +104,7 @@ struct RolloutWatch: Sendable {
 
     /// Until the app is not found any more.
     func gone() async throws {
+        guard DryRun.current == nil else { return }
         var progress = Progress(terminal: terminal)
         let _: Bool = try await poll(&progress) { progress in
             do {

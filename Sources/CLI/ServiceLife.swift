@@ -53,8 +53,8 @@ struct ServiceLife: Sendable {
             }
         }
         // What one of them meets comes before any wait.
-        for part in parts {
-            var action = action
+        try await DryRun.each(parts) { part in
+            var action = self.action
             if action == .start { action = await .starting(part.app, service: part.service, client) }
             answers.append(
                 try client.decode(

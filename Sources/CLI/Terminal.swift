@@ -272,7 +272,7 @@ extension Terminal {
     /// Asks before something is lost. `yes` answers; without a terminal to ask on it is required.
     /// - Parameter instead: what says yes beforehand.
     func confirm(_ question: String, yes: Bool, instead: String = "add --yes") throws(CLIError) {
-        if yes { return }
+        if yes || DryRun.current != nil { return }
         guard canAsk else {
             throw .usage("to \(question) takes a yes, and there is no terminal to ask on", hint: instead)
         }

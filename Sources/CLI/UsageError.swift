@@ -47,6 +47,12 @@ enum UsageError {
             }
         }
         let isStranger = ["unknown option", "unexpected argument"].contains { message.lowercased().contains($0) }
+        if isStranger, message.contains("'--dry-run'") {
+            let verb = path.map { $0._commandName }.joined(separator: " ")
+            return .usage(
+                "`\(verb)` has no --dry-run: nothing was done",
+                hint: "it only reads, or does what cannot be tried on the cluster's state; \(help)")
+        }
         let ends: [any ParsableCommand.Type] = [
             AppStop.self, ShortForm<AppStop>.self, AppRestart.self, ShortForm<AppRestart>.self, DownCommand.self,
         ]

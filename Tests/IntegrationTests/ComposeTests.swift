@@ -100,6 +100,14 @@ extension BlackBox {
                 let second = try await inside()
                 #expect(second == expected + ["two"], "\(second)")
 
+                let going = try await daemon.json("down", directory, "--volumes", "--dry-run")["changes"].array
+                for kind in ["app", "volume", "secret", "route"] {
+                    let listed = going.filter { $0["kind"].string == kind && $0["change"].string == "deleted" }
+                    let there = try await daemon.ask("/v1/\(kind)s").items
+                    #expect(listed.count == there.count, "\(kind): \(going)")
+                }
+                #expect(try await inside() == second, "a dry run leaves it running")
+
                 try await daemon.cli("down", directory, "--volumes").checked()
                 for kind in ["apps", "volumes", "secrets", "routes"] {
                     #expect(try await daemon.ask("/v1/\(kind)").items.isEmpty, "\(kind)")

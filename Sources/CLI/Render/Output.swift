@@ -77,6 +77,7 @@ struct Output: Sendable {
     ///   - names: one per line with `-o name`.
     ///   - text: for a person, ending with a line end.
     func show(json: [UInt8], names: [String], text: (Style) -> String) throws {
+        guard DryRun.current == nil else { return }
         let heard = ResultSeries.heard
         heard?(json)
         let isOneOfMany = heard != nil
@@ -108,7 +109,7 @@ struct Output: Sendable {
     /// The next useful commands, each without the leading `hivemind`.
     /// - Parameter afterReading: the command only showed something; a script is not told what to do next.
     func next(_ commands: String..., afterReading: Bool = false) {
-        guard !format.isForPrograms, !afterReading || terminal.isErrorTTY else { return }
+        guard DryRun.current == nil, !format.isForPrograms, !afterReading || terminal.isErrorTTY else { return }
         for (index, command) in commands.enumerated() {
             let label = Paint.dim.applied(to: index == 0 ? "next:" : "     ", terminal.usesErrorColor)
             terminal.note("\(label) \(Self.program) \(command)\(context)")
@@ -117,6 +118,6 @@ struct Output: Sendable {
 
     /// Something worth knowing beside the data, on standard error.
     func note(_ text: String) {
-        if !format.isForPrograms { terminal.note(text) }
+        if DryRun.current == nil, !format.isForPrograms { terminal.note(text) }
     }
 }

@@ -10,6 +10,7 @@ struct AlertAck: AsyncParsableCommand {
     @Argument(help: "Its id, as `hivemind alert ls` shows it; or several.", completion: .custom(completeNames))
     var ids: [String]
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
         let output = try global.result()

@@ -14,6 +14,7 @@ struct AlertRuleDisable: AsyncParsableCommand {
 
     @OptionGroup var rules: AlertRulesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws { try await rules.set(enabled: false, global) }
 }

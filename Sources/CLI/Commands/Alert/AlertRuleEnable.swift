@@ -8,6 +8,7 @@ struct AlertRuleEnable: AsyncParsableCommand {
 
     @OptionGroup var rules: AlertRulesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws { try await rules.set(enabled: true, global) }
 }

@@ -12,6 +12,7 @@ struct AlertSilence: AsyncParsableCommand {
     @Option(name: [.customLong("for"), .long], help: ArgumentHelp("For so long (default 1h).", valueName: "duration"))
     var duration: String = "1h"
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
         let output = try global.result()

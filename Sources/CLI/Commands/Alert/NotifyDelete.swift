@@ -10,6 +10,7 @@ struct NotifyDelete: AsyncParsableCommand {
 
     @OptionGroup var targets: NamesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
         let names = try targets.required("target")

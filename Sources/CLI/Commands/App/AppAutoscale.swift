@@ -53,6 +53,7 @@ struct AppAutoscale: AsyncParsableCommand {
         help: ArgumentHelp("Service of the app (default its only one, or the one named like it).", valueName: "name"))
     var service: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {

@@ -16,6 +16,7 @@ struct AppDelete: AsyncParsableCommand {
     var deletesVolumes = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     /// Volumes that only this app uses, and those of replicas it once had.
@@ -23,7 +24,7 @@ struct AppDelete: AsyncParsableCommand {
         var own: [String] = []
         do {
             let volumes: Answer<ItemList<VolumeView>> = try await client.get("/v1/volumes")
-            own = volumes.value.items.filter { $0.usedBy == [app] }.map(\.name)
+            own = volumes.value.items.filter { DryRun.remaining($0.usedBy) == [app] }.map(\.name)
             let unused = volumes.value.items.filter { $0.usedBy.isEmpty && $0.name.contains(where: \.isNumber) }
             guard !unused.isEmpty else { return own }
             let view: Answer<AppView> = try await client.get("/v1/apps/\(Client.escape(app))")

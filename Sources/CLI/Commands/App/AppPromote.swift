@@ -16,6 +16,7 @@ struct AppPromote: AsyncParsableCommand {
     @OptionGroup var apps: NamesArgument
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {

@@ -19,6 +19,7 @@ struct AppRename: AsyncParsableCommand {
     @Argument(help: ArgumentHelp("Its new name.", valueName: "new-name"))
     var newName: String
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {

@@ -19,6 +19,7 @@ struct AppStart: AsyncParsableCommand {
     @OptionGroup var part: ServiceChoice
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
@@ -35,7 +36,7 @@ struct AppStart: AsyncParsableCommand {
         let known = given.count > 1 ? try await KnownApps(given, client) : nil
         let names = known?.names ?? given
         var answers: [Answer<AppView>] = []
-        for name in names {
+        try await DryRun.each(names) { name in
             let action = await ServiceAction.starting(name, client)
             answers.append(
                 try client.decode(

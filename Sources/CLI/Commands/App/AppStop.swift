@@ -20,6 +20,7 @@ struct AppStop: AsyncParsableCommand {
     @OptionGroup var part: ServiceChoice
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
@@ -37,7 +38,7 @@ struct AppStop: AsyncParsableCommand {
         let known = given.count > 1 ? try await KnownApps(given, client) : nil
         let names = known?.names ?? given
         var answers: [Answer<AppView>] = []
-        for name in names {
+        try await DryRun.each(names) { name in
             answers.append(try client.decode(try await client.call("POST", "/v1/apps/\(Client.escape(name))/stop")))
         }
         for (index, name) in names.enumerated() where !wait.isNotWaiting {

@@ -10,6 +10,7 @@ struct AuthTokenRevoke: AsyncParsableCommand {
     @Argument(help: "Ids of the tokens, as `auth token ls` shows them.", completion: .custom(completeNames))
     var ids: [String]
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
         let output = try global.result()

@@ -10,6 +10,7 @@ struct ClusterTokenRevoke: AsyncParsableCommand {
     @Argument(help: "Ids of the tokens, as `cluster token ls` shows them.", completion: .custom(completeNames))
     var ids: [String]
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
         let output = try global.result()

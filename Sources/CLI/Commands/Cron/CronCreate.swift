@@ -36,6 +36,7 @@ struct CronCreate: AsyncParsableCommand {
     @OptionGroup(title: "What runs") var health: HealthOptions
     @OptionGroup(title: "What few need") var container: ContainerFlags
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
     @Argument(parsing: .postTerminator, help: ArgumentHelp("After --: command and arguments in place of the image's."))
     var command: [String] = []

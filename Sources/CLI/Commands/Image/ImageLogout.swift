@@ -14,6 +14,7 @@ struct ImageLogout: AsyncParsableCommand {
 
     @OptionGroup var argument: RegistryArgument
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
         let registry = try argument.name()

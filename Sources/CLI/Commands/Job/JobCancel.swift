@@ -15,6 +15,7 @@ struct JobCancel: AsyncParsableCommand {
 
     @OptionGroup var jobs: NamesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {

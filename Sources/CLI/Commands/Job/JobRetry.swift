@@ -16,6 +16,7 @@ struct JobRetry: AsyncParsableCommand {
     @Flag(name: .customLong("no-wait"), help: "Print its id and return at once.")
     var isNotWaiting = false
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {

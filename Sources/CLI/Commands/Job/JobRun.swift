@@ -35,6 +35,7 @@ struct JobRun: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Stop waiting after this time (default: never).", valueName: "duration"))
     var timeout: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
     @Argument(parsing: .postTerminator, help: ArgumentHelp("After --: command and arguments in place of the image's."))
     var command: [String] = []

@@ -9,6 +9,7 @@ struct LogTargetDelete: AsyncParsableCommand {
 
     @OptionGroup var targets: NamesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
         let names = try targets.required("log target")

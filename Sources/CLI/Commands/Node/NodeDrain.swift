@@ -22,6 +22,7 @@ struct NodeDrain: AsyncParsableCommand {
     @Flag(help: "Do not wait.") var noWait = false
     @Option(help: ArgumentHelp("Give up waiting after this long (10m).", valueName: "time")) var timeout = "10m"
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
         let names = try nodes.required("node")

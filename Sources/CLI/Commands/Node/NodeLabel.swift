@@ -16,6 +16,7 @@ struct NodeLabel: AsyncParsableCommand {
     @Argument(help: "Name of the node.", completion: .custom(completeNames)) var name: String
     @Argument(help: "`name=value` sets a label, `name-` takes it away.") var labels: [String]
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
         let output = try global.result()

@@ -20,6 +20,7 @@ struct NodeRole: AsyncParsableCommand {
     @Argument(help: "Node.", completion: .custom(completeNames)) var node: String
     @Argument(help: "What it is to be.") var role: Role
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
         let output = try global.result()

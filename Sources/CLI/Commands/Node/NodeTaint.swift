@@ -18,6 +18,7 @@ struct NodeTaint: AsyncParsableCommand {
     @Argument(help: ArgumentHelp("Taints to add, or with - behind to take away.", valueName: "taint"))
     var taints: [String]
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
         let gone = taints.filter { $0.hasSuffix("-") && $0.count > 1 }.map { String($0.dropLast()) }

@@ -8,6 +8,7 @@ struct NodeUncordon: AsyncParsableCommand {
 
     @OptionGroup var nodes: NamesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws { try await NodeAvailability.set("active", of: nodes, global) }
 }

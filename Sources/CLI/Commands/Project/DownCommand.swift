@@ -10,6 +10,7 @@ struct DownCommand: AsyncParsableCommand {
             Examples:
               hivemind down
               hivemind down --volumes
+              hivemind down --volumes --dry-run
             """)
 
     @OptionGroup(title: "Compose file") var project: ProjectOptions
@@ -20,6 +21,7 @@ struct DownCommand: AsyncParsableCommand {
     @Flag(name: [.customShort("y"), .long], help: .hidden) var yes = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
@@ -69,7 +71,7 @@ struct DownCommand: AsyncParsableCommand {
         let declared = there.value.items.filter { volume in
             volume.namespace == namespace && names.contains { ReplicaVolumes.stands($0, for: volume.name) }
         }
-        let own = declared.filter(\.usedBy.isEmpty).map(\.name)
+        let own = declared.filter { DryRun.remaining($0.usedBy).isEmpty }.map(\.name)
         if volumes {
             for name in own { _ = try await client.call("DELETE", "/v1/volumes/\(Client.escape(name))") }
         }
@@ -86,10 +88,11 @@ struct DownCommand: AsyncParsableCommand {
                     : "its data stays in \(own.joined(separator: ", ")); to delete it, too: "
                         + "hivemind volume rm \(own.joined(separator: " "))")
         }
-        if volumes, let kept = declared.first(where: { !$0.usedBy.isEmpty }) {
+        if volumes, let kept = declared.first(where: { !own.contains($0.name) }) {
+            let users = DryRun.remaining(kept.usedBy)
             throw CLIError(
-                .conflict, "volume `\(kept.name)` stays: \(kept.usedBy.joined(separator: ", ")) has it, too",
-                hint: "hivemind rm \(kept.usedBy[0]), then hivemind down --volumes")
+                .conflict, "volume `\(kept.name)` stays: \(users.joined(separator: ", ")) has it, too",
+                hint: "hivemind rm \(users[0]), then hivemind down --volumes")
         }
         output.next("up")
     }

@@ -34,6 +34,7 @@ struct QuotaSet: AsyncParsableCommand {
     @Flag(help: "Begin anew: what is not named has no limit.")
     var reset = false
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
         let output = try global.result()

@@ -15,6 +15,7 @@ struct RolloutPause: AsyncParsableCommand {
 
     @OptionGroup var apps: NamesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {

@@ -76,6 +76,7 @@ struct RouteAdd: AsyncParsableCommand {
     @Flag(help: "Begin anew: forget what the route was before, also to which app it led.")
     var reset = false
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {

@@ -44,6 +44,7 @@ struct RouteAuthority: AsyncParsableCommand {
     @Flag(help: "Print the certificate of the cluster's own authority.")
     var pem = false
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
         let output = try global.result()

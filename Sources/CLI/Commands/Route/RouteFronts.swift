@@ -27,6 +27,7 @@ struct RouteFronts: AsyncParsableCommand {
     @Flag(help: "Believe nobody any more.")
     var off = false
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
         let output = try global.result()

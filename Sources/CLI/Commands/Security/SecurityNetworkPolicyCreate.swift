@@ -44,6 +44,7 @@ struct SecurityNetworkPolicyCreate: AsyncParsableCommand {
             "Who may call: APP, APP/SERVICE, namespace:NAME or a range of addresses.", valueName: "caller"))
     var from: [String]
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {

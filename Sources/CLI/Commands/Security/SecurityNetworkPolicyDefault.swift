@@ -22,6 +22,7 @@ struct SecurityNetworkPolicyDefault: AsyncParsableCommand {
     @Flag(help: "Say whom they may call.")
     var egress = false
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {

@@ -22,6 +22,7 @@ struct ServiceCreate: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Where it is: a host or an address, and its port.", valueName: "host[:port[/udp]]"))
     var external: String
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {

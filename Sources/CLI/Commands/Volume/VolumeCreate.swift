@@ -12,6 +12,7 @@ struct VolumeCreate: AsyncParsableCommand {
     @Option(help: .hidden) var opt: [String] = []
     @Option(help: .hidden) var driver: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {

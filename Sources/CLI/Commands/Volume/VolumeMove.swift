@@ -26,6 +26,7 @@ struct VolumeMove: AsyncParsableCommand {
     var cancel = false
     @Flag(help: "Do not wait.") var noWait = false
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {

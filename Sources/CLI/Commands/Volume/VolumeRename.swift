@@ -17,6 +17,7 @@ struct VolumeRename: AsyncParsableCommand {
     @Argument(help: ArgumentHelp("Its new name.", valueName: "new-name"))
     var new: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {

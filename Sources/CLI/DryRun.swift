@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import ArgumentParser
+internal import FoundationEssentials
+internal import Model
+internal import Synchronization
+
+/// All that a verb needs for `--dry-run`, if it has no effect but by its `Client`. The verb itself does not look at it.
+struct DryRunOption: ParsableArguments {
+    @Flag(help: "Show what would change, and change nothing.") var dryRun = false
+}
+
+/// A verb that runs with `--dry-run`: each of its writes asks the daemon what it would do. The verb asks nothing, shows nothing, and
+/// ends where it needs the answer of a write that was made.
+final class DryRun: Sendable {
+    /// The verb cannot go on, and need not.
+    struct Ended: Error {}
+
+    @TaskLocal static var current: DryRun?
+
+    private struct State {
+        var changes: [DryRunView.Item] = []
+        var failure: CLIError?
+    }
+
+    /// In the place of the answer to a write.
+    static let reply = APIReply(status: 204, headers: ["hivemind-dry-run": "true"], body: [])
+
+    private let state = Mutex(State())
+
+    /// Apps that would be deleted by now.
+    private var gone: [String] {
+        state.withLock { $0.changes }.filter { $0.kind == "app" && $0.change == "deleted" }.map(\.name)
+    }
+
+    /// For each write.
+    var query: [(String, String?)] {
+        let gone = gone
+        return [("dry_run", "true"), ("without", gone.isEmpty ? nil : gone.joined(separator: ","))]
+    }
+
+    /// Those of these apps that would still be there; all of them outside of a dry run.
+    static func remaining(_ apps: [String]) -> [String] {
+        let gone = current?.gone ?? []
+        return apps.filter { !gone.contains($0) }
+    }
+
+    /// Takes the daemon's answer to a write.
+    func note(_ reply: APIReply) throws {
+        guard let view = try? JSON.decode(DryRunView.self, from: Data(reply.body)), view.dryRun else {
+            throw CLIError(
+                .general, "the daemon's answer is not that of a dry run",
+                hint: "look whether the change was made, and compare versions with `hivemind version`")
+        }
+        state.withLock { state in
+            let known = Set(state.changes)
+            state.changes += view.changes.filter { !known.contains($0) }
+        }
+    }
+
+    /// What the verb would fail with at its end, which it may not reach.
+    func failLater(_ error: CLIError) { state.withLock { $0.failure = error } }
+
+    /// A loop that a dry run goes through to its end.
+    static func each<Item>(_ items: [Item], _ work: (Item) async throws -> Void) async throws {
+        var isEnded = false
+        for item in items {
+            do { try await work(item) } catch is Ended { isEnded = true }
+        }
+        if isEnded { throw Ended() }
+    }
+
+    /// Runs a verb, as a dry run if it was given the flag.
+    static func around(_ command: any ParsableCommand, _ verb: () async throws -> Void) async throws {
+        guard group(DryRunOption.self, of: command)?.dryRun == true else { return try await verb() }
+        let terminal = Terminal.current
+        let format = try OutputFormat.chosen(group(GlobalOptions.self, of: command)?.output, terminal)
+        let run = DryRun()
+        do { try await $current.withValue(run) { try await verb() } } catch is Ended {
+            // All was tried.
+        } catch let error as CLIError {
+            run.failLater(error)
+        }
+        let (changes, failure) = run.state.withLock { ($0.changes, $0.failure) }
+        if let failure, changes.isEmpty { throw failure }
+        let output = Output(format: format, terminal: terminal)
+        let json = Array(try JSON.encode(DryRunView(changes: changes)))
+        try output.show(json: json, names: changes.map { "\($0.kind)/\($0.name)" }) { _ in text(changes) }
+        output.note("dry run: nothing was changed")
+        if let failure { throw failure }
+    }
+
+    static func text(_ changes: [DryRunView.Item]) -> String {
+        guard !changes.isEmpty else { return "would change nothing\n" }
+        let verbs = ["created": "create", "updated": "update", "deleted": "delete"]
+        return changes.map { item -> String in
+            let namespace = item.namespace ?? ObjectKey.defaultNamespace
+            let place = namespace == ObjectKey.defaultNamespace ? "" : " in `\(namespace)`"
+            let data = item.kind == "volume" && item.change == "deleted" && !isRenaming(changes) ? " with its data" : ""
+            let line = "would \(verbs[item.change] ?? item.change) \(item.kind) `\(item.name)`\(place)\(data)"
+            return line.printable + "\n"
+        }.joined()
+    }
+
+    /// A volume that gets another name goes under the one and comes under the other.
+    private static func isRenaming(_ changes: [DryRunView.Item]) -> Bool {
+        changes.contains { $0.kind == "volume" && $0.change == "created" }
+    }
+
+    /// Found wherever it is declared, so that no verb can take the flag and not heed it.
+    private static func group<Group>(_ type: Group.Type, of arguments: Any) -> Group? {
+        for child in Mirror(reflecting: arguments).children {
+            guard let inner = (child.value as? any ParsedGroup)?.parsedArguments else { continue }
+            if let found = (inner as? Group) ?? group(type, of: inner) { return found }
+        }
+        return nil
+    }
+}
+
+private protocol ParsedGroup {
+    var parsedArguments: Any { get }
+}
+
+extension OptionGroup: ParsedGroup {
+    fileprivate var parsedArguments: Any { wrappedValue }
+}
