@@ -38,17 +38,20 @@ public struct Placement: Hashable, Codable, Sendable {
     }
 }
 
-/// One condition on a node: `FIELD == VALUE` or `FIELD != VALUE` with the field `node.id`, `node.hostname`, `node.role`
-/// or `node.labels.NAME`. A label that a node does not have equals nothing.
+/// One condition on a node: `FIELD == VALUE` or `FIELD != VALUE` with the field `node.id`, `node.hostname`, `node.role`,
+/// `node.platform.os`, `node.platform.arch` or `node.labels.NAME`. A label that a node does not have equals nothing.
 public struct PlacementConstraint: Hashable, Sendable, CustomStringConvertible {
     public enum Field: Hashable, Sendable {
-        case id, hostname, role
+        case id, hostname, role, os, architecture
         case label(String)
     }
 
     public var field: Field
     public var isEqual: Bool
     public var value: String
+
+    /// Nodes tell theirs from feature level 5 on.
+    public var isOfPlatform: Bool { field == .os || field == .architecture }
 
     /// Nil when `text` is not a constraint.
     public init?(_ text: String) {
@@ -59,6 +62,8 @@ public struct PlacementConstraint: Hashable, Sendable, CustomStringConvertible {
         case "node.id": field = .id
         case "node.hostname": field = .hostname
         case "node.role": field = .role
+        case "node.platform.os": field = .os
+        case "node.platform.arch": field = .architecture
         default:
             guard name.hasPrefix("node.labels.") else { return nil }
             let label = String(name.dropFirst("node.labels.".count))
@@ -66,7 +71,11 @@ public struct PlacementConstraint: Hashable, Sendable, CustomStringConvertible {
             field = .label(label)
         }
         isEqual = text[range] == "=="
-        self.value = value
+        switch field {
+        case .os: self.value = value.lowercased()
+        case .architecture: self.value = NodePlatform.architecture(named: value)
+        default: self.value = value
+        }
     }
 
     /// The first `==` or `!=`.
@@ -93,6 +102,8 @@ public struct PlacementConstraint: Hashable, Sendable, CustomStringConvertible {
             case .id: "node.id"
             case .hostname: "node.hostname"
             case .role: "node.role"
+            case .os: "node.platform.os"
+            case .architecture: "node.platform.arch"
             case .label(let label): "node.labels.\(label)"
             }
         return "\(name) \(isEqual ? "==" : "!=") \(value)"
@@ -136,7 +147,7 @@ extension Validation {
                 faults.add(
                     "\(field).constraints", "\(shown(text)) is not a constraint",
                     hint: "write `node.labels.zone == eu`, or !=; "
-                        + "besides labels there are node.id, node.hostname and node.role")
+                        + "besides labels there are node.id, node.hostname, node.role and node.platform.arch")
             }
         }
         if placement.spread.count > spreadMax {

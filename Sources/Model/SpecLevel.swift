@@ -10,7 +10,12 @@ extension ServiceSpec {
             identity != nil, beforeRelease != nil, balance != nil, reloadSignal != nil, hasReplicaVolumes,
             resources.reservedDevices != nil, ports.contains { $0.hostAddress != nil },
             mounts.contains { $0.mode != nil || $0.export != nil },
+            asksForPlatform,
         ]
         return fifth.contains(true) ? .level5 : .first
+    }
+
+    private var asksForPlatform: Bool {
+        (placement?.constraints ?? []).contains { PlacementConstraint($0)?.isOfPlatform == true }
     }
 }

@@ -9,13 +9,13 @@ import Testing
 /// What is said of keys of Compose files that are not done as they say.
 @Suite struct ProjectKeyTests {
     /// - Parameter keys: of the only service.
-    private static func plan(_ keys: String, _ more: String = "") throws -> ProjectPlan {
+    private static func plan(_ keys: String, _ more: String = "", isAlone: Bool = true) throws -> ProjectPlan {
         let directory = try TemporaryDirectory("keys")
         defer { directory.remove() }
         try directory.write("name: a\nservices:\n  a: {image: a, \(keys)}\n\(more)", to: "compose.yaml")
         let project = try ComposeRequest(environment: [:], currentDirectory: directory.path)
             .load(LocalFiles.real.access)
-        return ProjectPlan(project, on: ProjectPlan.Ground(isThisMachine: true, files: .real))
+        return ProjectPlan(project, on: ProjectPlan.Ground(isThisMachine: isAlone, files: .real))
     }
 
     @Test(arguments: [
@@ -41,6 +41,14 @@ import Testing
     func `a key that asks for what is there anyway is not`(keys: String) throws {
         let changed = try Self.plan(keys).findings.filter { $0.verdict == .changed && $0.key != "gpus" }
         #expect(changed.isEmpty, "\(changed)")
+    }
+
+    @Test func `a platform chooses among several nodes`() throws {
+        let plan = try Self.plan("platform: linux/arm64/v8", isAlone: false)
+        #expect(plan.services.first?.placement?.constraints == ["node.platform.arch == arm64"])
+        #expect(plan.findings.allSatisfy { $0.verdict == .honoured }, "\(plan.findings)")
+        #expect(try Self.plan("platform: linux/arm64").services.first?.placement == nil)
+        #expect(try Self.plan("platform: linux/s390x", isAlone: false).services.first?.placement == nil)
     }
 
     @Test func `keys that went into others have a word, too`() throws {

@@ -127,6 +127,23 @@ func `a constraint picks its nodes`(text: String, expected: [String]) {
     #expect(placed.tasks.map(\.node.raw).sorted() == expected)
 }
 
+@Test func `a platform is met only by nodes that have said theirs`() {
+    var nodes = [node(1), node(2), node(3)]
+    nodes[0].platform = "linux/amd64"
+    nodes[1].platform = "linux/arm64"
+    let expected: [String: [String]] = [
+        "arch==x86_64": ["n1001"], "arch==aarch64": ["n1002"], "arch!=amd64": ["n1002"],
+        "os==linux": ["n1001", "n1002"], "os==windows": [],
+    ]
+    for (text, ids) in expected {
+        let wanted = service(placement: Placement(constraints: ["node.platform.\(text)"], maxReplicasPerNode: 1))
+        #expect(place(wanted, 3, on: nodes).tasks.map(\.node.raw).sorted() == ids, "\(text)")
+        #expect(wanted.spec.level == .level5)
+    }
+    let linux = service(placement: Placement(constraints: ["node.platform.os==linux"]))
+    #expect(place(linux, 1, on: [node(3)]).refusal?.message.contains("has not said its platform") == true)
+}
+
 @Test func `a tainted node takes only what tolerates every taint of it`() {
     let nodes = [node(1, taints: ["gpu", "spot"])]
     #expect(place(service(placement: Placement(tolerations: ["gpu"])), 1, on: nodes).refusal?.code == .nodeTainted)

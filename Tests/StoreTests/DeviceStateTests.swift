@@ -55,6 +55,22 @@ import Testing
         #expect(try await !fixture.dump().contains { $0.hasPrefix("node_devices") && $0.contains("node2") })
     }
 
+    @Test func `a platform stays through other reports, and goes with the node`() async throws {
+        let fixture = try fixture()
+        try fixture.apply(.putNode(F.node("node2", subnet: "10.210.1.0/24")))
+        let report = RecordDevices(node: "node2", devices: [], platform: "linux/arm64")
+        #expect(try fixture.apply(.recordDevices(report)).outcome == .done(.changed))
+        #expect(try fixture.apply(.recordDevices(report)).outcome == .done(.unchanged))
+        try fixture.apply(.recordDevices(RecordDevices(node: "node2", devices: Self.cards)))
+        #expect(try platforms(fixture) == ["linux/arm64"])
+        try fixture.apply(.removeNode(NodeChange(node: "node2")))
+        #expect(try await !fixture.dump().contains { $0.hasPrefix("node_platforms") })
+    }
+
+    private func platforms(_ fixture: F) throws -> [String] {
+        try fixture.state.read { try $0.nodes() }.compactMap(\.platform)
+    }
+
     @Test func `a device is given once, by whatever name, and only to those that reserve one`() throws {
         let fixture = try fixture()
         #expect(try assign(fixture, "t1", ["0"]))

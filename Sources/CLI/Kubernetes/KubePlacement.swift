@@ -6,7 +6,7 @@ enum KubePlacement {
     static func place(_ spec: inout ServiceSpec, _ pod: KubePod, _ draft: inout KubeDraft) {
         var placement = Placement()
         func require(_ label: String, isEqual: Bool = true, _ value: String, _ node: KubeNode) {
-            // Every node runs Linux, and takes the image for its kind of machine.
+            // Every node runs Linux.
             if ["kubernetes.io/os", "beta.kubernetes.io/os"].contains(label), isEqual, value == "linux" { return }
             let field = field(label)
             let text = "\(field) \(isEqual ? "==" : "!=") \(value)"
@@ -57,7 +57,8 @@ enum KubePlacement {
     }
 
     private static func field(_ label: String) -> String {
-        isHost(label) ? "node.hostname" : "node.labels.\(isZone(label) ? Placement.zoneLabel : label)"
+        if ["kubernetes.io/arch", "beta.kubernetes.io/arch"].contains(label) { return "node.platform.arch" }
+        return isHost(label) ? "node.hostname" : "node.labels.\(isZone(label) ? Placement.zoneLabel : label)"
     }
 
     private typealias Constraint = (label: String, isEqual: Bool, value: String, node: KubeNode)

@@ -269,6 +269,8 @@ struct KubePodExport: Sendable {
             let label: String
             switch constraint.field {
             case .hostname: label = "kubernetes.io/hostname"
+            case .os: label = "kubernetes.io/os"
+            case .architecture: label = "kubernetes.io/arch"
             case .label(Placement.zoneLabel): label = "topology.kubernetes.io/zone"
             case .label(let name): label = name
             case .id, .role:

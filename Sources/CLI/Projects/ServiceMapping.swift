@@ -63,6 +63,7 @@ struct ServiceMapping: Sendable {
         spec.resources.reservedDevices = reservations()
         nameIt(&spec)
         place(&spec)
+        keepToPlatform(&spec)
         mount(&spec)
         pace(&spec)
         secure(&spec)
@@ -324,12 +325,13 @@ struct ServiceMapping: Sendable {
                 "nothing is set aside: nodes have such resources by devices or by labels alone")
         }
         let constraints = deploy.constraints.filter { text in
-            guard PlacementConstraint(text) == nil else { return true }
             // As every node is.
             if text.filter({ !$0.isWhitespace }).lowercased() == "node.platform.os==linux" { return false }
+            guard PlacementConstraint(text) == nil else { return true }
             say(
                 .refused, "deploy.placement.constraints",
-                "`\(text)` cannot be understood: node.id, node.hostname, node.role and node.labels.NAME are known")
+                "`\(text)` cannot be understood: node.id, node.hostname, node.role, node.platform.os, "
+                    + "node.platform.arch and node.labels.NAME are known")
             return false
         }
         let placement = Placement(
@@ -338,6 +340,14 @@ struct ServiceMapping: Sendable {
                 $0.hasPrefix("node.labels.") ? String($0.dropFirst("node.labels.".count)) : $0
             }, tolerations: [], maxReplicasPerNode: deploy.replicasPerNodeMax)
         spec.placement = placement.isEmpty ? nil : placement
+    }
+
+    private func keepToPlatform(_ spec: inout ServiceSpec) {
+        let isThisMachine = mounts.ground.isThisMachine
+        guard let constraint = WeighedKeys.platformConstraint(of: service, isThisMachine: isThisMachine) else { return }
+        var placement = spec.placement ?? Placement()
+        placement.constraints.append(constraint)
+        spec.placement = placement
     }
 
     /// After ports and mounts: they say what may run at once.

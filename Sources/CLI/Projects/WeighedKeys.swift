@@ -4,6 +4,11 @@ internal import Model
 
 /// Keys of a service that ask for what is done anyway by some of their values, and by others for something else.
 enum WeighedKeys {
+    /// What `platform` asks of nodes; nil where there are none to choose from.
+    static func platformConstraint(of service: Project.Service, isThisMachine: Bool) -> String? {
+        isThisMachine ? nil : service.platform.flatMap { NodePlatform.constraint(for: $0) }
+    }
+
     /// - Parameter isThisMachine: no other one runs it.
     /// - Returns: nil for all other keys.
     static func verdict(
@@ -33,6 +38,9 @@ enum WeighedKeys {
             let own = "\(ImagePlatform.own.os)/\(ImagePlatform.own.architecture)"
             let isOwn = service.platform == own || service.platform?.hasPrefix("\(own)/") == true
             if isThisMachine, isOwn { return (.honoured, "") }
+            if let constraint = platformConstraint(of: service, isThisMachine: isThisMachine) {
+                return (.honoured, "it runs on nodes with `\(constraint)`")
+            }
             return (
                 .changed,
                 "each node takes the image for its own kind of machine; choose nodes by labels and constraints"

@@ -14,7 +14,7 @@ protocol DeviceFinding: Sendable {
 
 extension ContainerdRuntime: DeviceFinding {}
 
-/// Tells the cluster which devices this node has, whenever that has changed.
+/// Tells the cluster which platform and devices this node has, whenever that has changed.
 struct DeviceWatcher: Service {
     /// Two looks and the way through the log stay below half a minute.
     static let interval = Duration.seconds(10)
@@ -42,13 +42,15 @@ struct DeviceWatcher: Service {
 
     /// - Returns: whether the state can know of devices.
     private func look(_ sightings: inout DeviceSightings) async throws -> Bool {
-        let (level, isThere, known) = try await state.read { view in
-            (try view.meta().level, try view.node(node) != nil, try view.devices(of: node)[node] ?? [])
+        let (level, row, known) = try await state.read { view in
+            (try view.meta().level, try view.node(node), try view.devices(of: node)[node] ?? [])
         }
-        guard level >= .level5, isThere else { return false }
+        guard level >= .level5, let row else { return false }
         let devices = sightings.next(await runtime.devices(), known: known)
+        guard devices != known || row.platform != NodePlatform.own else { return true }
+        let report = RecordDevices(node: node, devices: devices, platform: NodePlatform.own)
+        try await core.propose(.recordDevices(report), deadline: .seconds(5))
         guard devices != known else { return true }
-        try await core.propose(.recordDevices(RecordDevices(node: node, devices: devices)), deadline: .seconds(5))
         log.notice(
             "this node has other devices than before",
             metadata: ["devices": "\(devices.map(\.name).joined(separator: ", "))"])

@@ -30,6 +30,7 @@ extension NodeBackend {
                     appliedIndex: index, version: node.version, runtime: node.id == own ? info : nil,
                     taints: node.taints.isEmpty ? nil : node.taints, availability: node.availability.rawValue)
                 let all = Views.devices(devices[node.id] ?? [], held.filter { $0.node == node.id })
+                view.platform = node.platform
                 view.devices = all.isEmpty ? nil : all
                 view.encryption = keys[node.id].map {
                     NodeEncryptionView(publicKey: "\($0.key)", port: Int($0.port))

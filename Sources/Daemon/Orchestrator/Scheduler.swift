@@ -475,6 +475,15 @@ public struct Scheduler: Sendable {
                 hint: "start its daemon, or if it is gone for ever: hivemind node remove \(node.name)")
         case .cordoned: return Reason(.nodeCordoned, "is cordoned", hint: "hivemind node uncordon \(node.name)")
         case .drained: return Reason(.nodeCordoned, "is drained", hint: "hivemind node uncordon \(node.name)")
+        case .constraint(let constraint) where constraint.isOfPlatform:
+            guard let platform = node.platform else {
+                return Reason(
+                    .constraintUnmet, "has not said its platform yet, which `\(constraint)` asks for",
+                    hint: "it does within seconds once its daemon runs: hivemind node info \(node.name)")
+            }
+            return Reason(
+                .constraintUnmet, "is \(platform) and does not meet `\(constraint)`",
+                hint: "add a node that does, or deploy it with another --constraint or `platform`")
         case .constraint(let constraint):
             let hint: String? =
                 if case .label(let label) = constraint.field, constraint.isEqual {
@@ -543,11 +552,14 @@ public struct Scheduler: Sendable {
     }
 
     private static func holds(_ constraint: PlacementConstraint, _ node: NodeRow) -> Bool {
+        if constraint.isOfPlatform, node.platform == nil { return false }
         let value = constraint.value
         let equal =
             switch constraint.field {
             case .id: node.id.raw == value
             case .hostname: node.name == value
+            case .os: node.platform?.hasPrefix("\(value)/") == true
+            case .architecture: node.platform?.hasSuffix("/\(value)") == true
             case .role:
                 // Compose files know two kinds of nodes.
                 node.role.rawValue == value || value == (node.role == .voter ? "manager" : "worker")

@@ -21,6 +21,8 @@ public struct NodeView: Hashable, Codable, Sendable {
     public var allocated: NodeResources
     public var appliedIndex: UInt64
     public var version: String
+    /// `linux/amd64` or `linux/arm64`; left out until the node has said it.
+    public var platform: String?
     public var runtime: RuntimeInfo?
     /// What keeps traffic of its containers from its way, or its GPUs from them; left out when nothing is known to.
     public var obstacles: [Reason]?

@@ -10,8 +10,11 @@ public struct RecordDevices: Hashable, Codable, Sendable {
 
     public var node: NodeID
     public var devices: [NodeDevice]
+    /// Its kind of machine, as `linux/amd64`; nil leaves what is known.
+    public var platform: String?
 
-    public init(node: NodeID, devices: [NodeDevice]) {
+    public init(node: NodeID, devices: [NodeDevice], platform: String? = nil) {
+        self.platform = platform
         self.node = node
         self.devices = devices
     }
@@ -39,6 +42,11 @@ enum DeviceTables {
             PRIMARY KEY (node, device)
         ) STRICT, WITHOUT ROWID;
 
+        CREATE TABLE IF NOT EXISTS node_platforms (
+            node TEXT NOT NULL PRIMARY KEY,
+            platform TEXT NOT NULL
+        ) STRICT, WITHOUT ROWID;
+
         CREATE TABLE IF NOT EXISTS task_devices (
             task TEXT NOT NULL,
             device TEXT NOT NULL,
@@ -46,10 +54,28 @@ enum DeviceTables {
         ) STRICT, WITHOUT ROWID;
         """
 
-    static let tables = [("node_devices", "node, device"), ("task_devices", "task, device")]
+    static let tables = [
+        ("node_devices", "node, device"), ("node_platforms", "node"), ("task_devices", "task, device"),
+    ]
 }
 
 extension StateView {
+    /// The same nodes, with the platforms they have told of.
+    func withPlatforms(_ nodes: [NodeRow]) throws -> [NodeRow] {
+        guard !nodes.isEmpty, try StateMachine.level(db) >= .level5 else { return nodes }
+        let rows =
+            try nodes.count == 1
+            ? db.rows("SELECT * FROM node_platforms WHERE node = ?", [nodes[0].id.raw])
+            : db.rows("SELECT * FROM node_platforms ORDER BY node")
+        var platforms: [String: String] = [:]
+        for row in rows { platforms[row.text("node")] = row.text("platform") }
+        return nodes.map { node in
+            var node = node
+            node.platform = platforms[node.id.raw]
+            return node
+        }
+    }
+
     /// What nodes have, in the order it is given out; nodes without any are left out.
     public func devices(of node: NodeID? = nil) throws -> [NodeID: [NodeDevice]] {
         guard try StateMachine.level(db) >= .level5 else { return [:] }

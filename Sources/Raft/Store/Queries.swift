@@ -20,11 +20,11 @@ public struct StateView {
     }
 
     public func nodes() throws -> [NodeRow] {
-        try db.rows("SELECT * FROM nodes ORDER BY name").map(NodeRow.init)
+        try withPlatforms(db.rows("SELECT * FROM nodes ORDER BY name").map(NodeRow.init))
     }
 
     public func node(_ id: NodeID) throws -> NodeRow? {
-        try db.row("SELECT * FROM nodes WHERE id = ?", [id.raw]).map(NodeRow.init)
+        try withPlatforms(db.rows("SELECT * FROM nodes WHERE id = ?", [id.raw]).map(NodeRow.init)).first
     }
 
     /// Longest gone first.

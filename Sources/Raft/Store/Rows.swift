@@ -99,6 +99,8 @@ public struct NodeRow: Hashable, Codable, Sendable {
     public var memoryBytes: Int64
     public var version: String
     public var joinedAt: Timestamp
+    /// `linux/amd64`; nil until it has said it. Only read here: it is told by `RecordDevices`.
+    public var platform: String?
 
     public init(
         id: NodeID, name: String, member: UInt64 = 1, address: String, peerAddress: String = "",

@@ -35,6 +35,7 @@ struct NodeInfo: AsyncParsableCommand {
         block.add("id", node.id.raw)
         block.add("state", node.stateCell.text, node.stateCell.paint)
         block.add("role", node.leader ? "\(node.role), leader" : node.role)
+        if let platform = node.platform { block.add("platform", platform) }
         block.add("address", node.address)
         block.add("subnet", node.subnet.description)
         if let encryption = node.encryption {

@@ -12,8 +12,10 @@ extension Applier {
         guard let node = try view.node(change.node) else { return .refused(Self.noNode(change.node)) }
         let before = try view.devices(of: node.id)[node.id] ?? []
         let after = Array(change.devices.sorted().prefix(RecordDevices.devicesMax))
-        guard before != after else { return .done(.unchanged) }
+        let platform = change.platform ?? node.platform
+        guard before != after || platform != node.platform else { return .done(.unchanged) }
         try forgetDevices(of: node.id)
+        if let platform { try db.run("INSERT INTO node_platforms VALUES (?, ?)", [node.id.raw, platform]) }
         for device in after {
             try db.run(
                 "INSERT OR REPLACE INTO node_devices VALUES (?, ?, ?, ?, ?)",
@@ -35,9 +37,11 @@ extension Applier {
         return .done(.changed)
     }
 
+    /// And its platform, which is told with them.
     func forgetDevices(of node: NodeID) throws {
         guard try StateMachine.level(db) >= .level5 else { return }
         try db.run("DELETE FROM node_devices WHERE node = ?", [node.raw])
+        try db.run("DELETE FROM node_platforms WHERE node = ?", [node.raw])
     }
 
     /// Whether a new task has what its service reserves: devices that are there, and that no other task has by any name.

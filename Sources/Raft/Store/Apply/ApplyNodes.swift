@@ -29,7 +29,7 @@ extension Applier {
         var next = node
         (next.role, next.pin, next.availability, next.liveness, next.joinedAt) =
             (existing.role, existing.pin, existing.availability, existing.liveness, existing.joinedAt)
-        (next.labels, next.taints) = (existing.labels, existing.taints)
+        (next.labels, next.taints, next.platform) = (existing.labels, existing.taints, existing.platform)
         return existing == next ? .done(.unchanged) : try write(next, .updated)
     }
 
