@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
 .PHONY: help setup build debug test unit simulate planted-bugs integration soak bench fmt check docs protos demo \
-	install package vm-test clean
+	install package vm-test apps-test clean
 
 # The Swift runtime goes into the binary, so that it runs on a machine without Swift.
 # Nothing loads it as a library: what it would export only keeps the linker from dropping what nobody calls.
@@ -92,6 +92,11 @@ package: ## Make a .deb and an archive with an installer in out/
 vm-test: package ## Install the package in a virtual Debian and try boot, power cut, shutdown, removal (slow; CASES="...", SUITE=trixie)
 	@scripts/setup vm
 	@scripts/vm-test $(CASES)
+
+apps-test: ## Bring up, use, update, roll back and take down ten Compose applications (as root; CASES="...", NODES="1 3")
+	@scripts/setup apps
+	@$(if $(HIVEMIND_BIN),,$(MAKE) --no-print-directory build)
+	@scripts/apps-test $(CASES)
 
 clean: ## Remove what was built
 	swift package clean
