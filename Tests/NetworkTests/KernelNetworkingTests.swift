@@ -434,7 +434,12 @@ extension RealNetwork {
                 #expect(try await networking.program(table(service)).isEmpty, "nothing is published on that address")
                 #expect(try ask(.udp, from: a.namespace, AddressRanges.nameServer, 53).server == "names")
                 #expect(try ask(.udp, from: a.namespace, AddressRanges.nameServer, 53).client == "\(a.address)")
-                withExtendedLifetime(names) {}
+                let overTCP = try EchoServer("names", in: node.inside, 53, address: AddressRanges.nameServer)
+                for kind in [Socket.Kind.udp, .tcp] {
+                    let answer = try ask(kind, from: a.namespace, DockerNameServer.address, 53)
+                    #expect(answer.server == "names" && answer.client == "\(a.address)", "where Docker has them")
+                }
+                withExtendedLifetime((names, overTCP)) {}
             }
         }
 

@@ -126,6 +126,7 @@ struct Attachment {
             if let mtu, interface.mtu != mtu { try socket.setMTU(interface.index, mtu) }
             try socket.setUp(interface.index)
             try leadOut(socket, interface.index)
+            try DockerNameServer.ensure()
             guard let twins else { return }
             let twinSocket = try NetlinkSocket(twins: twins)
             if !(try twinSocket.addresses()).contains(where: { $0.link == interface.index && $0.address == address }) {
