@@ -92,10 +92,15 @@ struct TaskTarget: Hashable, Sendable {
                 hint: "see why: hivemind why app \(found.first?.app ?? app)")
         }
         if found.count > 1 {
-            let name = task.replica.map { "\(task.app).\($0)" } ?? task.id.raw
-            terminal.note("note: \(found.count) tasks are meant, this is \(name) on `\(task.node)`")
+            terminal.note("note: \(found.count) tasks are meant, this is \(Self.name(of: task)) on `\(task.node)`")
         }
         return task
+    }
+
+    /// What means this task and no other: `web.2`, `shop/api.1`, or its id where it has no number.
+    static func name(of task: TaskView) -> String {
+        let service = task.service == task.app ? task.app : "\(task.app)/\(task.service)"
+        return task.replica.map { "\(service).\($0)" } ?? task.id.raw
     }
 
     private static func rank(_ task: TaskView) -> (Int, Int, String) {
