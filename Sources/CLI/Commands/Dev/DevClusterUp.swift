@@ -9,7 +9,7 @@ struct DevClusterUp: AsyncParsableCommand {
         discussion: """
             Real daemons with real containers; the nodes reach one another and this machine
             reaches them, but they reach nothing beyond it: bring images with
-            `hivemind image import` on each of them.
+            `hivemind image import` on one of them.
 
             Examples:
               sudo hivemind dev cluster up --nodes 3
