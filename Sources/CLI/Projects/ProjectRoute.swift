@@ -125,10 +125,11 @@ private struct RouteEntry {
         do throws(Problem) { try route.spec.validate() } catch { throw .usage(error.detail, hint: error.hint) }
     }
 
-    /// A service of the file is meant before an app of that name.
+    /// A service of the file is meant before an app of that name; also by the name it has here, which an export writes.
     private func goal(_ name: String) -> String {
-        let service = name.prefix { $0 != ":" }
-        return names[String(service)].map { "\(route.spec.app)/\($0)\(name.dropFirst(service.count))" } ?? name
+        let service = String(name.prefix { $0 != ":" })
+        let own = names[service] ?? names.values.first { $0 == service }
+        return own.map { "\(route.spec.app)/\($0)\(name.dropFirst(service.count))" } ?? name
     }
 
     private static func text(_ value: Value) -> String? {
