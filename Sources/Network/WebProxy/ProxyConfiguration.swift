@@ -100,7 +100,7 @@ struct ProxyConfiguration: Hashable, Sendable {
         return table.targets.first { section.hasSuffix(Self.backend($0.address)) }
     }
 
-    /// What to tell processes whose requests began to wait for a service on nodes when it had no address: where it answers now.
+    /// What to tell a process whose requests began to wait for a service on nodes when it had no address: where it answers now.
     /// Nil for one that has none, or can always be waited for.
     static func leading(to target: WebTarget) -> String? {
         guard target.maySleep, target.isOnNodes, let server = target.servers.first else { return nil }

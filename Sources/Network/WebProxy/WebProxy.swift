@@ -93,6 +93,7 @@ actor WebProxy {
             if hasCertificates { try Self.write(Array(configuration.text.utf8), to: "\(file).new") }
             guard rename("\(file).new", file) == 0 else { throw .system("cannot write `\(file)`", errno: errno) }
             if let master {
+                lead(to: configuration.table)
                 count()
                 kill(master, SIGUSR2)
             } else {
@@ -107,7 +108,6 @@ actor WebProxy {
             }
             try wait(for: configuration.identity)
             counters.beginAnew()
-            lead(to: configuration.table)
             isSharing = configuration.table.targets.contains { !$0.shares.isEmpty }
             endSurplus()
             break
@@ -174,14 +174,16 @@ actor WebProxy {
         return ask(command, at: master)
     }
 
-    /// Requests that wait in those processes for a service that had no address go to where it answers now.
+    /// Requests that wait for a service that had no address go to where it answers now.
+    ///
+    /// Before their process is replaced: from then on it refuses to change a server ("Proxy is disabled").
     private func lead(to table: WebTable) {
         let before = last?.table.targets ?? []
         for target in table.targets {
             guard let command = ProxyConfiguration.leading(to: target),
                 before.first(where: { $0.address == target.address })?.servers != target.servers
             else { continue }
-            _ = askFormer(command)
+            _ = ask(command)
         }
     }
 
