@@ -321,7 +321,8 @@ extension RealNetwork {
                 #expect(try await ask(node, "a.example", "/x", ["-H", "X-Canary: never"]).contains("a /x "))
 
                 let before = await networking.webTraffic().filter { $0.address.domain == "shared.example" }
-                let answers = try await ask(node, "shared.example", "/?[1-40]").split(separator: "\n")
+                // Headers end with "\r\n", which is one character and not "\n".
+                let answers = try await ask(node, "shared.example", "/?[1-40]").split(whereSeparator: \.isNewline)
                 let own = answers.count { $0.hasPrefix("a /") }, others = answers.count { $0.hasPrefix("b /") }
                 #expect((28...32).contains(own) && own + others == 40, "\(own) and \(others)")
                 try await eventually("each is counted by itself") {
