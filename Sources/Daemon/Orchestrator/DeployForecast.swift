@@ -140,12 +140,14 @@ private struct Maker {
     }
 
     /// Whose place a new task has taken: that of the oldest one of another release, which gives its number away first; of those
-    /// that only move, that with the highest number.
+    /// that only move, that with the highest number; of those without numbers, as below feature level 5, the youngest.
     /// - Parameter leaving: not empty.
     private func followed(among leaving: [TaskRow], _ service: ServiceRow) -> Int {
         func rank(_ place: Int) -> (Int, UInt64) { (leaving[place].status.ready ? 1 : 0, leaving[place].sequence) }
-        return leaving.indices.filter { leaving[$0].generation != service.generation }.min { rank($0) < rank($1) }
-            ?? leaving.count - 1
+        let givers = leaving.indices.filter {
+            leaving[$0].generation != service.generation && leaving[$0].replica != nil
+        }
+        return givers.min { rank($0) < rank($1) } ?? leaving.count - 1
     }
 
     /// Step by step where the rollout does so, as one task beside another.
