@@ -127,6 +127,10 @@ extension BlackBox.Page {
 
         /// A token is made, and whoever logs in with it is offered no more than its role may. The browser stays so.
         func handOver() async throws {
+            // A node that is alone has no tokens.
+            try await daemon.cli("cluster", "init", "--advertise", TestDaemon.nodeAddress).checked()
+            try await browser.open(page: try await daemon.json("ui", "--no-open")["url"].string ?? "")
+            try await shows("link", "Live")
             try await go("security")
             try await browser.click("new-token-button")
             try await browser.fill("name", "anna")
