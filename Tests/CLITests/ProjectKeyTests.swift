@@ -43,6 +43,13 @@ import Testing
         #expect(changed.isEmpty, "\(changed)")
     }
 
+    @Test func `zero stands for what is usual, as in Docker`() throws {
+        let zero = try Self.plan("shm_size: 0, healthcheck: {test: ok, retries: 0, interval: 0s, timeout: 0s}")
+        let usual = try Self.plan("healthcheck: {test: ok, retries: 3, interval: 30s, timeout: 30s}")
+        #expect(zero.services == usual.services)
+        #expect(zero.refused.isEmpty, "\(zero.refused)")
+    }
+
     @Test func `a platform chooses among several nodes`() throws {
         let plan = try Self.plan("platform: linux/arm64/v8", isAlone: false)
         #expect(plan.services.first?.placement?.constraints == ["node.platform.arch == arm64"])

@@ -181,13 +181,15 @@ struct ServiceMapping: Sendable {
             }
             return nil
         }
-        // As in Docker: every 30 s, 30 s long, three failures.
+        // As in Docker: every 30 s, 30 s long, three failures; and 0 stands for these.
         func milliseconds(_ duration: Duration?, _ standard: Int64) -> Int64 {
-            duration.map { Int64($0 / .milliseconds(1)) } ?? standard
+            guard let duration, duration > .zero else { return standard }
+            return Int64(duration / .milliseconds(1))
         }
+        let retries = given.retries ?? 0
         return HealthCheck(
             .command(words), intervalMilliseconds: max(100, milliseconds(given.interval, 30_000)),
-            timeoutMilliseconds: max(10, milliseconds(given.timeout, 30_000)), retries: max(1, given.retries ?? 3),
+            timeoutMilliseconds: max(10, milliseconds(given.timeout, 30_000)), retries: retries > 0 ? retries : 3,
             startPeriodMilliseconds: milliseconds(given.startPeriod, 0))
     }
 
@@ -456,7 +458,7 @@ struct ServiceMapping: Sendable {
             sysctls: filled(service.sysctls),
             ulimits: filled(
                 service.limits.mapValues { ResourceLimit(soft: Int64($0.soft), hard: Int64($0.hard)) }),
-            shmSize: service.sharedMemoryBytes.map(Int64.init), extraHosts: filled(hosts),
+            shmSize: service.sharedMemoryBytes.flatMap { $0 == 0 ? nil : Int64($0) }, extraHosts: filled(hosts),
             groupAdd: filled(service.groups), devices: filled(devices), privileged: service.isPrivileged ? true : nil,
             initProcess: service["init"]?.bool == true ? true : nil, network: network,
             networkOf: networkOf, hostProcesses: service.pidNamespace == "host" ? true : nil,
