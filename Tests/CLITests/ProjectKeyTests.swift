@@ -21,6 +21,10 @@ import Testing
     @Test(arguments: [
         ("platform: linux/s390x", "platform"), ("runtime: nvidia", "runtime"), ("cpuset: '0,1'", "cpuset"),
         ("pull_policy: daily", "pull_policy"), ("dns: [127.0.0.1, 192.0.2.53]", "dns"),
+        ("build: {context: ., platforms: [linux/s390x]}", "build.platforms"),
+        ("networks: {default: {ipv4_address: 10.1.0.2}}", "networks.default.ipv4_address"),
+        ("networks: {default: {ipv6_address: 'fd00::2'}}", "networks.default.ipv6_address"),
+        ("networks: {default: {mac_address: '02:00:00:00:00:02'}}", "networks.default.mac_address"),
         ("environment: [NOWHERE]", "environment"), ("healthcheck: {interval: 5s}", "healthcheck"),
         (
             "deploy: {restart_policy: {condition: on-failure, max_attempts: 3}}",
@@ -48,6 +52,12 @@ import Testing
         let usual = try Self.plan("healthcheck: {test: ok, retries: 3, interval: 30s, timeout: 30s}")
         #expect(zero.services == usual.services)
         #expect(zero.refused.isEmpty, "\(zero.refused)")
+    }
+
+    @Test func `keys within keys that have no effect are named`() throws {
+        let plan = try Self.plan("healthcheck: {test: ok, start_interval: 2s}, networks: {default: {priority: 5}}")
+        let ignored = plan.findings.filter { $0.verdict == .ignored }.map(\.key)
+        #expect(ignored == ["healthcheck.start_interval", "networks.default.priority"], "\(plan.findings)")
     }
 
     @Test func `a platform chooses among several nodes`() throws {

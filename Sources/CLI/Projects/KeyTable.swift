@@ -13,6 +13,18 @@ enum KeyTable {
     /// Of `gpus`, and of the devices that `deploy` reserves.
     static let devices = "each task has them for itself; devices: [nvidia.com/gpu=all] shares them"
 
+    /// Of a network, where a service names it. Aliases are honoured.
+    static let networkUse: [String: (verdict: KeyFinding.Verdict, message: String)] = [
+        "driver_opts": (.ignored, "the network of the cluster has none of them"),
+        "gw_priority": (.ignored, "a container has one network card for all its networks"),
+        "interface_name": (.changed, "containers have no network cards of their own choice"),
+        "ipv4_address": (.changed, "addresses are given by the cluster; use the name"),
+        "ipv6_address": (.changed, "addresses are given by the cluster; use the name"),
+        "link_local_ips": (.changed, "addresses are given by the cluster; use the name"),
+        "mac_address": (.changed, "containers have no network cards of their own choice"),
+        "priority": (.ignored, "a container has one network card for all its networks"),
+    ]
+
     /// Of a service. What is not here is looked at value by value, in `ServiceMapping`.
     static let service: [String: (verdict: KeyFinding.Verdict, message: String)] = [
         "annotations": (.ignored, "nobody reads them here"),

@@ -99,6 +99,10 @@ struct ServiceMapping: Sendable {
             say(.refused, "build.dockerfile_inline", "write it into a file, and name that under dockerfile")
         }
         let known: Set = ["context", "dockerfile", "args", "target", "tags", "no_cache", "pull", "platforms"]
+        let own = "\(ImagePlatform.own.os)/\(ImagePlatform.own.architecture)"
+        if build.platforms.contains(where: { $0 != own && !$0.hasPrefix("\(own)/") }) {
+            say(.changed, "build.platforms", "it is built for the builder's own kind of machine alone")
+        }
         for key in build.values.keys where !known.contains(key) && key != "dockerfile_inline" {
             say(.changed, "build.\(key)", "the builder is not told of it; build it yourself: hivemind image import")
         }
@@ -181,6 +185,9 @@ struct ServiceMapping: Sendable {
             }
             return nil
         }
+        if given.startInterval != nil {
+            say(.ignored, "healthcheck.start_interval", "the node says how often a container that begins is checked")
+        }
         // As in Docker: every 30 s, 30 s long, three failures; and 0 stands for these.
         func milliseconds(_ duration: Duration?, _ standard: Int64) -> Int64 {
             guard let duration, duration > .zero else { return standard }
@@ -211,10 +218,11 @@ struct ServiceMapping: Sendable {
         if service.containerName != nil, networkOf == nil {
             say(.honoured, "container_name", "it is a name under which others reach the service")
         }
-        for network in service.networks where network.address4 != nil || network.address6 != nil {
-            say(
-                .changed, "networks.\(network.network).ipv4_address", "addresses are given by the cluster; use the name"
-            )
+        for network in service.networks {
+            for key in network.values.keys {
+                guard let entry = KeyTable.networkUse[key] else { continue }
+                say(entry.verdict, "networks.\(network.network).\(key)", entry.message)
+            }
         }
         switch service.networkMode {
         case nil, "bridge", "default", "host", "none": break
