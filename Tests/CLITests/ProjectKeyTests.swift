@@ -153,6 +153,17 @@ import Testing
         #expect(mixed.out.contains("dns") && mixed.err.contains("logging"), "\(mixed)")
     }
 
+    @Test func `services that share a port are printed with a note, and do not pass as right`() async throws {
+        let directory = try TemporaryDirectory("config")
+        defer { directory.remove() }
+        let services = "  a: {image: a, ports: ['81:80']}\n  b: {image: b, ports: ['81:80']}\n"
+        try directory.write("name: a\nservices:\n\(services)", to: "compose.yaml")
+        let shown = await hivemind(["app", "config", directory.path, "--services"], daemon: FakeDaemon())
+        #expect(shown.status == 0 && shown.out == "a\nb\n" && shown.err.contains("taken by `a`"), "\(shown)")
+        let judged = await hivemind(["app", "config", directory.path, "--quiet"], daemon: FakeDaemon())
+        #expect(judged.status == 2 && judged.err.contains("taken by `a`"), "\(judged)")
+    }
+
     @Test func `labels of a deploy are read as those that Traefik has in a swarm`() throws {
         let label = "traefik.http.routers.a.rule"
         let plan = try Self.plan("deploy: {labels: {\(label): 'Host(`a.example`)'}}")

@@ -67,6 +67,13 @@ struct ProjectOptions: ParsableArguments {
         return try source.load(terminal)
     }
 
+    /// To be printed, also where its services cannot all be up together.
+    func loadToShow(_ terminal: Terminal) throws(CLIError) -> Project {
+        var request = try source.request(terminal)
+        request.isForShowing = true
+        do { return try request.load(LocalFiles.real.access) } catch { throw .faults(error) }
+    }
+
     /// What `load` reads.
     func request(_ terminal: Terminal) throws(CLIError) -> ComposeRequest { try source.request(terminal) }
 

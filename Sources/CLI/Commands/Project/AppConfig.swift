@@ -38,7 +38,7 @@ struct AppConfig: AsyncParsableCommand {
 
     func run() async throws {
         let terminal = Terminal.current
-        let project = try project.load(terminal)
+        let project = try part == .quiet ? self.project.load(terminal) : self.project.loadToShow(terminal)
         for remark in project.remarks { terminal.note("note: \(remark.description.printable)") }
         if let part { return terminal.write(Array(try text(part, project, terminal).utf8)) }
         let isJSON = try format == "json" || OutputFormat.chosen(shown.output, terminal) == .json

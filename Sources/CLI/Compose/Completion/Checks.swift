@@ -9,6 +9,8 @@ struct Checks {
     let declared: Value
     /// Services that are never up together may be here together.
     let isForNames: Bool
+    /// As the request has it.
+    let isForShowing: Bool
 
     func check(_ project: Project, _ findings: inout Findings) {
         let there = Set(project.services.map(\.name))
@@ -23,7 +25,7 @@ struct Checks {
             Mounts.check(service, declared, &findings)
         }
         checkSources(project, &findings)
-        if !isForNames { Ports.check(project, &findings) }
+        if !isForNames { Ports.check(project, isForShowing: isForShowing, &findings) }
         if let cycle = DependencyCycle.find(project.services) {
             let place = project.services.first { $0.name == cycle[0] }?.place(of: "depends_on")
             findings.fail(

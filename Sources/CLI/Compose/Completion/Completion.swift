@@ -9,6 +9,7 @@ struct Completion {
     /// As the request has them.
     var namedServices: [String] = []
     var isForNames = false
+    var isForShowing = false
     /// As the loader has them.
     var extending: [String: Place] = [:]
     var included: [[String]: String] = [:]
@@ -67,7 +68,7 @@ struct Completion {
             guard let needs = all[name]?["depends_on"], needs != service["depends_on"] else { continue }
             project.writtenNeeds[name] = needs
         }
-        Checks(all: all, declared: model, isForNames: isForNames).check(project, &findings)
+        Checks(all: all, declared: model, isForNames: isForNames, isForShowing: isForShowing).check(project, &findings)
         try findings.throwFaults()
         project.remarks = findings.remarks
         return project

@@ -74,7 +74,7 @@ enum Ports {
         var address: String?
     }
 
-    static func check(_ project: Project, _ findings: inout Findings) {
+    static func check(_ project: Project, isForShowing: Bool, _ findings: inout Findings) {
         var taken: [String: [Taker]] = [:]
         var names: [String: String] = [:]
         for service in project.services where service.replicas > 0 {
@@ -90,11 +90,16 @@ enum Ports {
                 let key = "\(published.lowerBound)/\(port.kind.rawValue)"
                 if let other = taken[key]?.first(where: { overlap($0.address, port.hostAddress) }) {
                     let who = other.service == service.name ? "the same service" : "`\(other.service)`"
-                    findings.fail(
-                        .conflict, "the port \(published.lowerBound) of the host is taken by \(who)",
-                        key: Trail("services", service.name, "ports").then(index), at: port.place,
-                        hint:
-                            "publish it on another port, as \"\(min(published.lowerBound + 1, 65535)):\(port.target)\"")
+                    let message = "the port \(published.lowerBound) of the host is taken by \(who)"
+                    let trail = Trail("services", service.name, "ports").then(index)
+                    if isForShowing {
+                        findings.note(.doubtful, message, key: trail, at: port.place)
+                    } else {
+                        let free = "\(min(published.lowerBound + 1, 65535)):\(port.target)"
+                        findings.fail(
+                            .conflict, message, key: trail, at: port.place,
+                            hint: "publish it on another port, as \"\(free)\"")
+                    }
                 }
                 taken[key, default: []].append(Taker(service: service.name, address: port.hostAddress))
             }

@@ -19,6 +19,8 @@ public struct ComposeRequest: Sendable {
     public var namedServices: [String] = []
     /// Nothing is to run: profiles that exclude each other may all be on, and files of variables and labels stay unread.
     public var isForNames = false
+    /// It is only printed: a port of the host that two services have is a remark, not a fault.
+    public var isForShowing = false
     /// The caller's variables, which win over those of files.
     public var environment: [String: String]
     /// An absolute path.
@@ -64,6 +66,7 @@ public struct ComposeRequest: Sendable {
         var completion = Completion(name: name, directory: directory, variables: variables, findings: loader.findings)
         completion.namedServices = namedServices
         completion.isForNames = isForNames
+        completion.isForShowing = isForShowing
         completion.extending = loader.extending
         completion.included = loader.included
         let profiles = profiles.isEmpty ? split(variables["COMPOSE_PROFILES"], at: ",") : profiles
