@@ -78,6 +78,9 @@ import Testing
         let refused = await hivemind("app", "deploy", "web", "--image", "web:2", "--plan", "old", daemon: stale)
         #expect(refused.status == ExitStatus.conflict.rawValue && refused.err.contains("the app was changed"))
         #expect(!stale.log.contains { $0.hasPrefix("PUT") })
+        let dry = await hivemind(
+            "app", "deploy", "web", "--image", "web:2", "--plan", "old", "--dry-run", daemon: stale)
+        #expect(dry.status == ExitStatus.conflict.rawValue, "\(dry)")
     }
 
     @Test func `without a name it is about the Compose file, which names its app itself`() async throws {

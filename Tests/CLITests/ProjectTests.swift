@@ -373,4 +373,23 @@ import Testing
         try write("")
         #expect(await changes().contains("nothing would change"), "the image asks for it then")
     }
+
+    @Test func `a stale plan starts nothing beside a stopped service, and passes no dry run`() async throws {
+        let directory = try TemporaryDirectory("up-plan")
+        defer { directory.remove() }
+        try directory.write("name: web\nservices: {a: {image: a}, b: {image: b, profiles: [x]}}\n", to: "compose.yaml")
+        var app = Sample.app(of: ServiceSpec(name: "a", image: "a"), ServiceSpec(name: "b", image: "b"))
+        app.services[1].stopped = true
+        let daemon = FakeDaemon().on("GET /v1/apps/web", .ok(app))
+            .on("GET /v1/nodes?consistency=local", .ok(Sample.list(Sample.node)))
+            .on("POST /v1/apps/web/plan?plan=old", .problem(Problem(.preconditionFailed, "the app was changed")))
+        let words = ["up", directory.path, "--plan", "old"]
+        for line in [words, words + ["--dry-run"]] {
+            let result = await hivemind(line, daemon: daemon)
+            #expect(result.status == ExitStatus.conflict.rawValue, "\(result)")
+            #expect(result.err.contains("the app was changed"), "\(result)")
+        }
+        let forced = await hivemind(words + ["--force-recreate"], daemon: daemon)
+        #expect(forced.status == 2 && forced.err.contains("stay in the plan"), "\(forced)")
+    }
 }

@@ -85,12 +85,12 @@ struct AppDeploy: AsyncParsableCommand {
         let request = PutAppRequest(services: [spec], given: try routes.given())
         if !dryRun { try await routes.checkPorts(client, of: [spec]) { request } }
         var planned = DeployPlan(app: name, request: request)
+        // A daemon that knows no plans refuses here, and not by deploying all the same.
+        if let plan { _ = try await planned.ask(client, holding: plan) }
         if dryRun {
             planned.routes = try await routes.due(client).map(\.route)
             return try await planned.show(client, output, next: "app deploy \(name) …")
         }
-        // A daemon that knows no plans refuses here, and not by deploying all the same.
-        if let plan { _ = try await planned.ask(client, holding: plan) }
         let current = try await CurrentApp.find(name, client)
         let headers = try DeployReview(
             app: name, spec: try await current?.keepingScale(spec, client) ?? spec,

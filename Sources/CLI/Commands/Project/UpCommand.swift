@@ -71,10 +71,19 @@ struct UpCommand: AsyncParsableCommand {
             throw CLIError.usage(
                 "a plan is of all services, as the file says", hint: "leave out --plan, or what is named beside it")
         }
+        guard plan == nil || !forceRecreate else {
+            throw CLIError.usage(
+                "--force-recreate replaces tasks that stay in the plan", hint: "leave out one of them")
+        }
         let deploy = try await ProjectDeploy(
             try source.load(terminal, naming: names), client, isSocket: try global.isSocket(terminal), chosen: chosen,
             pull: pull)
         let (made, services) = (deploy.plan, deploy.services)
+        // These two ways end before the release, which is where a plan is looked at otherwise.
+        if let plan, dryRun || !deploy.resting.isEmpty {
+            let request = try await deploy.request(client)
+            _ = try await DeployPlan(app: made.app, request: request).ask(client, holding: plan)
+        }
         if dryRun { return try await show(deploy, client, output) }
 
         for remark in deploy.project.remarks { terminal.note("note: \(remark.description.printable)") }
