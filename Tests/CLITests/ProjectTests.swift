@@ -392,4 +392,20 @@ import Testing
         let forced = await hivemind(words + ["--force-recreate"], daemon: daemon)
         #expect(forced.status == 2 && forced.err.contains("stay in the plan"), "\(forced)")
     }
+
+    @Test func `a dry run fails where up would refuse, and names a variable that is not set`() async throws {
+        let directory = try TemporaryDirectory("up-dry")
+        defer { directory.remove() }
+        let text = """
+            name: web
+            services: {a: {image: a, secrets: [s], environment: {A: "$NOT_SET_HERE"}}}
+            secrets: {s: {file: none.txt}}
+            """
+        try directory.write(text, to: "compose.yaml")
+        let daemon = FakeDaemon().on("GET /v1/apps/web", .problem(Problem(.notFound, "there is none")))
+            .on("GET /v1/nodes?consistency=local", .ok(Sample.list(Sample.node)))
+        let result = await hivemind("up", directory.path, "--dry-run", daemon: daemon)
+        #expect(result.status == 2 && result.err.contains("nothing would be deployed: secrets.s"), "\(result)")
+        #expect(result.err.contains("`NOT_SET_HERE` is not set"), "\(result)")
+    }
 }

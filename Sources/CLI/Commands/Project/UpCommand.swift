@@ -235,9 +235,9 @@ struct UpCommand: AsyncParsableCommand {
             }
             return Table(["SERVICE", "FIELD", "IS", "WOULD BE"], rows).rendered(style)
         }
-        for finding in plan.findings where finding.verdict == .changed || finding.verdict == .refused {
-            output.note(Self.text(finding))
-        }
+        for remark in deploy.project.remarks { output.note("note: \(remark.description.printable)") }
+        for finding in plan.findings where finding.verdict == .changed { output.note(Self.text(finding)) }
+        try plan.refuse("nothing would be deployed")
     }
 
     private static func newest(_ file: FileSpec) -> FileSpec {
