@@ -86,6 +86,19 @@ import Testing
         #expect(daemon.log.filter { $0.hasPrefix("DELETE /v1/volumes") } == ["DELETE /v1/volumes/web-more"])
     }
 
+    @Test func `down with a profile names what goes along of the others`() async throws {
+        let directory = try TemporaryDirectory("down-profile")
+        defer { directory.remove() }
+        let text = "name: web\nservices: {a: {image: a, profiles: [x]}, b: {image: b, profiles: [z]}}\n"
+        try directory.write(text, to: "compose.yaml")
+        let app = Sample.app(of: ServiceSpec(name: "a", image: "a"), ServiceSpec(name: "b", image: "b"))
+        let daemon = FakeDaemon().on("GET /v1/volumes", .ok(ItemList<VolumeView>(items: [], index: 1)))
+            .on("GET /v1/apps/web", .ok(app)).on("GET /v1/apps", .ok(ItemList<AppView>(items: [], index: 1)))
+            .on("DELETE /v1/apps/web", .ok(app, status: 202))
+        let result = await hivemind("down", directory.path, "--profile", "x", "--no-wait", daemon: daemon)
+        #expect(result.status == 0 && result.err.contains("what other profiles ran: b\n"), "\(result)")
+    }
+
     @Test func `a directory with nothing in it is as good as none`() throws {
         let directory = try TemporaryDirectory("void")
         defer { directory.remove() }

@@ -80,6 +80,11 @@ struct DownCommand: AsyncParsableCommand {
             _ = try await file.remove(client)
         }
         if let reply { try output.show(json: reply.body, names: [plan.app]) { _ in "app `\(plan.app)` is deleted\n" } }
+        let unchosen = Set(project.leftOut.map { ObjectName.make($0) })
+        let along = (current?.services ?? []).map(\.name).filter { unchosen.contains($0) }
+        if !along.isEmpty {
+            output.note("note: the app goes as a whole, also what other profiles ran: \(along.joined(separator: ", "))")
+        }
         if !runs.isEmpty { output.note("also deleted: \(runs.joined(separator: ", "))") }
         if !own.isEmpty {
             output.note(
