@@ -86,9 +86,11 @@ import Testing
         #expect(samples.fault().contains("there is no compose.yaml"))
     }
 
-    @Test func `a .env that is a directory is not read, with a remark; one that was asked for is an error`() throws {
+    @Test func `a .env that is a directory is an error, but for an environment of Python`() throws {
         var samples = Samples(["compose.yaml": "services: {a: {image: \"a$X\"}}"])
         samples.directories = ["/app/.env"]
+        #expect(samples.fault() == "`/app/.env` is a directory, and a file is wanted")
+        samples.files["/app/.env/pyvenv.cfg"] = []
         #expect(try samples.load().remarks.map(\.code) == [.ignored, .unsetVariable])
         samples.request.environmentFiles = [".env"]
         #expect(samples.fault() == "`/app/.env` is a directory, and a file is wanted")
