@@ -46,6 +46,20 @@ import Testing
         #expect(try fixture.apply(F.put("shop", Self.services("db:2", page: "page:2"))).outcome == .done(.unchanged))
     }
 
+    @Test(arguments: [true, false])
+    func `a new config takes along what restarts with its user, unless that goes on`(reloads: Bool) throws {
+        let fixture = try fixture()
+        let config = ObjectKey(name: "settings")
+        try fixture.apply(.putConfig(PutConfig(config: config, data: "a", condition: .none)))
+        var services = Self.services("db:1")
+        services[0].configs = [FileSpec(name: "settings", target: "/settings")]
+        services[0].reloadSignal = reloads ? "SIGHUP" : nil
+        try fixture.apply(F.put("shop", services))
+        try fixture.endRollout("shop", .succeeded)
+        try fixture.apply(.putConfig(PutConfig(config: config, data: "b", condition: .none)))
+        #expect(try generations(fixture) == ["db": 3, "migrate": 2, "page": reloads ? 2 : 3, "other": 1])
+    }
+
     @Test func `a restart takes along what asks for it, and nothing else`() throws {
         let fixture = try fixture()
         try fixture.apply(.changeService(ChangeService(app: Self.app, service: "db", action: .restart)))

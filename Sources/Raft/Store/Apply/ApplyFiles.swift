@@ -169,23 +169,17 @@ extension Applier {
         let uses = try FileUse.all(kind, namespace: key.namespace, db).filter { $0.name == key.name }
         for app in Set(uses.map(\.app)).sorted() {
             guard let row = try appRow(app), !row.deleting else { continue }
-            let services = try serviceRows(app).filter { service in
-                !service.removed && service.spec[kind].contains { $0.name == key.name }
-            }
-            guard !services.isEmpty else { continue }
-            for service in services {
-                var spec = service.spec
-                for place in spec[kind].indices where spec[kind][place].name == key.name {
-                    spec[kind][place].version = index
-                }
-                let generation = try nextGeneration(app, service.name)
+            let specs = newest(kind, key.name, in: try serviceRows(app).filter { !$0.removed }.map(\.spec))
+            guard !specs.isEmpty else { continue }
+            for spec in specs {
+                let generation = try nextGeneration(app, spec.name)
                 try db.run(
                     "INSERT INTO specs VALUES (?, ?, ?, ?, ?)",
-                    [app.namespace, app.name, service.name, generation, try encodeText(spec)])
+                    [app.namespace, app.name, spec.name, generation, try encodeText(spec)])
                 try db.run(
                     "UPDATE services SET generation = ?, version = ? WHERE namespace = ? AND app = ? AND name = ?",
-                    [generation, version, app.namespace, app.name, service.name])
-                noteService(app, service.name, .updated)
+                    [generation, version, app.namespace, app.name, spec.name])
+                noteService(app, spec.name, .updated)
             }
             try touchApp(app, release: row.release + 1)
             try recordRelease(app, release: row.release + 1)
@@ -202,6 +196,22 @@ extension Applier {
             try noteQuietGenerations(of: app, isWayBack: false)
         }
         try forgetVersions(kind, key)
+    }
+
+    /// The services that get a new generation: users of the file, with this version of it, and those that restart with a user whose
+    /// tasks are replaced.
+    private func newest(_ kind: FileKind, _ name: String, in services: [ServiceSpec]) -> [ServiceSpec] {
+        var users: [String: ServiceSpec] = [:], replaced: Set<String> = []
+        for service in services {
+            var spec = service
+            for place in spec[kind].indices where spec[kind][place].name == name {
+                spec[kind][place].version = index
+                users[spec.name] = spec
+            }
+            if users[spec.name] != nil, !spec.isReload(of: service) { replaced.insert(spec.name) }
+        }
+        let following = Self.following(replaced, among: services) { $1.restart == true }
+        return services.compactMap { users[$0.name] ?? (following.contains($0.name) ? $0 : nil) }
     }
 
     /// But for the newest and those that are used.
