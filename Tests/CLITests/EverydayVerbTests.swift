@@ -57,6 +57,24 @@ struct EverydayVerbTests {
         #expect(StayingVolumes(on: "alpha", tasks: [task], volumes: volumes, nodes: closed).question == nil)
     }
 
+    @Test func `volumes of a drained node do not wait for what runs once`() {
+        func item(_ app: String, _ reason: Reason) -> WhyView.Item {
+            WhyView.Item(about: "task t of app \(app)", reason: reason)
+        }
+        let bound = item("shop", Reason(.volumeElsewhere, "stays", hint: "hivemind volume move data --to NODE"))
+        let once = item("shop", Reason(.nodeDrained, "runs once", hint: "hivemind app restart shop"))
+        let job = item("import", Reason(.nodeDrained, "goes on", hint: "hivemind job cancel import"))
+        let leaving = item("web", Reason(.nodeDrained, "is stopping"))
+        let both = DrainRest([bound, once])
+        #expect(both.canMoveVolumes && !both.isAllKept)
+        #expect(both.notes.first == "task t of app shop stays; hivemind volume move data --to NODE")
+        #expect(!both.notes.joined().contains("hivemind app restart"))
+        #expect(DrainRest([once]).notes == ["task t of app shop runs once; hivemind app restart shop"])
+        #expect(!DrainRest([once]).canMoveVolumes && !DrainRest([bound, job]).canMoveVolumes)
+        #expect(!DrainRest([bound, once, leaving]).canMoveVolumes && DrainRest([once, leaving]).notes.isEmpty)
+        #expect(DrainRest([bound]).isAllKept && !DrainRest([]).isAllKept)
+    }
+
     @Test func `what is left to itself is named in JSON`() async {
         let daemon = FakeDaemon().on("PUT /v1/apps/once", .ok(Sample.app()))
         let result = await hivemind("run", "-d", "--name", "once", "-o", "json", "busybox", daemon: daemon)

@@ -65,7 +65,7 @@ struct NodeDrain: AsyncParsableCommand {
                 left = own.count
                 output.terminal.note("\(left) tasks are still on `\(node)`")
             }
-            if try await Self.stays(on: node, client, &staying) {
+            if try await Self.stays(on: node, client, &staying, moving: moveVolumes && !hasMoved) {
                 var refusal = Self.refusal(of: staying.items, on: node)
                 guard let volumes = try await StayingVolumes.find(on: node, staying.items, among: own, client) else {
                     throw refusal
@@ -80,9 +80,7 @@ struct NodeDrain: AsyncParsableCommand {
                 (hasMoved, staying) = (true, Staying())
                 continue
             }
-            for item in staying.ending where told.insert(item.about).inserted {
-                output.terminal.note("\(item.about) \(item.reason?.message ?? ""); \(item.reason?.hint ?? "")")
-            }
+            for line in staying.notes where told.insert(line).inserted { output.terminal.note(line) }
             guard ContinuousClock.now < end else {
                 throw CLIError(
                     .timeout, "\(left) tasks are still on `\(node)`, \(first.id) of app `\(first.app)` among them",
@@ -104,23 +102,23 @@ struct NodeDrain: AsyncParsableCommand {
     private struct Staying {
         var items: [WhyView.Item] = []
         var since: ContinuousClock.Instant?
-        /// Those that go on to their end, perhaps for hours, once nothing else is waited for.
-        var ending: [WhyView.Item] = []
+        /// See `DrainRest.notes`.
+        var notes: [String] = []
     }
 
     /// Another node may come back and take them: so long "no node has room" is not final.
     private static let stayingFor = Duration.seconds(5)
 
     /// Whether only tasks are left that cannot move.
+    /// - Parameter moving: volumes are to move, which does not wait for what runs once.
     private static func stays(
-        on node: String, _ client: Client, _ staying: inout Staying
+        on node: String, _ client: Client, _ staying: inout Staying, moving: Bool
     ) async throws -> Bool {
         let why: Answer<WhyView> = try await client.get("/v1/why/node/\(Client.escape(node))")
-        let items = why.value.items.filter { $0.about.hasPrefix("task ") }
-        let kept = items.filter { $0.reason.map { $0.code != .nodeDrained } ?? false }
-        guard !items.isEmpty, kept.count == items.count else {
-            let ending = items.filter { $0.reason?.code == .nodeDrained && $0.reason?.hint != nil }
-            staying = Staying(ending: kept.count + ending.count == items.count ? Array(ending.prefix(8)) : [])
+        let rest = DrainRest(why.value.items)
+        let kept = rest.kept
+        guard rest.isAllKept || moving && rest.canMoveVolumes else {
+            staying = Staying(notes: rest.notes)
             return false
         }
         let now = ContinuousClock.now

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Model
+
+/// The tasks that are still on a drained node, by what the daemon says of each.
+struct DrainRest {
+    /// Those that cannot move.
+    let kept: [WhyView.Item]
+    /// Those that go on to their end, perhaps for hours: jobs, and what runs once.
+    private let ending: [WhyView.Item]
+    private let count: Int
+
+    init(_ items: [WhyView.Item]) {
+        let tasks = items.filter { $0.about.hasPrefix("task ") }
+        kept = tasks.filter { item in item.reason.map { $0.code != .nodeDrained } ?? false }
+        ending = tasks.filter { $0.reason?.code == .nodeDrained && $0.reason?.hint != nil }
+        count = tasks.count
+    }
+
+    var isAllKept: Bool { count > 0 && kept.count == count }
+
+    /// A job is waited for. What runs once is not: a service of a Compose file without `restart` counts as such, and never ends.
+    var canMoveVolumes: Bool {
+        isSettled && ending.allSatisfy(Self.runsOnce) && kept.contains { $0.reason?.hint?.contains(" --to ") == true }
+    }
+
+    /// What the drain waits for, once nothing is on its way.
+    var notes: [String] {
+        guard isSettled else { return [] }
+        let bound = Set(kept.map(Self.app))
+        return (Array(kept.prefix(8)) + Array(ending.prefix(8))).map { item -> String in
+            // A restart would stop the other task too, which no node takes.
+            let isHarmful = Self.runsOnce(item) && bound.contains(Self.app(item))
+            let hint: String? = isHarmful ? "restart its app only when the rest of that has moved" : item.reason?.hint
+            let message: String = item.reason?.message ?? ""
+            return "\(item.about) \(message)" + (hint.map { "; \($0)" } ?? "")
+        }
+    }
+
+    private var isSettled: Bool { !ending.isEmpty && kept.count + ending.count == count }
+
+    private static func runsOnce(_ item: WhyView.Item) -> Bool {
+        item.reason?.hint?.contains("hivemind app restart ") == true
+    }
+
+    /// Of `task ID of app NAME`.
+    private static func app(_ item: WhyView.Item) -> Substring { item.about.split(separator: " ").last ?? "" }
+}
