@@ -221,8 +221,32 @@ struct UpCommand: AsyncParsableCommand {
         return changes
     }
 
+    /// Names that stay in the file and mean another image by now, which the daemon alone knows.
+    private func newImages(_ deploy: ProjectDeploy, _ client: Client, _ output: Output) async throws -> [SpecChange] {
+        guard let there = deploy.current?.services else { return [] }
+        do {
+            let request = try await deploy.request(client)
+            let answer = try await DeployPlan(app: deploy.plan.app, request: request).ask(client)
+            return Self.newImages(of: there, in: answer.value.services)
+        } catch let error as CLIError {
+            // An older daemon makes no plans.
+            if error.exit != .notFound { output.note("note: images were not compared: \(error.message)") }
+            return []
+        }
+    }
+
+    static func newImages(of services: [ServiceSpec], in planned: [ServicePlanView]) -> [SpecChange] {
+        services.compactMap { service -> SpecChange? in
+            guard let image = planned.first(where: { $0.name == service.name })?.image, image.name == service.image,
+                let old = service.imageDigest, let new = image.digest, old != new
+            else { return nil }
+            return SpecChange(service: service.name, field: "image_digest", from: old, to: new)
+        }
+    }
+
     private func show(_ deploy: ProjectDeploy, _ client: Client, _ output: Output) async throws {
-        let plan = deploy.plan, changes = try await self.changes(deploy, client)
+        let plan = deploy.plan, written = try await self.changes(deploy, client)
+        let changes = written + (try await newImages(deploy, client, output))
         let report = Report(app: plan.app, findings: plan.findings, changes: changes)
         try output.show(json: Array(try JSON.encode(report)), names: [plan.app]) { style in
             guard !changes.isEmpty else { return "`\(plan.app)` is as the file says: nothing would change\n" }
