@@ -75,6 +75,16 @@ struct EverydayVerbTests {
         #expect(DrainRest([bound]).isAllKept && !DrainRest([]).isAllKept)
     }
 
+    @Test func `why names what was probably meant`() async {
+        var node = Sample.node
+        node.name = "alpha"
+        let daemon = FakeDaemon().on("GET /v1/nodes", .ok(Sample.list(node)))
+        let near = await hivemind("why", "node", "alhpa", daemon: daemon)
+        #expect(near.status == 6 && near.err.contains("did you mean `alpha`?"), "\(near)")
+        let far = await hivemind("why", "node", "other", daemon: daemon)
+        #expect(far.status == 6 && !far.err.contains("did you mean"), "\(far)")
+    }
+
     @Test func `what is left to itself is named in JSON`() async {
         let daemon = FakeDaemon().on("PUT /v1/apps/once", .ok(Sample.app()))
         let result = await hivemind("run", "-d", "--name", "once", "-o", "json", "busybox", daemon: daemon)

@@ -213,7 +213,7 @@ struct VerbTests {
         _ = await hivemind(create + ["--replace"], daemon: daemon)
         #expect(daemon.log.contains("PUT /v1/crons/dump"))
         _ = await hivemind("why", "web", daemon: daemon)
-        #expect(daemon.log.last == "GET /v1/why/app/web")
+        #expect(daemon.log.contains("GET /v1/why/app/web"))
         #expect(await hivemind("why", "node", daemon: daemon).err.contains("its name is missing"))
     }
 

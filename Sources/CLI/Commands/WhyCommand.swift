@@ -21,6 +21,11 @@ struct WhyCommand: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
+    private struct Names: Decodable, Sendable {
+        struct Item: Decodable, Sendable { var name: String }
+        var items: [Item]
+    }
+
     func run() async throws {
         let kinds = Self.kinds
         guard name == nil ? !kinds.contains(kind) : kinds.contains(kind) else {
@@ -30,8 +35,20 @@ struct WhyCommand: AsyncParsableCommand {
         }
         let (kind, name) = (name == nil ? "app" : kind, name ?? kind)
         let output = try global.result(namespace: scope.namespace)
-        let answer: Answer<WhyView> = try await global.client(namespace: scope.namespace).get(
-            "/v1/why/\(kind)/\(Client.escape(name))")
+        let client = global.client(namespace: scope.namespace)
+        let answer: Answer<WhyView>
+        do {
+            answer = try await client.get("/v1/why/\(kind)/\(Client.escape(name))")
+        } catch let error as CLIError where error.exit == .notFound && ["app", "node"].contains(kind) {
+            var told = error
+            // Without the list the error is as true.
+            let known: Answer<Names>? = try? await client.get("/v1/\(kind)s")
+            let names: [String] = known?.value.items.map(\.name) ?? []
+            if !names.contains(name), let nearest = Suggestion.nearest(to: name, among: names) {
+                told.hint = "did you mean `\(nearest)`? \(error.hint ?? "")"
+            }
+            throw told
+        }
         let view = answer.value
         try output.show(json: answer.body, names: [view.name]) { style in
             var table = Table(["ABOUT", "WHY", "WHAT HELPS"])
