@@ -68,7 +68,6 @@ struct EverydayVerbTests {
         let both = DrainRest([bound, once])
         #expect(both.canMoveVolumes && !both.isAllKept)
         #expect(both.notes.first == "task t of app shop stays; hivemind volume move data --to NODE")
-        #expect(!both.notes.joined().contains("hivemind app restart"))
         #expect(DrainRest([once]).notes == ["task t of app shop runs once; hivemind app restart shop"])
         #expect(!DrainRest([once]).canMoveVolumes && !DrainRest([bound, job]).canMoveVolumes)
         #expect(!DrainRest([bound, once, leaving]).canMoveVolumes && DrainRest([once, leaving]).notes.isEmpty)

@@ -239,6 +239,9 @@ extension NodeBackend {
             return (refusals, staying)
         }
         for task in living {
+            // Restarting the whole app would end tasks here that no other node takes, as those with a volume.
+            let hasCompany = living.contains { $0.app == task.app && $0.service != task.service }
+            let target = hasCompany ? "\(task.app.name)/\(task.service)" : task.app.name
             let reason =
                 if task.goal == .stop {
                     Reason(.nodeDrained, "is stopping")
@@ -253,7 +256,7 @@ extension NodeBackend {
                 } else if staying.contains(task.id) {
                     Reason(
                         .nodeDrained, "runs once, and goes on to its end here",
-                        hint: "to begin it anew on another node: hivemind app restart \(task.app.name)")
+                        hint: "to begin it anew on another node: hivemind app restart \(target)")
                 } else if let refusal = refusals[task.id] {
                     Reason(
                         refusal.code, "stays: no node takes its replacement: \(refusal.message)", hint: refusal.hint)

@@ -26,13 +26,9 @@ struct DrainRest {
     /// What the drain waits for, once nothing is on its way.
     var notes: [String] {
         guard isSettled else { return [] }
-        let bound = Set(kept.map(Self.app))
         return (Array(kept.prefix(8)) + Array(ending.prefix(8))).map { item -> String in
-            // A restart would stop the other task too, which no node takes.
-            let isHarmful = Self.runsOnce(item) && bound.contains(Self.app(item))
-            let hint: String? = isHarmful ? "restart its app only when the rest of that has moved" : item.reason?.hint
             let message: String = item.reason?.message ?? ""
-            return "\(item.about) \(message)" + (hint.map { "; \($0)" } ?? "")
+            return "\(item.about) \(message)" + (item.reason?.hint.map { "; \($0)" } ?? "")
         }
     }
 
@@ -41,7 +37,4 @@ struct DrainRest {
     private static func runsOnce(_ item: WhyView.Item) -> Bool {
         item.reason?.hint?.contains("hivemind app restart ") == true
     }
-
-    /// Of `task ID of app NAME`.
-    private static func app(_ item: WhyView.Item) -> Substring { item.about.split(separator: " ").last ?? "" }
 }
