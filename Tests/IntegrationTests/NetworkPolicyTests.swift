@@ -66,7 +66,7 @@ extension BlackBox.Compose {
             var answers: [Bool] = []
             for address in ["callee/hosts", "\(second.address):8080/"] {
                 let answer = try await second.cli(
-                    "exec", "caller", "--", "wget", "-T", "3", "-qO", "/dev/null", "http://\(address)")
+                    "exec", "caller", "--", "timeout", "3", "wget", "-qO", "/dev/null", "http://\(address)")
                 answers.append(answer.status == 0)
             }
             return answers
