@@ -49,3 +49,8 @@ struct CLIError: Error, Hashable, Sendable {
 
     static func usage(_ message: String, hint: String? = nil) -> Self { Self(.usage, message, hint: hint) }
 }
+
+/// For where it is told as the cause of another error.
+extension CLIError: CustomStringConvertible {
+    var description: String { message }
+}

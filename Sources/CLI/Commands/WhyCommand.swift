@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
 internal import Model
+internal import Spelling
 
 struct WhyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
