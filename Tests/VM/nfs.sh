@@ -34,7 +34,7 @@ echo kept >"/proc/$one/root/data/note"
 systemctl restart hivemind
 eventually 60 "the daemon is back" runs shop 2
 has kept "/proc/$other/root/data/note"
-hivemind down shop --volumes --yes
+hivemind down --volumes --yes
 has kept /srv/shared/note
 eventually 30 "nothing is mounted" unmounted
 
