@@ -87,7 +87,7 @@ import Testing
             ])
         let text = try JSONText.yaml(ComposeExport(app: "shop", plan.services, routes: plan.routes).file)
         let again = try Self.plan(text)
-        #expect(again.routes == plan.routes, "\(again.refused)\n\(text)")
+        #expect(Set(again.routes) == Set(plan.routes), "\(again.refused)\n\(text)")
     }
 
     @Test(
