@@ -19,10 +19,11 @@ import Testing
         return table
     }
 
-    @Test(arguments: [
-        ("nas.default.hive.internal", nil), ("nas.default", "10.210.9.1"), ("nas", "10.210.0.10"),
-        ("NAS", "10.210.0.20"),
-    ] as [(String, String?)])
+    @Test(
+        arguments: [
+            ("nas.default.hive.internal", nil), ("nas.default", "10.210.9.1"), ("nas", "10.210.0.10"),
+            ("NAS", "10.210.0.20"),
+        ] as [(String, String?)])
     func `an address is found by everybody, as an app is`(name: String, client: String?) throws {
         let answer = try #require(try Asker(try Self.table()).ask(name, from: client))
         #expect(answer.addresses == ["192.0.2.7"] && answer.isAuthoritative)

@@ -42,7 +42,7 @@ extension Applier {
         let closed = try StateView(db: db).egressClosedNamespaces()
         guard closed.contains(namespace) != denies else { return .done(.unchanged) }
         if denies {
-            guard closed.count < Self.networkPoliciesMax else { 
+            guard closed.count < Self.networkPoliciesMax else {
                 return .refused(Self.tooManyClosed(closed.count, flag: " --egress"))
             }
             try db.run("INSERT INTO egress_closed_namespaces VALUES (?, ?)", [namespace, version])
