@@ -62,8 +62,8 @@ expect() { # PATTERN WHAT COMMAND...
 "$program" dev cluster up --nodes 2 --encrypt
 on 2 cluster status | has 'encrypted between nodes'
 for node in 1 2; do on $node image import hello-1.0.tar; done
-on 1 app deploy near --image hivemind/hello:1.0 --constraint node.name==node1
-on 1 app deploy far --image hivemind/hello:1.0 --constraint node.name==node2
+on 1 app deploy near --image hivemind/hello:1.0 --constraint node.hostname==node1
+on 1 app deploy far --image hivemind/hello:1.0 --constraint node.hostname==node2
 near=$(field near pid) far=$(field far address)
 ask() { nsenter --target "$near" --net -- curl -sf --max-time 5 "http://$far:8080/"; }
 ask | has '^hello 1.0'
