@@ -130,20 +130,19 @@ import struct Store.WeightsSource
     @Test func `what broke off in the middle of several spans goes on at the first gap`() async throws {
         let bytes = [UInt8]((0..<300_000).map { UInt8(truncatingIfNeeded: $0 / 7) })
         let file = WeightsFile(path: "big.bin", sizeBytes: 300_000, digest: nil)
-        let isWell = Mutex(false)
         try await Self.withHub { request in
             // The second span never comes, the others do.
-            isWell.withLock { $0 } || request.offset != 100_000
-                ? .file(bytes, request) : TestHub.Reply(status: 403)
+            request.offset != 100_000 ? .file(bytes, request) : TestHub.Reply(status: 403)
         } _: { hub, directory in
             await #expect(throws: HubFault.self) {
                 try await Self.fetch([file], from: hub, into: directory, spanBytes: 100_000)
             }
-            isWell.withLock { $0 = true }
-            let before = hub.requests.count
-            try await Self.fetch([file], from: hub, into: directory, spanBytes: 1_000_000)
+            // Another one, since a request that was given up may reach the first at any time.
+            let well = try TestHub { .file(bytes, $0) }
+            defer { well.stop() }
+            try await Self.fetch([file], from: well, into: directory, spanBytes: 1_000_000)
             #expect(Self.bytes(directory, "big.bin") == bytes)
-            #expect(hub.requests.count == before + 1)
+            #expect(well.requests.count == 1)
         }
     }
 
