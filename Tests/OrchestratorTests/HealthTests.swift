@@ -131,6 +131,41 @@ import Testing
         #expect(node.report()?.status.ready == false)
     }
 
+    @Test(arguments: [false, true])
+    func `what fails again and again stays out for longer each time, until it has been well for a while`(
+        hasCheck: Bool
+    ) throws {
+        let check = HealthCheck(.tcp(port: 80), intervalMilliseconds: 1000, retries: 3, startPeriodMilliseconds: 0)
+        var node = try Node(hasCheck ? .healthy(check) : Self.web)
+        var reasons: [String] = []
+        func answer(_ outcome: ProbeResult.Outcome) throws -> Bool {
+            let question = node.question(within: 60_000)
+            try #require(question != nil)
+            node.answer(outcome)
+            let status = node.report()?.status
+            if let message = status?.reason?.message { reasons.append(message) }
+            return status?.ready == true
+        }
+        /// Seconds for which it is out, though it answers again at once.
+        func flap() throws -> Int64 {
+            for _ in 0..<2 { if try !answer(.failed) { break } }
+            let left = node.now
+            for _ in 0..<100 { if try answer(.passed) { break } }
+            return (node.now - left) / 1000
+        }
+        _ = try answer(.passed)
+        let atOnce: Int64 = hasCheck ? 1 : 2
+        var pauses: [Int64] = []
+        for _ in 0..<7 { pauses.append(try flap()) }
+        #expect(pauses == [atOnce, 5, 10, 20, 40, 60, 60])
+        #expect(reasons.contains("it answers again, but has failed 3 times lately: it is left out for 10 s"))
+        let calm = node.now + 120_000
+        while node.now < calm { _ = try answer(.passed) }
+        let afterwards = try flap()
+        #expect(afterwards == atOnce)
+        #expect(node.stops == 0)
+    }
+
     @Test func `a node that cannot look takes no traffic away`() throws {
         var node = try Node(Self.web)
         #expect(node.question() != nil)

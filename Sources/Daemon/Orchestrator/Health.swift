@@ -39,6 +39,7 @@ struct Health: Hashable, Sendable {
     private var partlySince: Timestamp?
     /// When a refusal last had it asked.
     private var refusedAt: Timestamp?
+    private var breaker = Breaker()
     private var isAsking = false
     /// Answers to come until one is of the time since `doubt`.
     private var answersAwaited = 0
@@ -94,6 +95,7 @@ struct Health: Hashable, Sendable {
         partlySince = partlySince.map { $0 + -milliseconds }
         refusedAt = refusedAt.map { $0 + -milliseconds }
         due = due.map { $0 + -milliseconds }
+        breaker.clockWasSetBack(by: milliseconds)
     }
 
     /// It was changed, and has not been asked since.
@@ -165,8 +167,11 @@ struct Health: Hashable, Sendable {
         let listens = Self.listens(result)
         hasListened = hasListened || listens
         let isWell = listens || !hasListened
+        let ports = listening.ports.map(\.description).joined(separator: ", ")
+        let silence = Reason(.waiting, "nothing listens at port \(ports) any more")
         if isWell == isReady {
             failures = 0
+            if !isReady { reason = silence }
             if isReady { calmPause = min(calmPause * 2, Self.calmPauseMillisecondsMax) }
             due = now + (isReady ? calmPause : Self.doubtPauseMilliseconds)
             return
@@ -175,19 +180,22 @@ struct Health: Hashable, Sendable {
         calmPause = Self.calmPauseMilliseconds
         due = now + Self.doubtPauseMilliseconds
         guard failures >= 2 else { return }
-        failures = 0
-        isReady = isWell
-        let ports = listening.ports.map(\.description).joined(separator: ", ")
-        reason = isWell ? nil : Reason(.waiting, "nothing listens at port \(ports) any more")
+        if !isWell { breaker.leave(now: now) }
+        reason = isWell ? breaker.admit(now: now) : silence
+        isReady = reason == nil
+        if isReady == isWell { failures = 0 }
     }
 
     /// - Returns: why it is to be replaced; nil when it is not.
     private mutating func judge(_ result: ProbeResult, _ check: HealthCheck, now: Timestamp) -> Reason? {
         if result.outcome == .passed {
-            (isReady, hasAnswered, reason, failures) = (true, true, nil, 0)
-            due = now + check.intervalMilliseconds
+            reason = breaker.admit(now: now)
+            (isReady, hasAnswered, failures) = (reason == nil, true, 0)
+            let next = now + check.intervalMilliseconds
+            due = min(next, breaker.pauseEndsAt ?? next)
             return nil
         }
+        if isReady { breaker.leave(now: now) }
         isReady = false
         let said = result.detail.isEmpty ? "" : ": \(result.detail)"
         failures += 1
@@ -204,7 +212,7 @@ struct Health: Hashable, Sendable {
             return Reason(.waiting, "its health check failed \(failures) times in a row\(said)")
         }
         // The same words for each failure of a row: every change of them goes through the log.
-        if reason == nil { reason = Reason(.waiting, "its health check fails\(said)") }
+        if failures == 1 { reason = Reason(.waiting, "its health check fails\(said)") }
         return nil
     }
 }
