@@ -58,6 +58,25 @@ import Testing
         #expect(counters.totals["route_b"]?.requests == 5 && counters.totals.count == 3)
     }
 
+    @Test func `what a cookie or a rule has sent to a server went on to the app as well`() {
+        var counters = ProxyCounters()
+        counters.beginAnew()
+        counters.add(
+            """
+            # pxname,svname,lbtot,hrsp_5xx,req_tot,rtime,
+            route_a,s1,1,0,30,4,
+            route_a,s2,1,0,20,4,
+            route_a,BACKEND,2,0,55,4,
+            route_b,goal0_1,0,0,9,6,
+            route_b,goal1_1,0,0,1,8,
+            route_b,BACKEND,0,0,10,6,
+
+            """)
+        #expect(counters.totals["route_a"] == .init(requests: 55, forwarded: 50, responseMilliseconds: 4))
+        #expect(counters.totals["route_b"] == .init(requests: 9, forwarded: 9, responseMilliseconds: 6))
+        #expect(counters.totals["route_b/1"] == .init(requests: 1, forwarded: 1, responseMilliseconds: 8))
+    }
+
     @Test(arguments: [
         "", "\n", "# pxname\nroute_a", "Unknown command\n", "# pxname,svname,lbtot,hrsp_5xx,req_tot,rtime,\nroute",
     ])

@@ -18,6 +18,15 @@ struct ProxyConfiguration: Hashable, Sendable {
     /// A service that sleeps is tried again every second, for so long.
     static let wakeSeconds = 60
 
+    private static let cookie = "    cookie hivemind_replica"
+
+    /// Whether the counts of its routes alone would tell too little: services share one, or cookies choose among its servers.
+    static func needsServerCounts(_ text: String) -> Bool {
+        text.utf8.split(separator: UInt8(ascii: "\n")).contains { line in
+            line.starts(with: cookie.utf8) || line.starts(with: ProxyServer.mark.utf8)
+        }
+    }
+
     /// Of one request. What is a little longer is told so; for much longer ones the proxy has no words.
     static let headerBytesMax = 32 << 10
     private static let rangesOfLine = 50
@@ -314,9 +323,10 @@ struct ProxyConfiguration: Hashable, Sendable {
             }
         }
         if let time = spec.timeoutMilliseconds { lines.append("    timeout server \(time)ms") }
-        if spec.balance == .leastConnections { lines.append("    balance leastconn") }
+        if ProxyDraw.isUsed(by: target) { lines += ProxyDraw.lines(for: target, servers) }
+        if spec.balance == .leastConnections, !ProxyDraw.hasRivals(target) { lines.append("    balance leastconn") }
         let isSticky = spec.sticky == true && servers.count > 1
-        if isSticky { lines.append("    cookie hivemind_replica insert indirect nocache httponly") }
+        if isSticky { lines.append("\(Self.cookie) insert indirect nocache httponly") }
         for server in servers {
             var line = "    server \(server.name) \(server.address):\(server.port)"
             if let weight = server.weight { line += " weight \(weight)" }

@@ -23,8 +23,8 @@ struct ProxyCounters: Sendable {
         }
     }
 
-    /// Of backends alone, and of their servers as well where services share the requests of a route: there may be thousands.
-    static func question(sharing: Bool) -> String { "show stat -1 \(sharing ? 6 : 2) -1" }
+    /// Of backends alone, and of their servers as well where routes are shared or sticky: there may be thousands.
+    static func question(withServers: Bool) -> String { "show stat -1 \(withServers ? 6 : 2) -1" }
 
     /// What a service but the first counts by that shares the requests of a route.
     static func name(of backend: String, goal: Int) -> String { goal == 0 ? backend : "\(backend)/\(goal)" }
@@ -65,18 +65,25 @@ struct ProxyCounters: Sendable {
             let forwarded = place("lbtot"),
             let errors = place("hrsp_5xx"), let response = place("rtime")
         else { return [:] }
-        var counts: [String: Count] = [:], shares: [String: [Int: Count]] = [:]
+        var counts: [String: Count] = [:], shares: [String: [Int: Count]] = [:], served: [String: Int64] = [:]
         for line in lines {
             let fields = line.split(separator: ",", omittingEmptySubsequences: false)
             guard fields.count >= columns.count - 1 else { continue }
             func number(_ place: Int) -> Int64 { Int64(fields[place]) ?? 0 }
             let section = String(fields[name])
-            let count = Count(
+            var count = Count(
                 requests: number(requests), forwarded: number(forwarded), errors: number(errors),
-                responseMilliseconds: number(forwarded) > 0 ? number(response) : nil)
-            if fields[server] == "BACKEND" {
+                responseMilliseconds: nil)
+            // `lbtot` leaves out what a cookie or a rule has sent to a server. Servers stand before their backend.
+            let isBackend = fields[server] == "BACKEND"
+            count.forwarded = max(count.forwarded, isBackend ? served[section, default: 0] : count.requests)
+            if count.forwarded > 0 { count.responseMilliseconds = number(response) }
+            guard !isBackend else {
                 counts[section] = count
-            } else if let goal = ProxyServer.goal(of: fields[server]) {
+                continue
+            }
+            served[section, default: 0] += count.requests
+            if let goal = ProxyServer.goal(of: fields[server]) {
                 shares[section, default: [:]][goal, default: Count()].join(count)
             }
         }

@@ -9,8 +9,8 @@ struct ProxyServer: Hashable, Sendable {
     /// Where nobody ever answers, for a service whose address is not known before it is awake. Requests that wait are led away
     /// from there by `ProxyConfiguration.leading`.
     static let nobody = ProxyServer(name: "s1", address: IPv4Address(value: 127 << 24 | 1), port: 1)
-    /// Stands in the configuration where services share the requests of a route, and nowhere else.
-    static let mark = "\n    server \(sharing)"
+    /// Begins lines of the configuration where services share the requests of a route, and nowhere else.
+    static let mark = "    server \(sharing)"
 
     var name: String
     var address: IPv4Address

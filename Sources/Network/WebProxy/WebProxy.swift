@@ -17,8 +17,8 @@ actor WebProxy {
     private var last: (table: WebTable, obstacles: [Reason])?
     private var lastTry: ContinuousClock.Instant?
     private var counters = ProxyCounters()
-    /// Services share the requests of a route of the process that counts now.
-    private var isSharing = false
+    /// The process that counts now is asked about its servers, too.
+    private var countsServers = false
 
     nonisolated var unownedExecutor: UnownedSerialExecutor { worker.asUnownedSerialExecutor() }
 
@@ -47,7 +47,8 @@ actor WebProxy {
         lastTry = .now
         // A proxy that another daemon has left goes on counting: what it has counted so far is not this one's.
         if last == nil, master != nil {
-            isSharing = Self.read("\(directory)/\(ProxyConfiguration.file)")?.contains(ProxyServer.mark) ?? false
+            countsServers = ProxyConfiguration.needsServerCounts(
+                Self.read("\(directory)/\(ProxyConfiguration.file)") ?? "")
             count()
         }
         guard !table.isEmpty else {
@@ -108,7 +109,7 @@ actor WebProxy {
             }
             try wait(for: configuration.identity)
             counters.beginAnew()
-            isSharing = configuration.table.targets.contains { !$0.shares.isEmpty }
+            countsServers = configuration.table.targets.contains { !$0.shares.isEmpty || $0.spec.sticky == true }
             endSurplus()
             break
         }
@@ -193,7 +194,7 @@ actor WebProxy {
     }
 
     private func count() {
-        if let answer = ask(ProxyCounters.question(sharing: isSharing)) { counters.add(answer) }
+        if let answer = ask(ProxyCounters.question(withServers: countsServers)) { counters.add(answer) }
     }
 
     /// One route that the program does not understand must not hold up the others.
