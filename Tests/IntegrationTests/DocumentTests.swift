@@ -57,6 +57,14 @@ struct Document {
 
 extension BlackBox {
     @Suite struct Documents {
+        /// Documents that are read on the node of another one, after it.
+        private static let following = [
+            "docs/how-to/serve-a-domain.md": [
+                "docs/how-to/bring-in-a-release.md", "docs/how-to/say-who-may-call-whom.md",
+                "docs/how-to/name-what-is-outside.md",
+            ]
+        ]
+
         @Test(arguments: [
             "README.md", "docs/tutorials/first-app.md", "docs/how-to/back-up-a-volume.md",
             "docs/how-to/coming-from-docker.md", "docs/how-to/give-secrets-to-apps.md",
@@ -66,17 +74,24 @@ extension BlackBox {
             "docs/how-to/bring-kubernetes-manifests.md",
         ])
         func `every command of the document works`(path: String) async throws {
-            let document = try Document(path)
-            try #require(document.script.contains("hivemind "), "\(path) has commands")
-            try await withTestDaemon("docs") { daemon in
+            let following = Self.following[path] ?? []
+            // They make many releases, and each would be watched for ten seconds.
+            try await withTestDaemon("docs", following.isEmpty ? [] : ["--min-healthy", "1s"]) { daemon in
                 // The reader stands in the repository; files the commands make do not belong there.
                 let folder = daemon.directory.file("reader")
                 try await Shell.run(["mkdir", folder]).checked()
                 try await Shell.run(["ln", "-s", Repository.script(""), "\(folder)/scripts"]).checked()
-                let output = try await Document.run(
-                    document.script, prefix: daemon.node.prefix, environment: ["HIVEMIND_SOCKET": daemon.socket],
-                    directory: folder)
-                #expect(output.succeeded, "\(path):\n\(output.stderr)\n\(output.stdout)")
+                for page in [path] + following {
+                    // No public authority is asked, and no hook elsewhere.
+                    let script = try Document(page).script.replacing(
+                        "https://dns.example.com/acme",
+                        with: "http://127.0.0.1:8056 --directory https://127.0.0.1:14000/dir")
+                    try #require(script.contains("hivemind "), "\(page) has commands")
+                    let output = try await Document.run(
+                        script, prefix: daemon.node.prefix, environment: ["HIVEMIND_SOCKET": daemon.socket],
+                        directory: folder)
+                    #expect(output.succeeded, "\(page):\n\(output.stderr)\n\(output.stdout)")
+                }
                 // A tutorial leaves the machine as it found it.
                 #expect(try await daemon.json("app", "ls").items.isEmpty, "\(path) leaves apps behind")
                 #expect(try await daemon.json("volume", "ls").items.isEmpty, "\(path) leaves volumes behind")
