@@ -23,23 +23,16 @@ struct FiftyBench {
     }
 
     private func measureMemory() throws {
-        usleep(5_000_000)
-        var fresh = (rss: Samples(), pss: Samples())
-        fresh.rss.add(Memory(node.daemonPID).resident)
-        fresh.pss.add(Memory(node.daemonPID).proportional)
-        report.row("50 containers, the daemon that started them, RSS", unit: "MB", ours: fresh.rss, aim: "< 50")
-        report.row("50 containers, the daemon that started them, PSS", unit: "MB", ours: fresh.pss)
-        var adopted = (rss: Samples(), pss: Samples(), ready: Samples())
+        report.rows("50 containers, the daemon that started them", [Memory.settled(node.daemonPID)], aim: "< 45")
+        var adopted: [Memory] = []
+        var ready = Samples()
         for _ in 0..<10 {
             node.kill9()
-            adopted.ready.add(try node.start())
-            usleep(12_000_000)
-            adopted.rss.add(Memory(node.daemonPID).resident)
-            adopted.pss.add(Memory(node.daemonPID).proportional)
+            ready.add(try node.start())
+            adopted.append(Memory.settled(node.daemonPID))
         }
-        report.row("50 containers, a daemon that adopted them, RSS", unit: "MB", ours: adopted.rss, aim: "< 50")
-        report.row("50 containers, a daemon that adopted them, PSS", unit: "MB", ours: adopted.pss)
-        report.row("50 containers, daemon after kill -9: exec -> ready", unit: "ms", ours: adopted.ready)
+        report.rows("50 containers, a daemon that adopted them", adopted, aim: "< 45")
+        report.row("50 containers, daemon after kill -9: exec -> ready", unit: "ms", ours: ready)
         var containerd = Samples()
         if let pid = node.containerdPID { containerd.add(Memory(pid).resident) }
         report.row("50 containers, containerd beside it, RSS", unit: "MB", ours: containerd)

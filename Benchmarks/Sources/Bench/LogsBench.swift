@@ -40,6 +40,7 @@ struct LogsBench {
         report.row("`logs` of \(Self.lines) lines", unit: "ms", ours: ours, peer: peer, aim: "<= 1.0 x")
         report.row("the same with `-o json`", unit: "ms", ours: json, peer: peer)
         try node.delete("logs")
+        try docker?.removeContainers()
     }
 
     /// Into a file: what reads from a pipe here would be measured, too.
@@ -49,7 +50,9 @@ struct LogsBench {
         let began = now()
         let code = try Program(command, output: output).wait()
         let took = now() - began
-        guard code == 0 else { throw BenchError("\(command.joined(separator: " ")): exit code \(code), see \(output)") }
+        guard code == 0 else {
+            throw BenchError("\(command.joined(separator: " ")): exit code \(code): \(Program.lastWords(in: output))")
+        }
         return took
     }
 

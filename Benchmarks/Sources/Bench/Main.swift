@@ -4,11 +4,11 @@ import Foundation
 @main
 enum Main {
     static let sections = [
-        "start", "daemon", "memory", "names", "network", "programs", "overlay", "consensus", "loss", "cluster",
-        "scheduler", "requests", "traffic", "logs", "sessions",
+        "start", "daemon", "idle", "memory", "hundred", "replicas", "pull", "names", "network", "programs", "overlay",
+        "consensus", "writes", "loss", "cluster", "scheduler", "requests", "traffic", "logs", "exec", "run", "cp",
     ]
     /// Those that start what they need themselves, or need nothing.
-    private static let alone: Set = ["overlay", "consensus", "loss", "cluster", "scheduler", "traffic"]
+    private static let alone: Set = ["overlay", "consensus", "writes", "loss", "cluster", "scheduler", "traffic"]
 
     static func main() {
         signal(SIGPIPE, SIG_IGN)
@@ -33,7 +33,8 @@ enum Main {
     private static func measure(_ words: Set<String>) throws {
         // Some of the apps that requests are sent to stand for that section.
         let kinds = words.intersection(RequestBench.kinds.map { $0.word })
-        let wanted = kinds.isEmpty ? words : words.subtracting(kinds).union(["requests"])
+        var wanted = kinds.isEmpty ? words : words.subtracting(kinds).union(["requests"])
+        if wanted.remove("sessions") != nil { wanted.formUnion(SessionsBench.words) }
         if let unknown = wanted.subtracting(sections).first {
             throw BenchError("`\(unknown)` is unknown\nhint: give some of \(sections.joined(separator: " "))")
         }
@@ -59,18 +60,19 @@ enum Main {
                 changes: environment["CHANGES"].flatMap { Int($0) } ?? 20
             ).run()
         }
-        if wanted.contains("consensus") {
+        if wanted.contains("consensus") || wanted.contains("writes") {
             try ConsensusBench(
                 directory: directory, binaries: binaries, members: environment["MEMBERS"].flatMap { Int($0) } ?? 3,
                 report: report, rounds: environment["ROUNDS"].flatMap { Int($0) } ?? 10,
                 seconds: environment["SECONDS_EACH"].flatMap { Int($0) } ?? 2,
                 objects: environment["OBJECTS"].flatMap { Int($0) } ?? 100_000
-            ).run()
+            ).run(isWhole: wanted.contains("consensus"))
         }
         if wanted.contains("scheduler") {
             try SchedulerBench(binaries: binaries, report: report, rounds: min(rounds, 10)).run()
         }
         print("\nload average at the end \(Machine.load)")
+        guard report.failed.isEmpty else { throw BenchError("failed: \(report.failed.joined(separator: ", "))") }
     }
 
     /// - Parameter kinds: of apps that requests are sent to; none means all.
@@ -83,31 +85,50 @@ enum Main {
             node.hivemind, "image", "import", "\(node.directory)/image.tar", "--name", node.image, "--socket",
             node.socket,
         ])
-        if wanted.contains("daemon") { try DaemonBench(node: node, report: report, rounds: rounds).run() }
-        if wanted.contains("start") { try StartBench(node: node, report: report, rounds: rounds).run() }
-        if !wanted.isDisjoint(with: ["memory", "names"]) {
+        func part(_ words: String..., body: () throws -> Void) {
+            let asked = words.filter { wanted.contains($0) }
+            if !asked.isEmpty { report.attempt(asked.joined(separator: " "), body) }
+        }
+        part("daemon") { try DaemonBench(node: node, report: report, rounds: rounds).measureStart() }
+        part("idle") { try DaemonBench(node: node, report: report, rounds: rounds).measureIdle() }
+        part("start") { try StartBench(node: node, report: report, rounds: rounds).run() }
+        part("pull") { try PullBench(node: node, report: report).run() }
+        part("memory", "names") {
             try FiftyBench(node: node, report: report, rounds: rounds)
                 .run(memory: wanted.contains("memory"), names: wanted.contains("names"))
         }
-        if wanted.contains("network") { try NetworkBench(node: node, report: report, rounds: rounds).run() }
-        if !wanted.isDisjoint(with: ["requests", "logs", "sessions"]) {
-            let isAlone = ProcessInfo.processInfo.environment["DOCKER"] == "0"
-            let docker = try isAlone ? nil : DockerNode(directory: node.directory)
-            if docker == nil, !isAlone {
-                report.note("dockerd is not installed: nothing beside requests, logs and sessions")
-            }
-            if wanted.contains("requests") {
-                let count = ProcessInfo.processInfo.environment["REQUESTS"].flatMap { Int($0) } ?? 100_000
-                try RequestBench(node: node, docker: docker, report: report, requests: count)
-                    .run(kinds.isEmpty ? Set(RequestBench.kinds.map { $0.word }) : kinds)
-            }
-            if wanted.contains("logs") {
-                try LogsBench(node: node, docker: docker, report: report, rounds: rounds).run()
-            }
-            if wanted.contains("sessions") {
-                try SessionsBench(node: node, docker: docker, report: report, rounds: rounds).run()
-            }
+        part("network") { try NetworkBench(node: node, report: report, rounds: rounds).run() }
+
+        var docker: DockerNode?
+        if !wanted.isDisjoint(with: ["logs", "exec", "run", "cp", "replicas"]) {
+            report.attempt("dockerd") { docker = try startDocker(node, report, hasBridge: true) }
         }
-        if wanted.contains("programs") { try ProgramsBench(node: node, report: report, rounds: rounds).run() }
+        part("logs") { try LogsBench(node: node, docker: docker, report: report, rounds: rounds).run() }
+        part("exec", "run", "cp") {
+            let megabytes = ProcessInfo.processInfo.environment["MEGABYTES"].flatMap { Int($0) } ?? 1000
+            try SessionsBench(node: node, docker: docker, report: report, rounds: rounds, megabytes: megabytes)
+                .run(wanted)
+        }
+        part("replicas", "hundred") {
+            try HundredBench(node: node, docker: docker, report: report)
+                .run(time: wanted.contains("replicas"), memory: wanted.contains("hundred"))
+        }
+        docker?.stop()
+
+        part("requests") {
+            let count = ProcessInfo.processInfo.environment["REQUESTS"].flatMap { Int($0) } ?? 100_000
+            let swarm = try startDocker(node, report, hasBridge: false)
+            try RequestBench(node: node, docker: swarm, report: report, requests: count)
+                .run(kinds.isEmpty ? Set(RequestBench.kinds.map { $0.word }) : kinds)
+        }
+        part("programs") { try ProgramsBench(node: node, report: report, rounds: rounds).run() }
+    }
+
+    /// - Returns: nil with `DOCKER=0`, and where there is none.
+    private static func startDocker(_ node: Node, _ report: Report, hasBridge: Bool) throws -> DockerNode? {
+        guard ProcessInfo.processInfo.environment["DOCKER"] != "0" else { return nil }
+        let docker = try DockerNode(directory: node.directory, hasBridge: hasBridge)
+        if docker == nil { report.note("dockerd is not installed: nothing of Docker stands beside ours") }
+        return docker
     }
 }

@@ -67,6 +67,9 @@ final class Node {
         _ = try eventually("process \(pid) ends") { kill(pid, 0) == 0 ? nil : true }
     }
 
+    /// Writes out what is waiting for the disk, so that a turn does not pay for the one before it.
+    func flushDisk() throws { try Program.run(["sync", "--file-system", directory]) }
+
     // MARK: API
 
     @discardableResult
@@ -129,10 +132,16 @@ final class Node {
 
     func delete(_ app: String) throws {
         try call("DELETE", "/v1/apps/\(app)")
-        _ = try eventually("app \(app) is gone", seconds: 120, everyMicroseconds: 20_000) {
-            let list = try call("GET", "/v1/apps") as? [String: Any]
-            return (list?["items"] as? [[String: Any]] ?? []).contains { $0["name"] as? String == app } ? nil : true
+        _ = try eventually("app \(app) is gone", seconds: 120, everyMicroseconds: 20_000) { () throws -> Bool? in
+            try apps().contains(app) ? nil : true
         }
+    }
+
+    /// Their names.
+    func apps() throws -> Set<String> {
+        let list = try call("GET", "/v1/apps") as? [String: Any]
+        let items = list?["items"] as? [[String: Any]] ?? []
+        return Set(items.compactMap { $0["name"] as? String })
     }
 
     private static func milliseconds(_ text: String?) -> Double? {

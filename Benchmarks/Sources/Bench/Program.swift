@@ -57,6 +57,11 @@ struct Program {
         guard code == 0 else { throw BenchError("\(arguments.joined(separator: " ")): exit code \(code): \(text)") }
         return (text, took)
     }
+
+    /// The end of a program's log, for an error: the file goes with the run.
+    static func lastWords(in log: String) -> String {
+        String(decoding: (FileManager.default.contents(atPath: log) ?? Data()).suffix(2000), as: UTF8.self)
+    }
 }
 
 /// Looks again until the body answers.

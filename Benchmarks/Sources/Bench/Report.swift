@@ -3,6 +3,9 @@ import Foundation
 
 /// The rows of the table, printed as they come.
 final class Report {
+    /// The parts that ended with an error.
+    private(set) var failed: [String] = []
+
     init() {
         print("\(Machine.line)\n")
         print("| what | unit | n | Hivemind: median (min - max) | peer: median (min - max) | ratio | aim |")
@@ -17,6 +20,14 @@ final class Report {
         let ratio = peer.map { String(format: "%.2f", ours.median / $0.samples.median) } ?? "-"
         print("| \(what) | \(unit) | \(ours.values.count) | \(ours.text) | \(beside) | \(ratio) | \(aim) |")
         fflush(nil)
+    }
+
+    /// Says an error and goes on: one part that fails does not cost the figures of the others.
+    func attempt(_ part: String, _ body: () throws -> Void) {
+        do { try body() } catch {
+            failed.append(part)
+            note("`\(part)` failed, and what it left may disturb the parts after it: \(error)")
+        }
     }
 
     func note(_ text: String) {

@@ -26,10 +26,16 @@ struct ConsensusBench {
 
     private var clusters: [any StoreCluster] { [hivemind, etcd] }
 
-    func run() throws {
+    /// - Parameter isWhole: otherwise only the writes of 1 and of 64 clients, beside etcd's gRPC.
+    func run(isWhole: Bool) throws {
         defer { for cluster in clusters { cluster.killAll() } }
         for cluster in clusters { try cluster.startAll() }
         report.note("\(hivemind.members.count) members each, \(rounds) rounds of \(seconds) s")
+        try warm()
+        guard isWhole else {
+            for clients in [1, 64] { try compare(Self.put, clients, Array(writes.prefix(2)), isWrite: true) }
+            return
+        }
         try throughput()
         try memory()
         if hivemind.members.count > 1 {
@@ -41,24 +47,34 @@ struct ConsensusBench {
 
     // MARK: Requests
 
-    private func throughput() throws {
-        let puts = [
+    private static let put = "put of 256 bytes"
+
+    private var writes: [Workload] {
+        [
             Workload(name: "", cluster: hivemind, load: hivemind.puts),
             Workload(name: "native", cluster: etcd, load: etcd.nativePuts),
             Workload(name: "gateway", cluster: etcd, load: etcd.gatewayPuts),
         ]
+    }
+
+    private func warm() throws {
+        // Every name exists before it is read.
+        try hivemind.fill(count: HivemindCluster.nameCount, names: HivemindCluster.nameCount, bytes: 256)
+        _ = try hivemind.puts().run(clients: 16, seconds: 2, on: hivemind)
+        _ = try etcd.nativePuts().run(clients: 16, seconds: 2, on: etcd)
+    }
+
+    private func throughput() throws {
         let reads = [
             Workload(name: "", cluster: hivemind, load: hivemind.reads),
             Workload(name: "native", cluster: etcd, load: etcd.nativeReads),
             Workload(name: "gateway", cluster: etcd, load: etcd.gatewayReads),
         ]
-        // Every name exists before it is read.
-        try hivemind.fill(count: HivemindCluster.nameCount, names: HivemindCluster.nameCount, bytes: 256)
-        _ = try hivemind.puts().run(clients: 16, seconds: 2, on: hivemind)
-        for clients in [1, 16, 64, 256] { try compare("put of 256 bytes", clients, puts, isWrite: true) }
+        for clients in [1, 16, 64, 256] { try compare(Self.put, clients, writes, isWrite: true) }
         for clients in [1, 64] { try compare("linearizable read", clients, reads, isWrite: false) }
     }
 
+    /// - Parameter workloads: ours, etcd's by gRPC, and perhaps etcd's by its gateway.
     private func compare(_ what: String, _ clients: Int, _ workloads: [Workload], isWrite: Bool) throws {
         var rates = [Samples](repeating: Samples(), count: workloads.count)
         var p50 = rates, p99 = rates, processor = rates
@@ -79,13 +95,18 @@ struct ConsensusBench {
         let isJudged = !isWrite || clients >= 64
         report.row(
             "\(what), \(many)", unit: "1/s", ours: rates[0], peer: (native, rates[1]), aim: isJudged ? ">= 1.0 x" : "")
-        report.row(
-            "\(what), \(many)", unit: "1/s", ours: rates[0], peer: (gateway, rates[2]),
-            aim: isWrite && clients >= 64 ? ">= 1.5 x" : "")
+        if workloads.count > 2 {
+            report.row(
+                "\(what), \(many)", unit: "1/s", ours: rates[0], peer: (gateway, rates[2]),
+                aim: isWrite && clients >= 64 ? ">= 1.5 x" : "")
+        }
         report.row(
             "\(what), \(many): p50", unit: "ms", ours: p50[0], peer: (native, p50[1]),
             aim: isWrite && clients == 1 ? "<= 1.0 x" : "")
-        report.row("\(what), \(many): p99", unit: "ms", ours: p99[0], peer: (native, p99[1]))
+        let isSlowEndJudged = isWrite && (clients == 1 || clients == 64)
+        report.row(
+            "\(what), \(many): p99", unit: "ms", ours: p99[0], peer: (native, p99[1]),
+            aim: isSlowEndJudged ? "<= 1.0 x" : "")
         report.row(
             "\(what), \(many): processor time of all members", unit: "us", ours: processor[0],
             peer: (native, processor[1]))
