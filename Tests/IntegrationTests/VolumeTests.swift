@@ -183,6 +183,27 @@ extension BlackBox {
             try await hub.stop()
         }
 
+        /// - Parameters:
+        ///   - path: of the volume `data`.
+        ///   - directory: of its backups.
+        private func failTestRestores(_ daemon: TestDaemon, _ path: String, _ directory: String) async throws {
+            // The latest, and larger than any disk here.
+            let huge = "\(directory)/default.data.20990102T030000Z.tar"
+            try await Shell.run(["truncate", "-s", "15T", huge]).checked()
+            let full = try await daemon.cli("volume", "backup", "data", "--test")
+            #expect(!full.succeeded && full.stderr.contains("no room to restore"), "\(full)")
+            let kept = try await daemon.json("volume", "info", "data")["proof"]
+            #expect(kept["is_compared"].bool == true, "that says nothing of a backup: \(kept)")
+
+            // Whole as a stream, but it has a second name of a file that is not in it.
+            let script = "rm \(huge); echo 1 >a; ln a b; tar -cf odd.tar a b; tar --delete -f odd.tar a; rm a b"
+            try await Shell.run(["sh", "-ec", script], directory: directory).checked()
+            let odd = try await daemon.cli("volume", "backup", "data", "\(directory)/odd.tar", "--test")
+            #expect(odd.status == 1 && odd.stderr.contains("cannot link"), "\(odd)")
+            let left = try await Shell.run(["ls", "\(path)/../../.."]).checked().lines
+            #expect(left.contains("default") && !left.contains("hivemind-scratch"), "\(left)")
+        }
+
         /// - Parameter path: of the volume `data`.
         private func backUpRegularly(_ daemon: TestDaemon, _ path: String) async throws {
             let absent = try await daemon.cli(
@@ -205,7 +226,7 @@ extension BlackBox {
             try await daemon.cli("volume", "backup", "data", "--schedule", "off").checked()
             #expect(try await Shell.run(["test", "-e", file]).succeeded, "the files stay")
 
-            // One that nobody keeps, read to its end, and the way back to it.
+            // One that nobody keeps, restored for a test, and the way back to it.
             try await Shell.run(["touch", "\(path)/kept"]).checked()
             try await daemon.cli("volume", "backup", "data", "--to", directory).checked()
             let there = try await daemon.json("volume", "backup", "ls", "data")["files"].array
@@ -215,6 +236,7 @@ extension BlackBox {
             #expect(
                 proof["path"].string == there.first?["path"].string && proof["is_compared"].bool == true, "\(proof)")
             #expect(proof["entries"].int ?? 0 > 1, "\(proof)")
+            try await failTestRestores(daemon, path, directory)
             try await Shell.run(["rm", "\(path)/kept"]).checked()
             try await daemon.cli("volume", "restore", "data", "--from", "latest", "--stop", "--yes").checked()
             #expect(try await Shell.run(["test", "-e", "\(path)/kept"]).succeeded, "it is back")

@@ -25,6 +25,9 @@ struct VolumeBackupMaker: Service {
         await cancelWhenGracefulShutdown {
             let running = Running()
             await withDiscardingTaskGroup { group in
+                group.addTask {
+                    await TestRestore(runtime: runtime, volumes: volumes, log: log).removeLeftovers(unknownTo: state)
+                }
                 while !Task.isCancelled {
                     do {
                         for row in try await due() where running.begin(row.volume, most: Self.most) {

@@ -11,7 +11,7 @@ enum VolumeBackupCall: Codable, Sendable {
     case make(ObjectKey, VolumeBackupOrder)
     /// A session that puts the files of one in the place of those of the volume.
     case restore(ObjectKey, BackupSource)
-    /// A session that reads all of one, makes nothing of it, and ends with a `VolumeProof`.
+    /// A session that restores one into a scratch volume, and ends with a `VolumeProof`.
     case prove(ObjectKey, BackupSource)
     /// A session that gives a backup from a directory there.
     case read(ObjectKey, path: String)
@@ -83,26 +83,20 @@ struct VolumeBackupWork: Sendable {
     private func restore(_ key: ObjectKey, _ source: BackupSource) -> any ContainerSession {
         VolumeWork { count in
             let reading = try await open(key, source)
-            _ = try await pour(key, reading, .write, count: count)
+            let sink: any ContainerSession
+            do { sink = try await calls.openVolume(key, .write) } catch {
+                await reading.close()
+                throw error
+            }
+            try await VolumeStream.pour(key, reading, from: "where the backup is", into: sink, count: count)
             return nil
         }
     }
 
     private func prove(_ key: ObjectKey, _ source: BackupSource) -> any ContainerSession {
         VolumeWork { count in
-            var proof = VolumeProof(at: Clock.now(), path: source.file.path)
-            do {
-                let reading = try await open(key, source)
-                let outcome = try await pour(
-                    key, reading, .count, complaint: "`\(source.file.path)` cannot be restored", count: count)
-                proof.entries = Int(outcome.output) ?? 0
-                (proof.bytes, proof.sha256) = (reading.bytes, reading.digest ?? "")
-                proof.isCompared = source.file.sha256 != nil
-            } catch {
-                // Broken off, it proves nothing.
-                if Task.isCancelled || error is CancellationError { throw error }
-                proof.reason = VolumeCopy.fault(error)
-            }
+            let proof = try await TestRestore(runtime: runtime, volumes: volumes, log: log)
+                .prove(source.file, of: key, count: count, open: { try await self.open(key, source) })
             return try Self.text(proof)
         }
     }
@@ -122,19 +116,6 @@ struct VolumeBackupWork: Sendable {
             session = try await places.open(source.file.path, of: key, source.bucket)
         }
         return BackupReading(session, of: source.file)
-    }
-
-    private func pour(
-        _ key: ObjectKey, _ reading: BackupReading, _ purpose: FilePurpose, complaint: String? = nil,
-        count: @escaping @Sendable (Int) -> Void
-    ) async throws -> VolumeStream.Outcome {
-        let sink: any ContainerSession
-        do { sink = try await calls.openVolume(key, purpose) } catch {
-            await reading.close()
-            throw error
-        }
-        return try await VolumeStream.pour(
-            key, reading, from: "where the backup is", into: sink, complaint: complaint, count: count)
     }
 
     /// All places at the same time; one that does not answer holds up nobody for long.

@@ -31,7 +31,7 @@ struct BackupNow: Sendable {
         output.next("volume backup \(volume) --test")
     }
 
-    /// Reads all of a backup, and makes nothing of it.
+    /// Has a backup restored beside the volume, and deleted there.
     func test(_ request: VolumeRestoreRequest) async throws {
         let (progress, faults) = (CopyProgress(output, "read", total: nil), CopyFaults())
         let code: Int? = try await output.terminal.untilInterrupted { [client, volume] in

@@ -16,8 +16,8 @@ struct VolumeBackup: AsyncParsableCommand {
             a bucket, s3://BUCKET/PREFIX, or into a repository of restic: restic: and its
             place as restic has it. With --schedule it does so each time, with or without
             a terminal or a leader, and an alert tells when one fails or is overdue.
-            `backup ls NAME` lists what is there. --test reads the latest one whole, or the
-            one that is named, and leaves the volume as it is.
+            `backup ls NAME` lists what is there. --test restores the latest one, or the
+            one that is named, beside the volume, compares the files and deletes them.
 
             Examples:
               hivemind volume backup data --stop
@@ -39,7 +39,7 @@ struct VolumeBackup: AsyncParsableCommand {
     var stop = false
     @Flag(help: "Replace the file when it is there.")
     var force = false
-    @Flag(help: "Read a backup to its end, to see that it can be restored.")
+    @Flag(help: "Restore a backup beside the volume, to see that it can be.")
     var test = false
     @OptionGroup(title: "By the node of the volume") var regular: RegularBackup
     @OptionGroup(title: "Buckets") var bucket: BucketOptions

@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Logging
+internal import Model
+internal import Store
+internal import Synchronization
+
+/// Restores a backup into a scratch volume of this node, reads back what came of it, and deletes it.
+///
+/// The state does not know the scratch volume, and the volume whose backup it is is not touched.
+struct TestRestore: Sendable {
+    /// Stay free for the apps of the node meanwhile.
+    static let spareBytes: Int64 = 64 << 20
+
+    private static let namespace = "hivemind-scratch"
+    private static let prefix = "test-restore-"
+    /// Of those that this process made.
+    private static let ownPrefix = "\(prefix)\(UInt32.random(in: 0...UInt32.max))-"
+
+    let runtime: any Runtime
+    let volumes: any VolumeDriver
+    let log: Logger
+
+    /// - Parameter open: the backup.
+    /// - Returns: also why the backup cannot be restored.
+    /// - Throws: what says nothing about the backup: there is no room for the test, or it is broken off.
+    func prove(
+        _ file: VolumeBackupFile, of key: ObjectKey, count: @escaping @Sendable (Int) -> Void,
+        open: @Sendable () async throws -> BackupReading
+    ) async throws -> VolumeProof {
+        let scratch = ObjectKey(
+            namespace: Self.namespace, name: "\(Self.ownPrefix)\(UInt32.random(in: 0...UInt32.max))")
+        let result: Result<VolumeProof, any Error>
+        do {
+            let directory = try await volumes.ensure(scratch).path
+            var size = file.bytes
+            // Of a backup that nobody knows the volume is the best guess; without one it is tried.
+            if size == 0 { size = (try? await volumes.usedBytes(key)) ?? 0 }
+            if let room = try await VolumeFile.room(in: directory), room.freeBytes - Self.spareBytes < size {
+                throw Self.noRoom(
+                    for: file,
+                    "it takes \((size >> 20) + (Self.spareBytes >> 20)) MiB, and \(room.freeBytes >> 20) MiB are left")
+            }
+            result = .success(try await prove(file, of: key, in: directory, count: count, open: open))
+        } catch { result = .failure(error) }
+        // Also when the test was broken off.
+        await Task { await remove(scratch) }.value
+        return try result.get()
+    }
+
+    private func prove(
+        _ file: VolumeBackupFile, of key: ObjectKey, in directory: String, count: @escaping @Sendable (Int) -> Void,
+        open: @Sendable () async throws -> BackupReading
+    ) async throws -> VolumeProof {
+        var proof = VolumeProof(at: Clock.now(), path: file.path)
+        let complaint = "`\(file.path)` cannot be restored"
+        do {
+            let reading = try await open()
+            let sink: any ContainerSession
+            do { sink = try await runtime.openFiles(below: directory, .write) } catch {
+                await reading.close()
+                throw error
+            }
+            let source = SummarizedSession(reading)
+            try await VolumeStream.pour(
+                key, source, from: "where the backup is", into: sink, complaint: complaint, count: count)
+            let restored = try await readBack(directory, complaint: complaint)
+            // Other programs write the same files in other ways, or pack them.
+            let isOwn = file.sha256 != nil
+            guard !isOwn || restored.digest == source.digest else {
+                throw Problem(
+                    .conflict, "\(complaint): the files that come of it here are not those that are in it",
+                    hint: "look at the disk of the volume's node, and whether its file system keeps owners and links")
+            }
+            (proof.entries, proof.isCompared) = (restored.entries, isOwn)
+            (proof.bytes, proof.sha256) = (reading.bytes, reading.digest ?? "")
+        } catch {
+            // Broken off, it proves nothing.
+            if Task.isCancelled || error is CancellationError { throw error }
+            let reason = VolumeCopy.fault(error)
+            if ["No space left on device", "Disk quota exceeded"].contains(where: { reason.message.hasSuffix($0) }) {
+                throw Self.noRoom(for: file, "the disk became full")
+            }
+            proof.reason = reason
+        }
+        return proof
+    }
+
+    private func readBack(_ directory: String, complaint: String) async throws -> SummarizedSession {
+        let session = SummarizedSession(try await runtime.openFiles(below: directory, .read))
+        let result: Result<VolumeStream.Outcome, any Error>
+        do {
+            result = .success(try await VolumeStream.outcome(of: session))
+        } catch { result = .failure(error) }
+        await session.close()
+        let outcome = try result.get()
+        guard outcome.code == 0 else { throw Problem(.conflict, "\(complaint): \(outcome.text)") }
+        return session
+    }
+
+    private static func noRoom(for file: VolumeBackupFile, _ why: String) -> Problem {
+        Problem(
+            .noSpace, "the node of the volume has no room to restore `\(file.path)` beside it: \(why)",
+            hint: "this says nothing of the backup; free space there: hivemind system df, hivemind system prune")
+    }
+
+    // MARK: - Cleaning up
+
+    /// Deletes what the tests of a daemon left that was killed.
+    func removeLeftovers(unknownTo state: StateMachine) async {
+        do {
+            for key in try await volumes.list() where Self.isLeftover(key) {
+                if try await state.read({ try $0.volume(key) }) == nil { await remove(key) }
+            }
+        } catch { log.warning("files of test restores are not looked for", metadata: ["why": "\(error)"]) }
+    }
+
+    static func isLeftover(_ key: ObjectKey) -> Bool {
+        key.namespace == namespace && key.name.hasPrefix(prefix) && !key.name.hasPrefix(ownPrefix)
+    }
+
+    private func remove(_ scratch: ObjectKey) async {
+        do { try await volumes.delete(scratch) } catch {
+            log.warning(
+                "files of a test restore are deleted later", metadata: ["volume": "\(scratch)", "why": "\(error)"])
+        }
+    }
+}
+
+/// Notes what is in a tar stream while somebody reads it.
+private final class SummarizedSession: ReadOnlySession {
+    private let session: any ContainerSession
+    private let summary = Mutex(TarSummary())
+
+    init(_ session: any ContainerSession) { self.session = session }
+
+    var entries: Int { summary.withLock { $0.entries } }
+    var digest: [UInt8] { summary.withLock { $0.digest } }
+
+    func read() async throws -> SessionOutput? {
+        try Task.checkCancellation()
+        let output = try await session.read()
+        if case .output(let bytes)? = output { summary.withLock { $0.take(bytes) } }
+        return output
+    }
+
+    func close() async { await session.close() }
+}

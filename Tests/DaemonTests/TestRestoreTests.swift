@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+import Model
+import Testing
+
+@testable import Daemon
+
+@Suite struct TestRestoreTests {
+    private static func member(
+        _ name: String, _ content: String, kind: String = "0", mode: String = "0000644", time: String = "1"
+    ) -> [UInt8] {
+        var header = [UInt8](repeating: 0, count: 512)
+        let size = String(content.utf8.count, radix: 8)
+        let fields: [(Int, String)] = [
+            (0, name), (100, mode), (124, String(repeating: "0", count: 11 - size.count) + size), (136, time),
+            (156, kind),
+        ]
+        for (offset, text) in fields { header.replaceSubrange(offset..<(offset + text.utf8.count), with: text.utf8) }
+        let padding = [UInt8](repeating: 0, count: (512 - content.utf8.count % 512) % 512)
+        return header + Array(content.utf8) + padding
+    }
+
+    private static func summary(_ members: [UInt8]..., piece: Int = 4_096) -> TarSummary {
+        let stream: [UInt8] = members.flatMap { $0 } + [UInt8](repeating: 0, count: 1_024)
+        var summary = TarSummary()
+        for start in stride(from: 0, to: stream.count, by: piece) {
+            summary.take(Array(stream[start..<min(start + piece, stream.count)]))
+        }
+        return summary
+    }
+
+    @Test func `restored files are the same whatever their times and attributes, and in nothing else`() {
+        let (one, two) = (Self.member("a", "1"), Self.member("b", String(repeating: "2", count: 700)))
+        let original = Self.summary(one, two)
+        let label = Self.member("pax", "25 SCHILY.xattr.user.a=b\n", kind: "x")
+        let later = Self.summary(label, Self.member("a", "1", time: "2"), two, piece: 7)
+        #expect(original.entries == 2 && later.entries == 2)
+        #expect(later.digest == original.digest)
+        let others: [TarSummary] = [
+            Self.summary(two), Self.summary(Self.member("a", "x"), two), Self.summary(Self.member("c", "1"), two),
+            Self.summary(Self.member("a", "1", mode: "0000600"), two),
+            Self.summary(Self.member("pax", "13 path=long\n", kind: "x"), one, two),
+        ]
+        for other in others { #expect(other.digest != original.digest) }
+    }
+
+    @Test func `only scratch volumes count as left over`() {
+        #expect(TestRestore.isLeftover(ObjectKey(namespace: "hivemind-scratch", name: "test-restore-x-1")))
+        #expect(!TestRestore.isLeftover(ObjectKey(name: "test-restore-x-1")))
+        #expect(!TestRestore.isLeftover(ObjectKey(namespace: "hivemind-scratch", name: "data")))
+    }
+}
