@@ -107,7 +107,7 @@ final class DryRun: Sendable {
     }
 
     /// Found wherever it is declared, so that no verb can take the flag and not heed it.
-    private static func group<Group>(_ type: Group.Type, of arguments: Any) -> Group? {
+    static func group<Group>(_ type: Group.Type, of arguments: Any) -> Group? {
         for child in Mirror(reflecting: arguments).children {
             guard let inner = (child.value as? any ParsedGroup)?.parsedArguments else { continue }
             if let found = (inner as? Group) ?? group(type, of: inner) { return found }

@@ -106,7 +106,7 @@ struct Hivemind: AsyncParsableCommand {
             let command = try await parsed(arguments)
             do {
                 try await Terminal.$current.withValue(terminal) {
-                    try await DryRun.around(command) { try await run(command) }
+                    try await Pager.around(command) { try await DryRun.around(command) { try await run(command) } }
                 }
                 return ExitStatus.ok.rawValue
             } catch let error as CLIError {
@@ -151,7 +151,7 @@ struct Hivemind: AsyncParsableCommand {
         _ error: any Error, _ arguments: [String], _ terminal: Terminal, otherwise: ExitStatus
     ) -> Int32 {
         if exitCode(for: error).isSuccess {
-            terminal.print(ShortFormHelp.mended(fullMessage(for: error)))
+            Pager.print(ShortFormHelp.mended(fullMessage(for: error)), on: terminal)
             return ExitStatus.ok.rawValue
         }
         if otherwise == .usage {

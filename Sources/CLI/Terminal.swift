@@ -35,6 +35,8 @@ struct Terminal: Sendable {
     var readSecret: @Sendable () -> String? = { SecretInput.readLine() }
     /// Of the window as it is now; nil where there is none.
     var windowSize: @Sendable () -> (columns: Int, rows: Int)? = { nil }
+    /// Shows text with a pager, a command of the shell, and waits for its end; false when that cannot be run.
+    var page: @Sendable (_ command: String, _ text: [UInt8]) -> Bool = { _, _ in false }
     /// The words after the program's name.
     var arguments: [String] = []
     /// Set where they were those of `docker compose`: what is named is a service of this project first.
@@ -130,6 +132,7 @@ extension Terminal {
             }
         )
         terminal.windowSize = window
+        terminal.page = { PagerProgram.show($1, with: $0) }
         return terminal
     }
 
