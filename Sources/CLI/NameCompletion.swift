@@ -85,6 +85,31 @@ func completeNodeNames(words: [String], index: Int, prefix: String) async -> [St
     await NameCompletion.names(of: "node", words: words)
 }
 
+/// All that `TaskTarget` understands. Ids would bury the names: they come once something is typed.
+@Sendable
+func completeTargets(words: [String], index: Int, prefix: String) async -> [String] {
+    async let apps = NameCompletion.names(of: "app", words: words)
+    let tasks = await NameCompletion.items("/v1/tasks", TaskView.self, words: words)
+    var names = Set(await apps)
+    for task in tasks {
+        if task.service != task.app { names.insert("\(task.app)/\(task.service)") }
+        if task.replica != nil { names.insert(TaskTarget.name(of: task)) }
+        if !prefix.isEmpty { names.insert(task.id.raw) }
+    }
+    return names.filter { $0.hasPrefix(prefix) }.sorted()
+}
+
+/// `APP` and `APP/SERVICE`.
+@Sendable
+func completeServices(words: [String], index: Int, prefix: String) async -> [String] {
+    var names: [String] = []
+    for app in await NameCompletion.items("/v1/apps", AppView.self, words: words) {
+        names.append(app.name)
+        for service in app.services where service.name != app.name { names.append("\(app.name)/\(service.name)") }
+    }
+    return names
+}
+
 /// Behind `why`: a kind or an app, and behind a kind its names.
 @Sendable
 func completeWhy(words: [String], index: Int, prefix: String) async -> [String] {

@@ -116,6 +116,19 @@ struct EverydayVerbTests {
         #expect(result.status != 2, "\(result)")
     }
 
+    @Test func `the shell is told replicas, services and ids of tasks`() async {
+        var (replica, part) = (Sample.task("k3x"), Sample.task("s9y"))
+        replica.replica = 2
+        (part.app, part.service, part.replica) = ("shop", "db", 1)
+        let daemon = FakeDaemon().on("GET /v1/apps", .ok(Sample.list(Sample.app("web"), Sample.app("shop"))))
+            .on("GET /v1/tasks", .ok(Sample.list(replica, part)))
+        await Terminal.$current.withValue(FakeTerminal().terminal(daemon, .init())) {
+            let all = await completeTargets(words: ["hivemind", "exec", ""], index: 2, prefix: "")
+            #expect(all == ["shop", "shop/db", "shop/db.1", "web", "web.2"])
+            #expect(await completeTargets(words: ["hivemind", "exec", "k"], index: 2, prefix: "k") == ["k3x"])
+        }
+    }
+
     @Test func `the shell is told what can be asked why`() async {
         let daemon = FakeDaemon().on("GET /v1/nodes", .ok(Sample.list(Sample.node)))
         await Terminal.$current.withValue(FakeTerminal().terminal(daemon, .init())) {

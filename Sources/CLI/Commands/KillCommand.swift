@@ -15,7 +15,7 @@ struct KillCommand: AsyncParsableCommand {
               hivemind kill -s HUP web
             """)
 
-    @Argument(help: "What is meant.", completion: .custom(completeAppNames)) var targets: [String]
+    @Argument(help: "What is meant.", completion: .custom(completeTargets)) var targets: [String]
     @Option(name: .shortAndLong, help: ArgumentHelp("Name or number (default KILL).", valueName: "signal"))
     var signal = "KILL"
     @OptionGroup(title: "Common") var global: GlobalOptions

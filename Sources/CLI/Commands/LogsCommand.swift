@@ -18,7 +18,7 @@ struct LogsCommand: AsyncParsableCommand {
 
     @Argument(
         help: "APP, APP/SERVICE, APP.N for its N-th replica, or the id of a task.",
-        completion: .custom(completeAppNames))
+        completion: .custom(completeTargets))
     var targets: [String] = []
     @Flag(name: [.customShort("a"), .long], help: "Every app, of the namespace if one is given.")
     var all = false

@@ -22,7 +22,7 @@ struct MetricsCommand: AsyncParsableCommand {
 
     @Argument(
         help: "What to show: APP, APP/SERVICE, APP.N, the id of a task, a domain or the name of a node.",
-        completion: .custom(completeAppNames))
+        completion: .custom(completeTargets))
     var target: String?
     @Option(
         help: ArgumentHelp(

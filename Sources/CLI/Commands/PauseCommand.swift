@@ -16,7 +16,7 @@ struct PauseCommand: AsyncParsableCommand {
               hivemind pause web.2
             """)
 
-    @Argument(help: "What is meant.", completion: .custom(completeAppNames)) var targets: [String]
+    @Argument(help: "What is meant.", completion: .custom(completeTargets)) var targets: [String]
     @Flag(help: "Return at once.") var noWait = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption

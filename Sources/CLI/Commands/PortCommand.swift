@@ -14,7 +14,7 @@ struct PortCommand: AsyncParsableCommand {
               hivemind port shop/dns 53/udp
             """)
 
-    @Argument(help: "APP or APP/SERVICE.", completion: .custom(completeAppNames)) var target: String
+    @Argument(help: "APP or APP/SERVICE.", completion: .custom(completeServices)) var target: String
     @Argument(help: ArgumentHelp("Port of its containers.", valueName: "port[/protocol]")) var port: String?
     /// Of `docker compose port`; every replica has the same ports.
     @Option(name: .customLong("protocol"), help: .hidden) var kind = PortProtocol.tcp.rawValue

@@ -13,7 +13,7 @@ struct PsCommand: AsyncParsableCommand {
 
     @Argument(
         help: "APP, APP/SERVICE, APP.N for its N-th replica, or the id of a task.",
-        completion: .custom(completeAppNames))
+        completion: .custom(completeTargets))
     var targets: [String] = []
     @Option(name: .customLong("name"), help: .hidden) var name: String?
     @Flag(name: [.customShort("a"), .long], help: "Also those that have ended.")

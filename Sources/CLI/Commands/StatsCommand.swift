@@ -23,7 +23,7 @@ struct StatsCommand: AsyncParsableCommand {
 
     @Argument(
         help: ArgumentHelp("What to show: APP, APP/SERVICE, APP.N or the id of a task.", valueName: "target"),
-        completion: .custom(completeAppNames))
+        completion: .custom(completeTargets))
     var targets: [String] = []
     @Flag(name: .customLong("no-stream"), help: "Show it once.")
     var isOnce = false

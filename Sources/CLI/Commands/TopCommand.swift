@@ -19,7 +19,7 @@ struct TopCommand: AsyncParsableCommand {
 
     @Argument(
         help: ArgumentHelp("Task to look into: APP, APP/SERVICE, APP.N or its id.", valueName: "target"),
-        completion: .custom(completeAppNames))
+        completion: .custom(completeTargets))
     var target: String?
     @Argument(help: ArgumentHelp("What to show of each process.", valueName: "column"))
     var columns: [String] = []

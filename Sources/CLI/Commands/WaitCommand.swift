@@ -16,7 +16,7 @@ struct WaitCommand: AsyncParsableCommand {
               hivemind wait web.1 web.2
             """)
 
-    @Argument(help: "What is meant.", completion: .custom(completeAppNames)) var targets: [String]
+    @Argument(help: "What is meant.", completion: .custom(completeTargets)) var targets: [String]
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 

@@ -17,7 +17,7 @@ struct AttachCommand: AsyncParsableCommand {
 
     @Argument(
         help: "APP, APP/SERVICE, APP.N for its N-th replica, or the id of a task.",
-        completion: .custom(completeAppNames))
+        completion: .custom(completeTargets))
     var target: String
     @Option(
         name: .customLong("sig-proxy"),

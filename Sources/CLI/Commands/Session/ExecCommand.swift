@@ -36,7 +36,7 @@ struct ExecCommand: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
     @Argument(
         parsing: .captureForPassthrough, help: ArgumentHelp("The target, then the program and its arguments."),
-        completion: .custom(completeAppNames))
+        completion: .custom(completeTargets))
     var words: [String] = []
 
     func run() async throws {

@@ -14,7 +14,7 @@ struct PortForwardCommand: AsyncParsableCommand {
               hivemind port-forward web.2 8080:80
             """)
 
-    @Argument(help: "App, APP/SERVICE, APP.N or task id.", completion: .custom(completeAppNames))
+    @Argument(help: "App, APP/SERVICE, APP.N or task id.", completion: .custom(completeTargets))
     var target: String
     @Argument(
         help: ArgumentHelp("Port here and in the container; `:80` takes a free one here.", valueName: "[[local]:]port"))

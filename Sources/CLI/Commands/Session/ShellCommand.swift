@@ -13,7 +13,7 @@ struct ShellCommand: AsyncParsableCommand {
               hivemind shell db.2 --user postgres
             """, aliases: ["sh"])
 
-    @Argument(help: "App, APP/SERVICE, APP.N or task id.", completion: .custom(completeAppNames))
+    @Argument(help: "App, APP/SERVICE, APP.N or task id.", completion: .custom(completeTargets))
     var target: String
     @Option(name: [.customShort("u"), .long], help: ArgumentHelp("User in the container.", valueName: "user[:group]"))
     var user: String?
