@@ -6,8 +6,8 @@ internal import Model
 struct TaskTarget: Hashable, Sendable {
     let text: String
     let app: String
-    private let service: String?
-    private let replica: Int?
+    let service: String?
+    let replica: Int?
 
     /// - Throws: a usage error for what can be neither.
     init(_ text: String) throws(CLIError) {

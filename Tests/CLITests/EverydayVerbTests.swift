@@ -129,6 +129,19 @@ struct EverydayVerbTests {
         }
     }
 
+    @Test func `why takes services and replicas, and suggests the service that is meant`() async {
+        var task = Sample.task("k3x")
+        task.replica = 2
+        let daemon = FakeDaemon().on("GET /v1/apps/web", .ok(Sample.app("web")))
+            .on("GET /v1/tasks?", .ok(Sample.list(task)))
+        let wrong = await hivemind("why", "web/wbe", daemon: daemon)
+        #expect(wrong.status == 6 && wrong.err.contains("did you mean `web/web`?"), "\(wrong)")
+        for (name, asked) in [("web/web", "GET /v1/why/app/web"), ("web.2", "GET /v1/why/task/k3x")] {
+            _ = await hivemind("why", name, daemon: daemon)
+            #expect(daemon.log.contains(asked), "\(daemon.log)")
+        }
+    }
+
     @Test func `the shell is told what can be asked why`() async {
         let daemon = FakeDaemon().on("GET /v1/nodes", .ok(Sample.list(Sample.node)))
         await Terminal.$current.withValue(FakeTerminal().terminal(daemon, .init())) {

@@ -245,6 +245,8 @@ extension BlackBox {
                 let drain = try await node.cli("node", "drain", "node2")
                 #expect(drain.status == 7 && drain.stderr.contains("of app db"), "\(drain)")
                 #expect(drain.stderr.contains("stays with volume `data`"), "\(drain)")
+                let why = try await node.cli("why", "node", "node2").checked()
+                #expect(why.stdout.contains("hivemind volume move data --to node"), "\(why)")
                 try await node.cli("app", "delete", "db", "--yes").checked()
                 // No other node takes it.
                 try await node.cli("node", "uncordon", "node2").checked()

@@ -29,14 +29,14 @@ struct WhyCommand: AsyncParsableCommand {
 
     func run() async throws {
         let kinds = Self.kinds
-        guard name == nil ? !kinds.contains(kind) : kinds.contains(kind) else {
+        guard self.name == nil ? !kinds.contains(self.kind) : kinds.contains(self.kind) else {
             throw CLIError.usage(
-                name == nil ? "which \(kind)? its name is missing" : "unknown kind `\(kind)`",
+                self.name == nil ? "which \(self.kind)? its name is missing" : "unknown kind `\(self.kind)`",
                 hint: "ask about an app, a task, a node or a job: hivemind why app web")
         }
-        let (kind, name) = (name == nil ? "app" : kind, name ?? kind)
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
+        let (kind, name) = try await Self.subject(self.name == nil ? "app" : self.kind, self.name ?? self.kind, client)
         let answer: Answer<WhyView>
         do {
             answer = try await client.get("/v1/why/\(kind)/\(Client.escape(name))")
@@ -58,5 +58,32 @@ struct WhyCommand: AsyncParsableCommand {
             }
             return view.answer + "\n" + (view.items.isEmpty ? "" : "\n" + table.rendered(style))
         }
+    }
+
+    /// `APP/SERVICE` is answered with its app, `APP.N` with its task.
+    /// - Throws: `notFound` for a service that the app does not have, with the nearest that it has.
+    private static func subject(
+        _ kind: String, _ name: String, _ client: Client
+    ) async throws -> (kind: String, name: String) {
+        // What is no target is an app that is not there.
+        guard kind == "app" || kind == "task", name.contains(where: { $0 == "/" || $0 == "." }),
+            let target = try? TaskTarget(try await KindName.meant([name], client).first ?? name)
+        else { return (kind, name) }
+        let app: Answer<AppView>
+        do {
+            app = try await client.get("/v1/apps/\(Client.escape(target.app))")
+        } catch let error as CLIError where error.exit == .notFound {
+            return ("app", target.app)
+        }
+        let services: [String] = app.value.services.map(\.name)
+        if let service = target.service, !services.contains(service) {
+            let known = "there is " + services.map { "\(target.app)/\($0)" }.joined(separator: ", ")
+            let nearest: String? = Suggestion.nearest(to: service, among: services)
+            throw CLIError(
+                .notFound, "app `\(target.app)` has no service `\(service)`",
+                hint: nearest.map { "did you mean `\(target.app)/\($0)`? \(known)" } ?? known)
+        }
+        guard target.replica != nil, let task = try await target.tasks(client).first else { return ("app", target.app) }
+        return ("task", task.id.raw)
     }
 }

@@ -238,6 +238,9 @@ extension NodeBackend {
             }
             return (refusals, staying)
         }
+        let open: [NodeRow] = try await state.read { try $0.nodes() }
+            .filter { $0.liveness == .ready && $0.availability == .active }
+        let refuge: String? = open.min { ($0.taints.count, $0.name) < ($1.taints.count, $1.name) }?.name
         for task in living {
             // Restarting the whole app would end tasks here that no other node takes, as those with a volume.
             let hasCompany = living.contains { $0.app == task.app && $0.service != task.service }
@@ -252,7 +255,7 @@ extension NodeBackend {
                 } else if task.spec.isGlobal, !staying.contains(task.id) {
                     Reason(.nodeDrained, "is about to stop")
                 } else if task.spec.isBoundToNodes, !task.spec.isGlobal {
-                    Self.bond(of: task, to: node.name)
+                    Self.bond(of: task, to: node.name, refuge: refuge)
                 } else if staying.contains(task.id) {
                     Reason(
                         .nodeDrained, "runs once, and goes on to its end here",
@@ -269,7 +272,8 @@ extension NodeBackend {
     }
 
     /// Volumes can move; a path of the node is there alone.
-    private static func bond(of task: TaskRow, to node: String) -> Reason {
+    /// - Parameter refuge: a node that takes tasks; nil when there is none.
+    private static func bond(of task: TaskRow, to node: String, refuge: String?) -> Reason {
         let volumes = task.ownSpec.volumes(of: [Int]())
         let hasPath = task.spec.mounts.contains { mount in
             if case .bind = mount.source { !mount.readOnly } else { false }
@@ -280,9 +284,10 @@ extension NodeBackend {
                 hint: "hivemind app delete \(task.app.name), or hivemind app scale \(task.app.name) 0")
         }
         let names = volumes.map { "`\($0)`" }.joined(separator: ", ")
+        let move = "hivemind volume move \(first) --to \(refuge ?? "NODE")"
         return Reason(
             .volumeElsewhere, "stays with volume\(volumes.count > 1 ? "s" : "") \(names), which `\(node)` has",
-            hint: "hivemind volume move \(first) --to NODE"
+            hint: (refuge == nil ? "no other node takes tasks; once one does: \(move)" : move)
                 + (task.app.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(task.app.namespace)"))
     }
 
