@@ -58,6 +58,7 @@ extension BlackBox {
                     "--stop-timeout", "1s", "--", "sh", "-c", "echo last words; exec sleep 1000000"
                 ).checked()
                 try await Sessions.reach("hello", through: second, in: cluster)
+                try await Sessions.reachByToken("hello", through: second, in: cluster)
                 try await Volumes.move(image, in: cluster)
                 try await Compose.spread(image, in: cluster)
                 try await Compose.limits(image, in: cluster)
