@@ -156,6 +156,18 @@ struct UsageTests {
         #expect(try DaemonCommand.parse(["--ipv6"]).daemonConfiguration(terminal).givesIPv6)
     }
 
+    @Test func `where the API listens is said by flag, else by variable`() throws {
+        let terminal = FakeTerminal().terminal(FakeDaemon(), .init(environment: ["HIVEMIND_LISTEN": "127.0.0.1"]))
+        func listen(_ words: String...) throws -> String? {
+            try DaemonCommand.parse(words).daemonConfiguration(terminal).listen?.description
+        }
+        #expect(try listen() == "127.0.0.1:4483")
+        #expect(try listen("--listen", ":9000") == "0.0.0.0:9000")
+        for wrong in ["4483", "localhost:4483", "127.0.0.1:0", "127.0.0.1:70000", "127.0.0.1:", "::1"] {
+            #expect(throws: CLIError.self) { try listen("--listen", wrong) }
+        }
+    }
+
     @Test func `a wrong HIVEMIND_OUTPUT is named`() async {
         let result = await hivemind("app", "ls", options: .init(environment: ["HIVEMIND_OUTPUT": "xml"]))
         #expect(result.status == 2)

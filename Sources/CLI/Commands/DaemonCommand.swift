@@ -24,6 +24,11 @@ struct DaemonCommand: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Socket of the API (default /run/hivemind/hivemind.sock).", valueName: "path"))
     var socket: String?
     @Option(
+        help: ArgumentHelp(
+            "Serve the API there too, over TLS and for tokens only (port 4483; default: in a cluster, on the node's address).",
+            valueName: "address[:port]"))
+    var listen: String?
+    @Option(
         help: ArgumentHelp("Socket of a containerd to use (default: a private one is started).", valueName: "address"))
     var containerd: String?
     @Option(help: ArgumentHelp("containerd or simulated (default containerd).", valueName: "kind"))
@@ -110,6 +115,14 @@ struct DaemonCommand: AsyncParsableCommand {
         var result = DaemonConfiguration()
         if let path = settings.path(dataDir, "data-dir") { result.dataDirectory = path }
         if let path = settings.path(socket, "socket") { result.socketPath = path }
+        if let text = settings.value(listen, "listen") {
+            guard let address = ListenAddress(text) else {
+                throw .usage(
+                    "--listen `\(text)` is no IPv4 address with a port",
+                    hint: "write it like 10.0.0.1:4483, 127.0.0.1, or :4483 for all addresses")
+            }
+            result.listen = address
+        }
         result.containerdAddress = settings.value(containerd, "containerd")
         result.peersFile = settings.path(peers, "peers")
         result.nodeName = settings.value(nodeName, "node-name")

@@ -39,7 +39,11 @@ struct TLSListener: Service {
                 await onListening(channel.localAddress?.port ?? address.port)
             },
             eventLoopGroup: eventLoopGroup, logger: quiet)
-        try await server.run()
+        do { try await server.run() } catch let error as NIOCore.IOError {
+            throw DaemonError(
+                "the API cannot listen on \(address): \(error)",
+                hint: "this machine must have the address, and nobody else the port: ss -tlnp sport = \(address.port)")
+        }
     }
 }
 

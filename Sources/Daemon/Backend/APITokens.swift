@@ -23,11 +23,12 @@ extension NodeBackend {
     }
 
     func createAPIToken(_ request: APITokenRequest) async throws -> APITokenView {
-        guard let own = membership.cluster?.api else {
+        guard let own = membership.api else {
             throw Problem(
                 .conflict, "this node does not serve the API on TCP, so that a token would be of no use",
                 hint: membership.cluster == nil
-                    ? "make it the first of a cluster: hivemind cluster init" : "use the socket, as root")
+                    ? "make it the first of a cluster: hivemind cluster init; or start the daemon with --listen ADDRESS"
+                    : "use the socket, as root")
         }
         guard let role = APIRole(rawValue: request.role ?? APIRole.viewer.rawValue) else {
             throw Problem(
@@ -54,7 +55,8 @@ extension NodeBackend {
         var generator = SystemRandomNumberGenerator()
         func bytes(_ count: Int) -> [UInt8] { (0..<count).map { _ in UInt8.random(in: 0...255, using: &generator) } }
         let (authorities, nodes) = try await state.read { (try $0.authorities(), try $0.nodes()) }
-        guard let authority = authorities.first,
+        let lone: String? = membership.loneAuthority.map { Hexadecimal.text($0.digest) }
+        guard let digest = lone ?? authorities.first?.id,
             let token = APIToken(identity: bytes(APIToken.identityBytes), secret: bytes(APIToken.secretBytes))
         else { throw Problem(.noLeader, "the cluster has no authority yet", hint: "try again in a moment") }
         let now = Clock.now()
@@ -68,7 +70,7 @@ extension NodeBackend {
             metadata: ["token": "\(row.id)", "role": "\(role.rawValue)", "expires": "\(row.expiresAt)"])
         var view = APITokenView(row)
         view.token = token.text
-        view.authorityDigest = authority.id
+        view.authorityDigest = digest
         // This node first, then some that can stand in for it.
         let others = nodes.filter { !$0.apiAddress.isEmpty && $0.liveness != .down && $0.id != identity.id }
             .sorted { $0.member < $1.member }.map(\.apiAddress)

@@ -83,6 +83,7 @@ extension NodeBackend {
 
     /// Empty until this node lets others in: a node that founds a cluster makes its authority a moment earlier.
     func authorities() async throws -> AuthorityView {
+        if let lone = membership.loneAuthority { return AuthorityView(authorities: [try lone.certificateText]) }
         guard membership.duties != nil else { return AuthorityView(authorities: []) }
         return AuthorityView(
             authorities: try await state.read { try $0.authorities() }.filter { $0.phase != .gone }.map(\.certificate))

@@ -33,7 +33,9 @@ extension NodeBackend {
                     + "hivemind cluster set --overlay-port N")
         }
         let now = Date()
-        let authority = try CertificateAuthority.make(clusterID: identity.clusterID, now: now)
+        // Whoever believed this node while it was alone goes on doing so.
+        let lone = try LoneAuthority.read(of: identity.clusterID, in: membership.dataDirectory)
+        let authority = try lone ?? CertificateAuthority.make(clusterID: identity.clusterID, now: now)
         // The key stays when there is one: logins of registries may be encrypted with it.
         let key = try ClusterFiles(dataDirectory: membership.dataDirectory).ensureClusterKey()
         let own = try CertificateRequest(name: identity.name)
@@ -66,8 +68,8 @@ extension NodeBackend {
     /// Whoever joins tries them with the other nodes.
     private func tryPorts(of joined: NodeFile.JoinedCluster) async throws {
         guard let address = IPv4Address(joined.advertise) else { return }
-        let (listeners, taken) = await NonceListener.listen(
-            address, ports: [joined.peerPort, joined.apiPort], nonce: [])
+        let ports = membership.servesAPI(of: joined) ? [joined.peerPort] : [joined.peerPort, joined.apiPort]
+        let (listeners, taken) = await NonceListener.listen(address, ports: ports, nonce: [])
         for listener in listeners { await listener.close() }
         if let first = taken.first { throw Problem(.portConflict, first.message, hint: first.hint) }
     }
@@ -186,7 +188,7 @@ extension NodeBackend {
         let ways = await Preflight(
             joining: Joining(token: token), networking: effects.networking, name: identity.name,
             address: own.flatMap { IPv4Address($0.advertise) }, peerPort: own?.peerPort ?? 0,
-            apiPort: own?.apiPort ?? 0
+            apiPort: own.flatMap { membership.servesAPI(of: $0) ? nil : $0.apiPort }
         ).run()
         return (findings + ways.findings, ways.nodes)
     }

@@ -15,6 +15,8 @@ extension NodeBackend {
             !address.isEmpty
         {
             origin = "https://\(address)"
+        } else if let address = membership.api {
+            origin = "https://\(address)"
         } else {
             throw Problem(.conflict, "this node serves no page to others", hint: "run `hivemind ui` on the node itself")
         }

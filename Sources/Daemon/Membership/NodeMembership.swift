@@ -14,6 +14,18 @@ struct NodeMembership: Sendable {
     var overlayCondition: @Sendable () -> String?
     /// Restarts the node in this process, as what was written as an `IdentityChange`.
     var restart: @Sendable () -> Void
+    /// Where the API was asked for over TLS.
+    var listen: ListenAddress?
+    /// Of a node that is alone and serves it there.
+    var loneAuthority: CertificateAuthority?
+
+    /// Where clients reach this node over TLS; nil when they do not.
+    var api: PeerAddress? { cluster?.api ?? listen?.shown }
+
+    /// Whether this daemon has the port already that the API is to have in a cluster.
+    func servesAPI(of joined: NodeFile.JoinedCluster) -> Bool {
+        listen?.covers(PeerAddress(host: joined.advertise, port: joined.apiPort)) ?? false
+    }
 }
 
 /// Whether the others have said that this node was removed.

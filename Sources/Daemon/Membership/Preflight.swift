@@ -52,7 +52,8 @@ struct Preflight: Sendable {
     /// Nil when the address is not one of this machine's: ways cannot be tried then.
     let address: IPv4Address?
     let peerPort: Int
-    let apiPort: Int
+    /// Nil when this daemon has it already, so that nothing else can answer there.
+    let apiPort: Int?
 
     private var question: PreflightQuestion {
         PreflightQuestion(name: name, program: BuildInfo.version, now: Clock.now().milliseconds)
@@ -122,7 +123,8 @@ struct Preflight: Sendable {
     private func tryWays(_ address: IPv4Address, _ known: PreflightAnswer) async -> [JoinFinding] {
         var generator = SystemRandomNumberGenerator()
         let nonce = (0..<NonceListener.nonceBytes).map { _ in UInt8.random(in: 0...255, using: &generator) }
-        let (listeners, taken) = await NonceListener.listen(address, ports: [peerPort, apiPort], nonce: nonce)
+        let ports: [Int] = apiPort.map { [peerPort, $0] } ?? [peerPort]
+        let (listeners, taken) = await NonceListener.listen(address, ports: ports, nonce: nonce)
         var findings = taken
         var question = question
         question.knock = KnockCall(

@@ -10,6 +10,8 @@ public struct DaemonConfiguration: Hashable, Sendable {
     /// State, logs, volumes and the private containerd live below it.
     public var dataDirectory: String
     public var socketPath: String
+    /// Where the API is served over TLS, beside the address that a node of a cluster has told the others.
+    public var listen: ListenAddress?
     /// Nil starts a private containerd.
     public var containerdAddress: String?
     public var runtime: RuntimeKind
@@ -107,6 +109,11 @@ extension DaemonConfiguration {
             throw DaemonError(
                 "socket path `\(socketPath)` has \(socketPath.utf8.count) bytes, a Unix socket takes 107",
                 hint: "use a shorter --socket")
+        }
+        guard listen == nil || peersFile == nil else {
+            throw DaemonError(
+                "a cluster that is a list of peers has no tokens, so nobody could use --listen",
+                hint: "leave it out, or form the cluster with `hivemind cluster init`")
         }
         if let fault = ranges(insteadOf: .standard).fault {
             throw DaemonError(fault, hint: "for example --container-subnet 10.210.0.0/16")

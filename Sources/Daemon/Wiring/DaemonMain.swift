@@ -58,6 +58,9 @@ public enum DaemonMain {
         if let address = cluster?.listen.host, IPv4Address(address) != nil {
             await HostAddresses.wait(for: address, log)
         }
+        if let address = configuration.listen?.host, !address.hasPrefix("127.") {
+            await HostAddresses.wait(for: address, log)
+        }
         return try await Services(
             configuration, cluster, identity, state, core, try await effects.value(), readers: readers, log: log
         ).run()

@@ -79,6 +79,7 @@ struct Services {
         defer { effects.runtime.useLogins { _, _ in nil } }
 
         let peers = try await connectPeers(calls, files, network, overlayFault: overlayFault)
+        let lone = try await loneAuthority()
         let (agent, publisher, release) = startCore(peers, GivenFiles(seal: seal, identities: identities))
         let acts = ActRecorder(core: core, log: log)
         let notifier = Notifier(state: state, seal: seal, log: log)
@@ -89,7 +90,7 @@ struct Services {
             dataDirectory: configuration.dataDirectory, version: Self.version, metrics: metrics, log: log)
         let backend = NodeBackend(
             state: state, core: core, effects: effects, publisher: publisher, networkRepair: networkRepair,
-            identity: identity, members: Members(cluster, peers?.transport), membership: membership(peers),
+            identity: identity, members: Members(cluster, peers?.transport), membership: membership(peers, lone),
             webObstacles: webObstacles, calls: calls, seal: seal, acts: acts, notifier: notifier,
             logTargetDesk: logTargetDesk, history: history,
             pageListener: pageListener, readers: readers, log: log)
@@ -147,7 +148,11 @@ struct Services {
         if let runtime = effects.runtime as? any LogTailing {
             services.append(LogCopying(core: core, calls: calls, runtime: runtime, copies: copies, log: log))
         }
-        services += peerServices(backend, metrics, peers)
+        if let lone { services.append(lone) }
+        if let certificates = peers?.transport.certificates ?? lone?.certificates {
+            services += tlsServers(backend, metrics, certificates)
+        }
+        services += peerServices(peers)
         try await serve(services)
         return restart.isRequested
     }
@@ -264,12 +269,22 @@ struct Services {
         return (agent, publisher, release)
     }
 
-    private func membership(_ peers: Peers?) -> NodeMembership {
+    /// Nil in a cluster, and where nobody asked for the API over TLS.
+    private func loneAuthority() async throws -> LoneAuthority? {
+        guard cluster == nil else {
+            try LoneAuthority.remove(from: configuration.dataDirectory)
+            return nil
+        }
+        guard configuration.listen != nil else { return nil }
+        return try await LoneAuthority(identity, dataDirectory: configuration.dataDirectory, log: log)
+    }
+
+    private func membership(_ peers: Peers?, _ lone: LoneAuthority?) -> NodeMembership {
         NodeMembership(
             dataDirectory: configuration.dataDirectory, cluster: cluster, duties: peers?.duties,
             isRemoved: { [removal] in removal.isKnown },
             overlayCondition: { [follower = peers?.follower] in follower?.condition },
-            restart: { [restart] in restart.request() })
+            restart: { [restart] in restart.request() }, listen: configuration.listen, loneAuthority: lone?.authority)
     }
 
     private func bootstrap(_ addresses: AddressPlan) -> Bootstrap {
@@ -315,16 +330,20 @@ struct Services {
         ]
     }
 
-    private func peerServices(_ backend: NodeBackend, _ metrics: APIMetrics, _ peers: Peers?) -> [any Service] {
+    private func tlsServers(
+        _ backend: NodeBackend, _ metrics: APIMetrics, _ certificates: PeerCertificates
+    ) -> [any Service] {
+        ListenAddress.all(asked: configuration.listen, advertised: cluster?.api).map { address -> any Service in
+            TLSListener(
+                address: address, dataDirectory: configuration.dataDirectory, backend: backend,
+                certificates: certificates, eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: log,
+                version: Self.version, limits: RequestLimits(), metrics: metrics)
+        }
+    }
+
+    private func peerServices(_ peers: Peers?) -> [any Service] {
         guard let cluster, let peers else { return [] }
         var services: [any Service] = []
-        if let address = cluster.api {
-            services.append(
-                TLSListener(
-                    address: address, dataDirectory: configuration.dataDirectory, backend: backend,
-                    certificates: peers.transport.certificates, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
-                    logger: log, version: Self.version, limits: RequestLimits(), metrics: metrics))
-        }
         if let duties = peers.duties { services.append(duties) }
         if let follower = peers.follower { services.append(follower) }
         if !cluster.isFixed {

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import FoundationEssentials
+internal import Logging
+internal import Model
+internal import ServiceLifecycle
+
+/// Vouches for a node that is alone and serves the API over TLS, and renews its certificate.
+///
+/// It lies in `listen/` of the data directory. `cluster init` makes it the cluster's authority, so that clients go on believing the node.
+struct LoneAuthority: Service {
+    private static let interval = Duration.seconds(3_600)
+    private static let renewalSeconds = TimeInterval(CertificateAuthority.nodeDays / 2) * 86_400
+
+    let authority: CertificateAuthority
+    let certificates: PeerCertificates
+    private let subject: CertificateAuthority.Subject
+    private let files: ClusterFiles
+    private let log: Logger
+
+    /// Makes the authority when there is none; the node's certificate is new at each start.
+    init(_ identity: NodeIdentity, dataDirectory: String, log: Logger) async throws {
+        let files = Self.place(in: dataDirectory)
+        let subject = CertificateAuthority.Subject(
+            name: identity.name, node: identity.id.raw, clusterID: identity.clusterID)
+        let known = try Self.read(of: identity.clusterID, in: dataDirectory)
+        let authority = try known ?? CertificateAuthority.make(clusterID: identity.clusterID, now: Date())
+        try Self.issue(by: authority, to: subject, in: files)
+        if known == nil {
+            // The certificate last: with it both are whole.
+            let path = Self.path(of: identity.clusterID, in: dataDirectory)
+            try DurableFile.write(Data(try authority.keyText.utf8), to: "\(path).key")
+            try DurableFile.write(Data(try authority.certificateText.utf8), to: "\(path).pem")
+        }
+        let certificates = try await PeerCertificates.load(files.certificates, name: identity.name)
+        self.authority = authority
+        self.certificates = certificates
+        self.subject = subject
+        self.files = files
+        self.log = log
+    }
+
+    /// - Returns: nil when the node has never served the API by itself.
+    static func read(of clusterID: String, in dataDirectory: String) throws(DaemonError) -> CertificateAuthority? {
+        let stem = path(of: clusterID, in: dataDirectory)
+        guard let pem = FileManager.default.contents(atPath: "\(stem).pem") else { return nil }
+        let key = FileManager.default.contents(atPath: "\(stem).key") ?? Data()
+        do throws(DaemonError) {
+            return try CertificateAuthority(
+                certificate: String(decoding: pem, as: UTF8.self), key: String(decoding: key, as: UTF8.self))
+        } catch {
+            throw DaemonError(
+                "`\(stem).pem` and its key cannot be used: \(error.message)",
+                hint: "delete both for a new authority; clients then need its digest")
+        }
+    }
+
+    /// For a node of a cluster: there the key of an authority is kept sealed.
+    static func remove(from dataDirectory: String) throws {
+        let directory = place(in: dataDirectory).directory
+        if FileManager.default.fileExists(atPath: directory) { try FileManager.default.removeItem(atPath: directory) }
+    }
+
+    func run() async throws {
+        await cancelWhenGracefulShutdown {
+            while true {
+                do { try await Task.sleep(for: Self.interval) } catch { return }
+                guard certificates.current.expiry < Date() + Self.renewalSeconds else { continue }
+                do {
+                    try Self.issue(by: authority, to: subject, in: files)
+                    try await certificates.reload()
+                } catch { log.warning("the certificate of the API is not renewed", metadata: ["error": "\(error)"]) }
+            }
+        }
+    }
+
+    private static func place(in dataDirectory: String) -> ClusterFiles {
+        ClusterFiles(directory: "\(dataDirectory)/listen")
+    }
+
+    /// Without the ending.
+    private static func path(of clusterID: String, in dataDirectory: String) -> String {
+        "\(place(in: dataDirectory).directory)/authority-\(clusterID)"
+    }
+
+    private static func issue(
+        by authority: CertificateAuthority, to subject: CertificateAuthority.Subject, in files: ClusterFiles
+    ) throws {
+        let own = try CertificateRequest(name: subject.name)
+        let certificate = try authority.issue(own.request, to: subject, now: Date())
+        try files.write(
+            certificate: try CertificateAuthority.text(of: certificate), key: try own.keyText,
+            authorities: [try authority.certificateText])
+    }
+}

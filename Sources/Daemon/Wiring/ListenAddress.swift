@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Model
+
+/// Where the API is asked for over TLS: `10.0.0.1:4483`, `10.0.0.1` for the standard port, `:4483` for all addresses.
+public struct ListenAddress: Hashable, Sendable, CustomStringConvertible {
+    private static let everywhere = "0.0.0.0"
+
+    /// IPv4.
+    let host: String
+    /// In 1...65535.
+    let port: Int
+
+    /// Nil when the text is none of these.
+    public init?(_ text: String) {
+        let parts: [String] = text.split(separator: ":", omittingEmptySubsequences: false).map { String($0) }
+        guard !text.isEmpty, parts.count <= 2,
+            let address = IPv4Address(parts[0].isEmpty ? Self.everywhere : parts[0]),
+            let number = parts.count == 2 ? UInt16(parts[1]) : StandardPorts.api, number > 0
+        else { return nil }
+        host = address.description
+        port = Int(number)
+    }
+
+    public var description: String { "\(host):\(port)" }
+
+    var bound: PeerAddress { PeerAddress(host: host, port: port) }
+    /// What clients are told.
+    var shown: PeerAddress { PeerAddress(host: host == Self.everywhere ? HostAddresses.primary() : host, port: port) }
+
+    /// Whether who connects there comes here.
+    func covers(_ address: PeerAddress) -> Bool {
+        address.port == port && (host == Self.everywhere || host == address.host)
+    }
+
+    /// Other nodes come to the address that a node has told them, whatever is asked for beside it.
+    /// - Parameter advertised: nil for a node that is alone.
+    static func all(asked: ListenAddress?, advertised: PeerAddress?) -> [PeerAddress] {
+        guard let asked else { return advertised.map { [$0] } ?? [] }
+        guard let advertised, !asked.covers(advertised) else { return [asked.bound] }
+        return [advertised, asked.bound]
+    }
+}
