@@ -25,6 +25,8 @@ struct JobRequests {
     private(set) var count = 0
     /// When each schedule comes due.
     private var due: [String: Date] = [:]
+    /// The jobs that were seen of each schedule, and whether they have completed: later ones have them forgotten.
+    private var fired: [String: [String: Bool]] = [:]
 
     init(_ cluster: TestCluster) { self.cluster = cluster }
 
@@ -73,12 +75,22 @@ struct JobRequests {
             #expect(ids.count == Self.perRound, "two requests made one job")
             try await eventually("the jobs of round \(round) have completed", within: .seconds(300)) {
                 () async throws -> Bool in
-                let jobs = try await cluster.members[0].api("GET", "/v1/jobs?name=round-\(round)").json().items
+                let jobs = try await list("/v1/jobs?name=round-\(round)")
                 #expect(jobs.allSatisfy { ids.contains($0["id"].string ?? "") }, "there are more than were asked for")
                 return jobs.count == ids.count && jobs.allSatisfy { $0["state"].string == "completed" }
             }
         }
         made = [:]
+        guard !due.isEmpty else { return }
+        note(try await eventually("jobs are listed") { () async throws -> [JSONValue]? in try await list("/v1/jobs") })
+    }
+
+    /// From a member that runs, as current as the leader has them.
+    private func list(_ path: String) async throws -> [JSONValue] {
+        guard let member = cluster.members.first(where: \.isRunning) else { throw TestFailure("no member runs") }
+        let reply = try await member.api("GET", "\(path)\(path.contains("?") ? "&" : "?")consistency=linearizable")
+        guard reply.status == 200 else { throw TestFailure("\(reply)") }
+        return try reply.json().items
     }
 
     // MARK: Schedules
@@ -94,26 +106,39 @@ struct JobRequests {
             let name = "due-\(number)"
             due[name] = time
             try await eventually("schedule \(number) is taken") {
-                try await send("PUT", "/v1/crons/\(name)", body, number, key: name)?.status == 201
+                () async throws -> Bool in
+                // It is there already when the first answer was lost.
+                let status = try await send("PUT", "/v1/crons/\(name)", body, number, key: name)?.status
+                return status == 201 || status == 200
             }
         }
     }
 
-    /// Each has come due once, at its time, and what it began has completed.
-    func judgeSchedules() async throws {
-        guard let last = due.values.max() else { return }
-        let patience = max(0, last.timeIntervalSinceNow) + 120
-        try await eventually("all schedules have come due", within: .seconds(patience)) { () async throws -> Bool in
-            let jobs = try await cluster.members[0].api("GET", "/v1/jobs").json().items.filter {
-                $0["cron"].string != nil
-            }
-            for job in jobs {
-                let at = try Date(
-                    job["scheduled_at"].string ?? "", strategy: .iso8601.time(includingFractionalSeconds: true))
-                #expect(due[job["cron"].string ?? ""] == at, "\(job)")
-            }
-            #expect(Set(jobs.map { $0["cron"].string }).count == jobs.count, "a schedule came due twice")
-            return jobs.count == due.count && jobs.allSatisfy { $0["state"].string == "completed" }
+    private mutating func note(_ jobs: [JSONValue]) {
+        for job in jobs {
+            guard let name = job["cron"].string else { continue }
+            let at = try? Date(
+                job["scheduled_at"].string ?? "", strategy: Date.ISO8601FormatStyle(includingFractionalSeconds: true))
+            let wanted = due[name]
+            #expect(at != nil && at == wanted, "\(job)")
+            fired[name, default: [:]][job["id"].string ?? ""] = job["state"].string == "completed"
         }
+    }
+
+    /// Each has come due once, at its time, and what it began has completed.
+    mutating func judgeSchedules() async throws {
+        guard let last = due.values.max() else { return }
+        let patience = max(0, last.timeIntervalSinceNow) + 300
+        var seen = self
+        try await eventually("all schedules have come due", within: .seconds(patience), every: .seconds(2)) {
+            () async throws -> Bool in
+            let jobs = try await seen.list("/v1/jobs")
+            seen.note(jobs)
+            return seen.fired.count == seen.due.count && seen.fired.values.allSatisfy { !$0.values.contains(false) }
+        }
+        fired = seen.fired
+        let twice = fired.filter { $0.value.count > 1 }
+        #expect(twice.isEmpty, "schedules came due twice")
+        print("\(fired.count) schedules, each once")
     }
 }
