@@ -119,6 +119,8 @@ struct ModelVerbTests {
         model.volumes[0].volume = "model-m-1"
         model.files = [WeightsFile(path: "$(x).gguf", sizeBytes: 1, digest: nil)]
         #expect(ModelText.serve(model) == "model init --weights 'm-{replica}' --runtime vllm > chat.yaml")
+        model.files = [WeightsFile(path: "onnx/model.onnx", sizeBytes: 1, digest: nil)]
+        #expect(ModelText.serve(model) == "model init --weights 'm-{replica}' --runtime custom > chat.yaml")
     }
 
     @Test func `what a silent hub said before is shown with its age, and asked for anew`() async {

@@ -63,6 +63,11 @@ enum ModelText {
             path.hasSuffix(".gguf") && !path.contains("mmproj") && !path.hasPrefix("-")
                 && path.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_./".contains($0)) }
         }
-        return "model init --weights \(weights) \(file.map { "--file \($0)" } ?? "--runtime vllm") > chat.yaml"
+        // No runtime that we know reads ONNX.
+        let paths = view.files?.map(\.path) ?? []
+        let hasONNX = paths.contains { $0.hasSuffix(".onnx") }
+        let hasOthers = paths.contains { $0.hasSuffix(".safetensors") || $0.hasSuffix(".bin") }
+        let runtime = hasONNX && !hasOthers ? ServedModelRuntime.custom : "vllm"
+        return "model init --weights \(weights) \(file.map { "--file \($0)" } ?? "--runtime \(runtime)") > chat.yaml"
     }
 }
