@@ -83,7 +83,6 @@ struct Hivemind: AsyncParsableCommand {
                 await Terminal.$current.withValue(terminal) { await execute(words) }
             }
         case .text(let text): Terminal.current.print(text)
-        case .nothing(let why): Terminal.current.note(why)
         case .refused(let error): return report(error, Terminal.current)
         }
         return ExitStatus.ok.rawValue

@@ -34,8 +34,6 @@ enum ManagerName {
         case command([String])
         /// Printed, and done.
         case text(String)
-        /// There is nothing to do, and why.
-        case nothing(String)
         /// There is no such thing here.
         case refused(CLIError)
     }
@@ -130,9 +128,6 @@ enum ManagerName {
     }
 
     private static func command(_ words: [String], _ options: [String]) -> Reading {
-        if words.starts(with: ["job", "logs"]), let id = words.first(where: { InstallationJob.model(of: $0) != nil }) {
-            return .nothing("an installation prints nothing; how far it is says `\(program) jobs get \(id)`")
-        }
         guard !options.isEmpty else { return .command(words) }
         guard let count = UsageError.verbWords(words, root: Hivemind.self) else { return .command(options + words) }
         return .command(Array(words.prefix(count)) + options + Array(words.dropFirst(count)))

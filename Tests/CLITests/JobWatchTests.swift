@@ -89,6 +89,22 @@ import Testing
         #expect(none.requests.count { $0.method == "POST" } == 1)
     }
 
+    @Test func `results are printed for scripts, which fail when one is missing or cut`() async {
+        func printed(copies: Int, _ items: String...) async -> RunResult {
+            let list = items.joined(separator: ",")
+            let body = #"{"job":"work-5","state":"completed","copies":\#(copies),"items":[\#(list)],"notices":[]}"#
+            let daemon = FakeDaemon().on("GET /v1/jobs/work/results", APIReply(status: 200, body: Array(body.utf8)))
+            return await hivemind("job", "result", "work", daemon: daemon)
+        }
+        let first = #"{"copy":1,"result":"a b","truncated":false}"#
+        let one = await printed(copies: 1, first)
+        #expect(one.status == 0 && one.out == "a b\n", "\(one)")
+        let part = await printed(copies: 2, first, #"{"copy":2,"exit_code":3,"truncated":false}"#)
+        #expect(part.status == 1 && part.out == "1\ta b\n" && part.err.contains("1 of its 2 copies"), "\(part)")
+        let cut = await printed(copies: 1, #"{"copy":1,"result":"a","truncated":true}"#)
+        #expect(cut.status == 1 && cut.err.contains("was cut"), "\(cut)")
+    }
+
     @Test func `a daemon that stays away ends it after a minute`() async throws {
         let result = await hivemind("job", "wait", "work-5", daemon: daemon())
         #expect(result.status == Self.absence.exit.rawValue, "\(result)")

@@ -115,7 +115,7 @@ import Testing
         let running = JobView(installing: Self.model(.fetching), index: 9)
         let done = JobView(installing: Self.model(.ready), index: 9)
         let daemon = FakeDaemon()
-        daemon.on("GET /jobs", .ok(ItemList(items: [running], index: 9)))
+        daemon.on("GET /jobs?installations=true", .ok(ItemList(items: [running], index: 9)))
         daemon.on("GET /jobs/m.install", .ok(running))
         daemon.on("GET /jobs/m.install?consistency=local", .ok(running), .ok(done))
         daemon.on("POST /jobs/m.install/cancel", .ok(running))
@@ -126,9 +126,9 @@ import Testing
         let watched = await mllm("jobs get m.install --watch", daemon)
         #expect(watched.status == 0 && watched.err.contains("`m.install` has completed"), "\(watched)")
         #expect(await mllm("jobs cancel m.install", daemon).status == 0)
-        let asked = daemon.log.count
+        daemon.on("GET /v1/weights/m", .ok(Self.model(.fetching)))
         let logs = await mllm("jobs logs m.install", daemon)
-        #expect(logs.status == 0 && logs.err.contains("mllm jobs get m.install") && daemon.log.count == asked)
+        #expect(logs.status == 0 && logs.out.hasPrefix("model-m on alpha: fetching"), "\(logs)")
     }
 
     @Test func `an installation says which job it is`() async throws {

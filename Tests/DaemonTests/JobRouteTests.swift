@@ -29,7 +29,8 @@ import struct Store.Act
             for (method, path, status) in [
                 ("GET", "/v1/jobs?name=load", 200), ("GET", "/v1/jobs/none", 404),
                 ("GET", "/v1/jobs?state=lost", 400), ("GET", "/v1/jobs?limit=0", 400),
-                ("POST", "/v1/jobs/load/cancel", 200),
+                ("POST", "/v1/jobs/load/cancel", 200), ("GET", "/v1/jobs/load/results", 200),
+                ("GET", "/v1/jobs/none/results", 404),
                 ("POST", "/v1/jobs/load/retry", 201), ("DELETE", "/v1/jobs/load", 204),
             ] {
                 #expect(try await server.request(method, path).status == status, "\(path)")
@@ -44,6 +45,67 @@ import struct Store.Act
                 #"{"name":"a","spec":{"service":{"name":"","image":"a"},"retries":101}}"#, "{}",
             ] {
                 #expect([400, 422].contains(try await post(body).status), "\(body)")
+            }
+        }
+    }
+
+    @Test func `a retry and a trigger change the parameters they name, and keep the others`() async throws {
+        try await withServer { server async throws in
+            let service =
+                #"{"name":"","image":"work:1","environment":{"A":"1","B":"2"},"labels":{"hivemind.parameters":"A B"}}"#
+            let spec = #""spec":{"service":\#(service)}"#
+            _ = try await server.request("POST", "/v1/jobs", body: #"{"name":"load",\#(spec)}"#)
+            _ = try await server.request("PUT", "/v1/crons/night", body: #"{"schedule":"0 3 * * *",\#(spec)}"#)
+            for path in ["/v1/jobs/load/retry", "/jobs/load/retry", "/v1/crons/night/trigger"] {
+                let answer = try await server.request("POST", path, body: #"{"parameters":{"B":"3","new_one":""}}"#)
+                let made = try answer.json(JobView.self).spec.service
+                #expect(made.environment == ["A": "1", "B": "3", "new_one": ""], "\(path)")
+                #expect(made.labels == ["hivemind.parameters": "A B new_one"], "\(path)")
+                for body in [#"{"parameters":{"a b":"1"}}"#, #"{"parameters":{"A":1}}"#] {
+                    let status = try await server.request("POST", path, body: body).status
+                    #expect([400, 422].contains(status), "\(path) \(body)")
+                }
+            }
+        }
+    }
+
+    @Test func `the last result of a copy's last try counts, and a long one is cut between characters`() {
+        let at = Timestamp(milliseconds: 0)
+        func line(_ task: String, _ text: String) -> AppLogLine {
+            AppLogLine(task: TaskID(task), service: "work", at: at, stream: .stdout, text: text)
+        }
+        let copies: [JobResults.Copy] = (1...3).map { JobResults.Copy(copy: $0, task: "t\($0)") }
+        var results = JobResults(job: "work-5", state: .completed, copies: 3, items: copies)
+        let long = "a" + String(repeating: "é", count: JobResults.bytesMax)
+        results.take([
+            line("t1", "::result first"), line("t1", "::result  last"), line("t1", "::results no"),
+            line("t2", "::result \(long)"), line("earlier", "::result no"), AppLogLine(notice: "b is silent", at: at),
+        ])
+        let wanted: [String?] = [" last", String(long.prefix(JobResults.bytesMax / 2)), nil]
+        #expect(results.items.map(\.result) == wanted)
+        #expect(results.items.map(\.truncated) == [false, true, false])
+        #expect(results.notices == ["b is silent"])
+    }
+
+    @Test func `the installation of a model is a job, and is listed for those who ask`() async throws {
+        try await withServer { server async throws in
+            _ = try await server.request("POST", "/v1/jobs", body: #"{"name":"load",\#(Self.work)}"#)
+            for (query, ids) in [
+                ("", ["load-8", "m.install"]), ("&state=running", ["m.install"]), ("&name=load", ["load-8"]),
+                ("&name=m.install", ["m.install"]),
+            ] {
+                let answer = try await server.request("GET", "/v1/jobs?installations=true\(query)")
+                let found = try answer.json(ItemList<JobView>.self).items.map(\.id).sorted()
+                #expect(found == ids, "\(query)")
+            }
+            let job = try await server.request("GET", "/v1/jobs/m.install").json(JobView.self)
+            #expect(job.state == .running && job.spec.service.command == ["hivemind", "model", "install", "a/m"])
+            for (method, path, status) in [
+                ("POST", "m.install/cancel", 200), ("POST", "there.install/cancel", 409), ("DELETE", "m.install", 409),
+                ("POST", "m.install/retry", 202), ("POST", "m.install/retry?dry_run=true", 400),
+                ("GET", "m.install/results", 404),
+            ] {
+                #expect(try await server.request(method, "/v1/jobs/\(path)").status == status, "\(path)")
             }
         }
     }

@@ -41,8 +41,17 @@ extension BlackBox {
                 let all = ["all", "--replicas", "3", "--parallel", "2", "--retries", "1", "--retry-pause", "100ms"]
                 let copies = try await run(
                     all + ["--volume", "data:/data", "-o", "json"],
-                    "echo $HIVEMIND_REPLICA >>/data/all; [ $HIVEMIND_REPLICA != 2 ] || [ $(grep -c 2 /data/all) = 2 ]")
+                    "echo $HIVEMIND_REPLICA >>/data/all; echo ::result $(grep -c $HIVEMIND_REPLICA /data/all); "
+                        + "[ $HIVEMIND_REPLICA != 2 ] || [ $(grep -c 2 /data/all) = 2 ]")
                 #expect(copies.status == 0 && copies.stdout.contains(#""completed": 3"#), "\(copies)")
+                #expect(try await daemon.cli("job", "result", "all").checked().stdout == "1\t1\n2\t2\n3\t1\n")
+
+                try await run(["sum", "--param", "A=1", "--param", "B=2"], "echo ::result $((A + B))").checked()
+                #expect(try await daemon.cli("job", "result", "sum").checked().stdout == "3\n")
+                try await daemon.cli("job", "retry", "sum", "--param", "B=40").checked()
+                let sum = try await daemon.cli("job", "info", "sum").checked().lines
+                #expect(sum.contains { $0.hasPrefix("parameters:") && $0.hasSuffix(" A=1 B=40") }, "\(sum)")
+                #expect(sum.contains { $0.hasPrefix("result:") && $0.hasSuffix(" 41") }, "\(sum)")
 
                 let long = try await run(["long", "--no-wait", "--stop-timeout", "1s"], "sleep 1000").checked().lines[0]
                 try await daemon.cli("job", "cancel", long).checked()

@@ -33,6 +33,7 @@ enum CronText {
         block.add("overlap", cron.overlap.rawValue)
         block.add("image", cron.spec.service.image)
         block.add("command", cron.spec.service.command?.joined(separator: " "))
+        block.add("parameters", ParameterOption.text(of: cron.spec.service))
         return block
     }
 }

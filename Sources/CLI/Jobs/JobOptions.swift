@@ -22,6 +22,7 @@ struct JobOptions: ParsableArguments {
         help: ArgumentHelp("A file in the container whose last line says how far it is: `42 words`.", valueName: "path")
     )
     var progressFile: String?
+    @OptionGroup var parameters: ParameterOption
 
     func spec(_ service: ServiceSpec, after: [String] = []) throws -> JobSpec {
         var spec = JobSpec(
@@ -31,6 +32,7 @@ struct JobOptions: ParsableArguments {
             spec.retryPauseMilliseconds = try DurationParser.milliseconds(retryPause, flag: "--retry-pause")
         }
         spec.deadlineMilliseconds = try deadline.map { try DurationParser.milliseconds($0, flag: "--deadline") }
+        try parameters.add(to: &spec.service, Terminal.current)
         return spec
     }
 }

@@ -3,6 +3,9 @@ internal import Model
 
 /// Jobs as a person reads them.
 enum JobText {
+    /// `job result` has all.
+    private static let resultsMax = 20
+
     static func table(_ jobs: [JobView], now: Timestamp) -> Table {
         var table = Table(["ID", .wide("NAMESPACE"), "STATE", "AGE", "TOOK", "EXIT", "COPIES", "REASON"])
         table.columns[1].isWide = !AppText.spansNamespaces(jobs.map(\.namespace))
@@ -21,7 +24,7 @@ enum JobText {
         job.startedAt.map { Format.duration(seconds: max(0, ((job.endedAt ?? now) - $0) / 1000)) }
     }
 
-    static func block(_ job: JobView, now: Timestamp) -> Block {
+    static func block(_ job: JobView, results: ResultsOfJob?, now: Timestamp) -> Block {
         var block = Block()
         block.add("job", job.id)
         block.add("namespace", job.namespace)
@@ -32,12 +35,24 @@ enum JobText {
         block.add("exit code", job.exitCode.map { String($0) })
         block.add("image", job.spec.service.image)
         block.add("command", job.spec.service.command?.joined(separator: " "))
+        block.add("parameters", ParameterOption.text(of: job.spec.service))
         block.add("copies", copies(job.copies))
         block.add("schedule", job.cron)
         block.add("due", job.scheduledAt?.description)
         block.add("created", job.createdAt.description)
         block.add("took", took(job, now: now))
         block.add("follows", job.spec.after?.joined(separator: ", "))
+        guard let results else { return block }
+        let said = results.items.filter { $0.result != nil }
+        if job.copies.total == 1 {
+            block.add("result", said.first?.result)
+        } else {
+            var table = Table(["COPY", "EXIT", "RESULT"])
+            table.rows = said.prefix(resultsMax).map { item -> [Cell] in
+                [Cell(item.copy), Cell(item.exitCode.map { String($0) }), Cell(item.result)]
+            }
+            block.add(said.count > resultsMax ? "results, \(resultsMax) of \(said.count)" : "results", table)
+        }
         return block
     }
 

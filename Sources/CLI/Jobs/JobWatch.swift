@@ -95,9 +95,13 @@ struct JobWatch: Sendable {
     }
 
     /// Begins a job for each name, all before the first is followed.
-    /// - Parameter path: of the API, which makes the job of a name.
-    func begin(_ names: [String], isWaiting: Bool, at path: (String) -> String) async throws {
-        let begun = try await EachOf.tried(names) { name in try await client.beginJob(path(name), output.terminal) }
+    /// - Parameters:
+    ///   - body: of each request.
+    ///   - path: of the API, which makes the job of a name.
+    func begin(_ names: [String], isWaiting: Bool, body: APIRequest.Body, at path: (String) -> String) async throws {
+        let begun = try await EachOf.tried(names) { name in
+            try await client.beginJob(path(name), body: body, output.terminal)
+        }
         try await EachOf.judge(names) { name in
             guard let made = try begun[name]?.get() else { return }
             if isWaiting { return try finish(try await follow(made.value.id, within: nil)) }

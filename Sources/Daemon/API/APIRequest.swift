@@ -240,6 +240,8 @@ extension APIRequest {
 // MARK: Body
 
 extension APIRequest {
+    var hasBody: Bool { body.readableBytes > 0 }
+
     /// - Throws: `badRequest` naming the field and what is wrong with it.
     func json<Value: Decodable>(_ type: Value.Type) throws(Problem) -> Value {
         try decoded(type)

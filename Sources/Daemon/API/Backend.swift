@@ -285,14 +285,15 @@ protocol Backend: Sendable {
     func progressedJobs(since known: [ObjectKey: JobProgress], namespace: String?) async throws -> [JobView]
     func runJob(_ request: JobRequest, namespace: String, idempotencyKey: String?) async throws -> Written<JobView>
     func cancelJob(_ key: ObjectKey) async throws -> Written<JobView>
-    /// Another job with the same spec.
-    func retryJob(_ key: ObjectKey, idempotencyKey: String?) async throws -> Written<JobView>
+    /// Another job with the same spec, but for `change`.
+    func retryJob(_ key: ObjectKey, idempotencyKey: String?, change: JobSpecChange) async throws -> Written<JobView>
+    func results(ofJob key: ObjectKey) async throws -> JobResults
     func removeJob(_ key: ObjectKey) async throws -> UInt64
     func crons(namespace: String?) async throws -> ItemList<CronView>
     func cron(_ key: ObjectKey) async throws -> CronView
     func putCron(_ key: ObjectKey, _ request: CronRequest) async throws -> Written<CronView>
     func pauseCron(_ key: ObjectKey, _ paused: Bool) async throws -> Written<CronView>
-    func triggerCron(_ key: ObjectKey, idempotencyKey: String?) async throws -> Written<JobView>
+    func triggerCron(_ key: ObjectKey, idempotencyKey: String?, change: JobSpecChange) async throws -> Written<JobView>
     func deleteCron(_ key: ObjectKey) async throws -> UInt64
 
     // What happened

@@ -8,7 +8,9 @@ enum JobRoutes {
 
     static let all: [Route] = [
         Route(.get, "/v1/jobs", reads: .local) { request in
-            let name = request.query["name"]
+            let wantsInstallations = try request.flag("installations")
+            let model = wantsInstallations ? request.query["name"].flatMap { InstallationJob.model(of: $0) } : nil
+            let name = model ?? request.query["name"]
             if let name { try Validation.name(name, kind: "job") }
             let state = try request.query["state"].map { text throws(Problem) in
                 guard let state = JobState(rawValue: text) else {
@@ -23,8 +25,17 @@ enum JobRoutes {
                 }
                 return limit
             }
-            let list = try await request.backend.jobs(
+            var list = try await request.backend.jobs(
                 namespace: try request.namespaceFilter(), name: name, state: state, limit: limit ?? limitMax)
+            if wantsInstallations {
+                var all: [JobView] = model == nil ? list.items : []
+                for one in try await Installations(request).models(name: name) {
+                    let job = Installations.job(one, index: list.index)
+                    guard state == nil || job.state == state else { continue }
+                    all.insert(job, at: all.firstIndex { $0.createdAt < job.createdAt } ?? all.endIndex)
+                }
+                list.items = Array(all.prefix(limit ?? limitMax))
+            }
             return try .json(list, index: list.index)
         },
         Route(.post, "/v1/jobs", body: .json) { request in
@@ -37,21 +48,49 @@ enum JobRoutes {
                 try await request.backend.runJob(body, namespace: namespace, idempotencyKey: request.idempotencyKey))
         },
         Route(.get, "/v1/jobs/{name}", reads: .linearizable) { request in
-            let key = try request.key("job")
             let index = await request.backend.appliedIndex()
-            let job = try await request.backend.job(key)
+            if let model = try Installations(request).named() {
+                return try .json(
+                    Installations.job(try await request.backend.weights(model), index: index), index: index)
+            }
+            let job = try await request.backend.job(try request.key("job"))
             return try .json(job, index: index, version: job.version)
         },
+        Route(.get, "/v1/jobs/{name}/results", reads: .linearizable) { request in
+            if let model = try Installations(request).named() {
+                throw Problem(
+                    .notFound, "an installation has no results but its files", hint: "hivemind model info \(model.name)"
+                )
+            }
+            let index = await request.backend.appliedIndex()
+            return try .json(try await request.backend.results(ofJob: try request.key("job")), index: index)
+        },
         Route(.delete, "/v1/jobs/{name}") { request in
-            APIReply(.noContent, index: try await request.backend.removeJob(try request.key("job")))
+            if let model = try Installations(request).named() {
+                throw Problem(
+                    .conflict, "an installation is listed as long as its model is there",
+                    hint: "hivemind model rm \(model.name)")
+            }
+            return APIReply(.noContent, index: try await request.backend.removeJob(try request.key("job")))
         },
         Route(.post, "/v1/jobs/{name}/cancel") { request in
+            if let model = try Installations(request).named() {
+                let ended = try await Installations(request).cancel(model)
+                return try .json(Installations.own(ended.job, ended.model), index: ended.index)
+            }
             let written = try await request.backend.cancelJob(try request.key("job"))
             return try .json(written.value, index: written.index, version: written.value.version)
         },
-        Route(.post, "/v1/jobs/{name}/retry") { request in
-            try created(
-                try await request.backend.retryJob(try request.key("job"), idempotencyKey: request.idempotencyKey))
+        Route(.post, "/v1/jobs/{name}/retry", body: .json) { request in
+            if let model = try Installations(request).named() {
+                let written = try await Installations(request).retry(model)
+                return try .json(
+                    Installations.job(written.value, index: written.index), .accepted, index: written.index)
+            }
+            return try created(
+                try await request.backend.retryJob(
+                    try request.key("job"), idempotencyKey: request.idempotencyKey,
+                    change: try JobParameters.change(askedBy: request)))
         },
 
         Route(.get, "/v1/crons", reads: .local) { request in
@@ -82,10 +121,11 @@ enum JobRoutes {
         },
         Route(.post, "/v1/crons/{name}/pause") { try await pause($0, true) },
         Route(.post, "/v1/crons/{name}/resume") { try await pause($0, false) },
-        Route(.post, "/v1/crons/{name}/trigger") { request in
+        Route(.post, "/v1/crons/{name}/trigger", body: .json) { request in
             try created(
                 try await request.backend.triggerCron(
-                    try request.key("schedule"), idempotencyKey: request.idempotencyKey))
+                    try request.key("schedule"), idempotencyKey: request.idempotencyKey,
+                    change: try JobParameters.change(askedBy: request)))
         },
     ]
 

@@ -25,7 +25,7 @@ enum ManagerJobRoutes {
         Route(.get, "/jobs/{name}", reads: .linearizable) { request in
             let index = await request.backend.appliedIndex()
             let found: Found
-            if let model = try installed(request) {
+            if let model = try Installations(request).named() {
                 found = Found(try await request.backend.weights(model), index: index)
             } else {
                 found = Found(try await request.backend.job(try request.key("job")))
@@ -33,26 +33,21 @@ enum ManagerJobRoutes {
             return ManagerRoutes.answer(try ManagerRoutes.joined(found.job, found.theirs.rest), index: index)
         }.meaning(.get, "/v1/jobs/{name}"),
         Route(.post, "/jobs/{name}/cancel") { request in
-            guard let model = try installed(request) else {
+            guard let model = try Installations(request).named() else {
                 let written = try await request.backend.cancelJob(try request.key("job"))
                 return try changed(Found(written.value), "cancelled", .ok, index: written.index)
             }
-            let view = try await request.backend.weights(model)
-            let index = try await request.backend.removeWeights(model, unfinished: true)
-            var job = JobView(installing: view, index: index)
-            (job.state, job.progress, job.progressText) = (.cancelled, nil, nil)
-            job.reason = Reason(.stopped, "it was cancelled")
-            return try changed(Found(job: job, model: view), "cancelled", .ok, index: index)
+            let ended = try await Installations(request).cancel(model)
+            return try changed(Found(job: ended.job, model: ended.model), "cancelled", .ok, index: ended.index)
         }.meaning(.post, "/v1/jobs/{name}/cancel"),
-        Route(.post, "/jobs/{name}/retry") { request in
-            guard let model = try installed(request) else {
+        Route(.post, "/jobs/{name}/retry", body: .json) { request in
+            guard let model = try Installations(request).named() else {
                 let written = try await request.backend.retryJob(
-                    try request.key("job"), idempotencyKey: request.idempotencyKey)
+                    try request.key("job"), idempotencyKey: request.idempotencyKey,
+                    change: try JobParameters.change(askedBy: request))
                 return try changed(Found(written.value), "queued", .created, index: written.index)
             }
-            let again = ManagerInstallRequest.again(try await request.backend.weights(model))
-            try WeightsRoutes.judge(request.caller, hub: again.endpoint)
-            let written = try await request.backend.installWeights(again, namespace: model.namespace)
+            let written = try await Installations(request).retry(model)
             return try changed(Found(written.value, index: written.index), "queued", .accepted, index: written.index)
         }.meaning(.post, "/v1/jobs/{name}/retry"),
     ]
@@ -77,13 +72,6 @@ enum ManagerJobRoutes {
         }
     }
 
-    /// The model that the job of the path installs; nil for any other job.
-    private static func installed(_ request: APIRequest) throws(Problem) -> ObjectKey? {
-        guard let name = InstallationJob.model(of: request.name) else { return nil }
-        try Validation.name(name, kind: "model")
-        return ObjectKey(namespace: try request.namespaceFilter() ?? ObjectKey.defaultNamespace, name: name)
-    }
-
     private static func changed(
         _ found: Found, _ word: String, _ status: HTTPResponse.Status, index: UInt64
     ) throws -> APIReply {
@@ -99,8 +87,7 @@ enum ManagerJobRoutes {
         let jobs = try await request.backend.jobs(
             namespace: namespace, name: filter.name, state: filter.state, limit: filter.limit)
         var found: [Found] = jobs.items.map { Found($0) }
-        for model in try await request.backend.weights(namespace: namespace).items {
-            if let name = filter.name, name != model.name { continue }
+        for model in try await Installations(request).models(name: filter.name) {
             found.append(Found(model, index: jobs.index))
         }
         found = found.filter { filter.takes($0.job, $0.theirs) }
@@ -144,7 +131,7 @@ private struct ManagerJobFilter {
 }
 
 /// `{"hfModelId": …}` means the same as `{"model": …}`.
-private struct ManagerInstallRequest: Decodable {
+struct ManagerInstallRequest: Decodable {
     private static let patternsMax = 100
 
     var hfModelId: String?

@@ -57,11 +57,12 @@ extension NodeBackend {
         return Written(value: try await cron(key), created: false, index: index)
     }
 
-    func triggerCron(_ key: ObjectKey, idempotencyKey: String?) async throws -> Written<JobView> {
+    func triggerCron(_ key: ObjectKey, idempotencyKey: String?, change: JobSpecChange) async throws -> Written<JobView>
+    {
         if let made = try await job(madeBy: idempotencyKey, in: key.namespace) { return made }
         let view = try await cron(key)
         return try await enqueue(
-            PutJob(namespace: key.namespace, name: key.name, spec: view.spec, cron: key.name),
+            PutJob(namespace: key.namespace, name: key.name, spec: try change(view.spec), cron: key.name),
             idempotencyKey: idempotencyKey)
     }
 

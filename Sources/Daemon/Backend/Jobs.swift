@@ -111,6 +111,28 @@ extension NodeBackend {
         return last.flatMap { JobProgress($0.text) }
     }
 
+    func results(ofJob key: ObjectKey) async throws -> JobResults {
+        let found = try await job(key)
+        let id = ObjectKey(namespace: found.namespace, name: found.id)
+        var results = JobResults(job: found.id, state: found.state, copies: found.copies.total, items: [])
+        guard found.startedAt != nil else { return results }
+        var last: [Int: JobResults.Copy] = [:]
+        let tasks = try await state.read { try $0.tasks(app: id) }
+        for task in tasks.sorted(by: { $0.sequence < $1.sequence }) {
+            let copy = task.replica ?? 1
+            last[copy] = JobResults.Copy(
+                copy: copy, task: task.id.raw, exitCode: task.status.exitCode)
+        }
+        results.items = last.values.sorted { $0.copy < $1.copy }
+        guard !last.isEmpty else { return results }
+        var selection = LogSelection(namespace: id.namespace, targets: [.init(app: id.name)])
+        selection.showsEnded = true
+        selection.tail = 1
+        selection.pattern = try LinePattern("^\(JobResults.mark)")
+        for try await lines in try await logs(selection) { results.take(lines) }
+        return results
+    }
+
     // MARK: - Writing
 
     /// What a request that is repeated made the first time. By now that job itself may stand in the way of another.
@@ -160,7 +182,7 @@ extension NodeBackend {
         return Written(value: try await job(id), created: false, index: index)
     }
 
-    func retryJob(_ key: ObjectKey, idempotencyKey: String?) async throws -> Written<JobView> {
+    func retryJob(_ key: ObjectKey, idempotencyKey: String?, change: JobSpecChange) async throws -> Written<JobView> {
         if let made = try await job(madeBy: idempotencyKey, in: key.namespace) { return made }
         let id = try await id(of: key)
         guard let row = try await state.read({ try $0.job(id) }) else {
@@ -172,7 +194,8 @@ extension NodeBackend {
         var spec = row.spec
         spec.after = nil
         return try await enqueue(
-            PutJob(namespace: id.namespace, name: row.name, spec: spec, cron: row.cron), idempotencyKey: idempotencyKey)
+            PutJob(namespace: id.namespace, name: row.name, spec: try change(spec), cron: row.cron),
+            idempotencyKey: idempotencyKey)
     }
 
     func removeJob(_ key: ObjectKey) async throws -> UInt64 {

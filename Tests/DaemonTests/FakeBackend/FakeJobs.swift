@@ -47,8 +47,15 @@ extension FakeBackend {
         Written(value: try await job(key), created: false, index: 1)
     }
 
-    func retryJob(_ key: ObjectKey, idempotencyKey: String?) async throws -> Written<JobView> {
-        Written(value: try await job(key), created: true, index: 1)
+    func retryJob(_ key: ObjectKey, idempotencyKey: String?, change: JobSpecChange) async throws -> Written<JobView> {
+        var again = try await job(key)
+        again.spec = try change(again.spec)
+        return Written(value: again, created: true, index: 1)
+    }
+
+    func results(ofJob key: ObjectKey) async throws -> JobResults {
+        let found = try await job(key)
+        return JobResults(job: found.id, state: found.state, copies: found.copies.total, items: [])
     }
 
     func removeJob(_ key: ObjectKey) async throws -> UInt64 { try await job(key).version }
@@ -79,9 +86,10 @@ extension FakeBackend {
         Written(value: try await cron(key), created: false, index: 1)
     }
 
-    func triggerCron(_ key: ObjectKey, idempotencyKey: String?) async throws -> Written<JobView> {
+    func triggerCron(_ key: ObjectKey, idempotencyKey: String?, change: JobSpecChange) async throws -> Written<JobView>
+    {
         try await runJob(
-            JobRequest(name: key.name, spec: try await cron(key).spec), namespace: key.namespace,
+            JobRequest(name: key.name, spec: try change(try await cron(key).spec)), namespace: key.namespace,
             idempotencyKey: idempotencyKey)
     }
 

@@ -13,6 +13,7 @@ struct CronTrigger: AsyncParsableCommand {
             """, aliases: ["run"])
 
     @OptionGroup var crons: NamesArgument
+    @OptionGroup var parameters: ParameterOption
     @Flag(name: .customLong("no-wait"), help: "Print its id and return at once.")
     var isNotWaiting = false
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -23,7 +24,8 @@ struct CronTrigger: AsyncParsableCommand {
         let names = try crons.required("schedule")
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
-        try await JobWatch(client: client, output: output).begin(names, isWaiting: !isNotWaiting) {
+        let body = try parameters.body(output.terminal)
+        try await JobWatch(client: client, output: output).begin(names, isWaiting: !isNotWaiting, body: body) {
             "/v1/crons/\(Client.escape($0))/trigger"
         }
     }

@@ -23,11 +23,25 @@ struct JobInfo: AsyncParsableCommand {
         try await EachOf.show(names, output) { name in
             let view: Answer<JobView> = try await global.client(namespace: scope.namespace)
                 .get("/v1/jobs/\(Client.escape(name))", read.query)
+            let results = try await self.results(of: view.value, output)
             let now = output.terminal.now()
             try output.show(json: view.body, names: [view.value.id]) {
-                JobText.block(view.value, now: now).rendered($0)
+                JobText.block(view.value, results: results, now: now).rendered($0)
             }
             output.next("job logs \(view.value.id)", afterReading: true)
+        }
+    }
+
+    /// Nil where they are not shown. All else is worth showing without them.
+    private func results(of job: JobView, _ output: Output) async throws -> ResultsOfJob? {
+        guard job.startedAt != nil, !output.format.isForPrograms else { return nil }
+        do {
+            return try await global.client(namespace: scope.namespace).silent
+                .get("/v1/jobs/\(Client.escape(job.id))/results", [("consistency", "local")], as: ResultsOfJob.self)
+                .value
+        } catch let error as CLIError {
+            output.terminal.note("note: its results are not known: \(error.message.printable)")
+            return nil
         }
     }
 }

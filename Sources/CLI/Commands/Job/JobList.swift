@@ -7,6 +7,7 @@ struct JobList: AsyncParsableCommand {
         commandName: "ls", abstract: "List jobs, newest first.",
         discussion: """
             Of each name the last 20 that have ended are kept, and up to 1000 for an hour.
+            The installation of a model is among them, as NAME.install.
 
             Examples:
               hivemind job ls
@@ -29,10 +30,11 @@ struct JobList: AsyncParsableCommand {
 
     private func show() async throws {
         let output = try global.result(namespace: scope.namespace)
+        let query: [(String, String?)] = [
+            ("name", name), ("state", state?.rawValue), ("limit", limit.map(String.init)), ("installations", "true"),
+        ]
         let jobs: Answer<ItemList<JobView>> = try await global.client(namespace: scope.namespace)
-            .get(
-                "/v1/jobs",
-                [("name", name), ("state", state?.rawValue), ("limit", limit.map(String.init))] + read.query)
+            .get("/v1/jobs", query + read.query)
         let now = output.terminal.now()
         try output.show(json: jobs.body, names: jobs.value.items.map(\.id)) {
             JobText.table(jobs.value.items, now: now).rendered($0)

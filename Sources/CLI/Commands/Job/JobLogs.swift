@@ -33,6 +33,9 @@ struct JobLogs: AsyncParsableCommand {
             _ = try await JobWatch(client: client, output: output).follow(view.value.id, within: nil)
             return
         }
+        if let model = InstallationJob.model(of: view.value.id) {
+            return try await Self.showInstallation(of: model, client, output)
+        }
         guard view.value.startedAt != nil else {
             return output.note("job `\(view.value.id)` has not begun: \(view.value.reason?.message ?? "it is queued")")
         }
@@ -40,5 +43,20 @@ struct JobLogs: AsyncParsableCommand {
         try await client.logs(
             app: view.value.id, [("tail", try tail?.query())], timeout: .seconds(600), pause: { writer.flush() }
         ) { try writer.write($0, $1) }
+    }
+
+    /// It has no container that writes: a line for each volume says how far that is.
+    private static func showInstallation(of model: String, _ client: Client, _ output: Output) async throws {
+        let view: Answer<WeightsView> = try await client.get("/v1/weights/\(Client.escape(model))")
+        try output.show(json: view.body, names: [model]) { _ in
+            var text = ""
+            for volume in view.value.volumes {
+                var line = "\(volume.volume) on \(volume.node): \(volume.phase.rawValue)"
+                if let progress = ModelText.progress(volume, of: view.value.sizeBytes) { line += " \(progress)" }
+                if let reason = volume.reason { line += ": \(reason.message)" }
+                text += "\(line.printable)\n"
+            }
+            return text
+        }
     }
 }

@@ -8,11 +8,13 @@ struct JobRetry: AsyncParsableCommand {
         discussion: """
             As a job of its own, from the same image and settings.
 
-            Example:
+            Examples:
               hivemind job retry import-512
+              hivemind job retry import-512 --param DAY=2026-03-02
             """)
 
     @OptionGroup var jobs: NamesArgument
+    @OptionGroup var parameters: ParameterOption
     @Flag(name: .customLong("no-wait"), help: "Print its id and return at once.")
     var isNotWaiting = false
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -23,7 +25,8 @@ struct JobRetry: AsyncParsableCommand {
         let names = try jobs.required("job")
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
-        try await JobWatch(client: client, output: output).begin(names, isWaiting: !isNotWaiting) {
+        let body = try parameters.body(output.terminal)
+        try await JobWatch(client: client, output: output).begin(names, isWaiting: !isNotWaiting, body: body) {
             "/v1/jobs/\(Client.escape($0))/retry"
         }
     }

@@ -12,7 +12,7 @@ struct JobRun: AsyncParsableCommand {
 
             With --replicas all copies have to end well; each finds its number, from 1 on,
             in HIVEMIND_REPLICA. A line `::progress 42 words` in the output says how far it
-            is.
+            is, and `::result TEXT` what came of it, for `hivemind job result`.
 
             Examples:
               hivemind job run migrate --image shop:1.4 -- ./manage.py migrate

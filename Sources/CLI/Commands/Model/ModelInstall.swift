@@ -11,7 +11,8 @@ struct ModelInstall: AsyncParsableCommand {
             the first is fetched from the hub and the others are copied from it, and so is
             what any other volume of the cluster has. What broke off goes on where it was,
             also after a restart. Ctrl-C ends the waiting, not the fetching. Run again, it
-            fetches what is missing or damaged.
+            fetches what is missing or damaged. It is a job, NAME.install, for
+            `hivemind job ls`, `watch`, `logs`, `cancel` and `retry`.
 
             A model that its owner gives to some people only takes their token in the
             variable HF_TOKEN. The cluster keeps it, encrypted, until all files are there.

@@ -151,33 +151,6 @@ struct APIOperation: Sendable {
             body: .other("application/json"), answer: .other("application/json")),
     ]
 
-    private static let jobs = [
-        APIOperation(
-            route: "GET /v1/jobs", summary: "List jobs", query: ["name", "state", "limit"],
-            answer: .json(ItemList<JobView>.self)),
-        APIOperation(
-            route: "POST /v1/jobs", summary: "Run a job", body: .json(JobRequest.self), answer: .json(JobView.self),
-            status: [201]),
-        APIOperation(route: "GET /v1/jobs/{name}", summary: "Show a job", answer: .json(JobView.self)),
-        APIOperation(route: "DELETE /v1/jobs/{name}", summary: "Forget a job that is over", status: [204]),
-        APIOperation(route: "POST /v1/jobs/{name}/cancel", summary: "End a job", answer: .json(JobView.self)),
-        APIOperation(
-            route: "POST /v1/jobs/{name}/retry", summary: "Run a job again", answer: .json(JobView.self), status: [201]),
-        APIOperation(route: "GET /v1/crons", summary: "List schedules", answer: .json(ItemList<CronView>.self)),
-        APIOperation(route: "GET /v1/crons/{name}", summary: "Show a schedule", answer: .json(CronView.self)),
-        APIOperation(
-            route: "PUT /v1/crons/{name}", summary: "Make or change a schedule", body: .json(CronRequest.self),
-            answer: .json(CronView.self), status: [200, 201]),
-        APIOperation(route: "DELETE /v1/crons/{name}", summary: "Delete a schedule", status: [204]),
-        APIOperation(
-            route: "POST /v1/crons/{name}/pause", summary: "Let a schedule rest", answer: .json(CronView.self)),
-        APIOperation(
-            route: "POST /v1/crons/{name}/resume", summary: "Let a schedule go on", answer: .json(CronView.self)),
-        APIOperation(
-            route: "POST /v1/crons/{name}/trigger", summary: "Run a schedule's job now", answer: .json(JobView.self),
-            status: [201]),
-    ]
-
     private static let sessions = [
         APIOperation(
             route: "POST /v1/sessions", summary: "Open a stream into a container", query: ["remove"],
@@ -588,7 +561,8 @@ struct APIOperation: Sendable {
             answer: .other("application/json"), id: "cancelManagerJob"),
         APIOperation(
             route: "POST /jobs/{name}/retry", summary: "Begin one again, for clients of model managers",
-            answer: .other("application/json"), status: [201, 202], id: "retryManagerJob"),
+            body: .json(JobParameters.self), isBodyOptional: true, answer: .other("application/json"),
+            status: [201, 202], id: "retryManagerJob"),
         APIOperation(
             route: "GET /events", summary: "Follow changes, for clients of model managers",
             query: ["after", "kind", "namespace"], answer: .other("text/event-stream"), id: "getManagerEvents"),

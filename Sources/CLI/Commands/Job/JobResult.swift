@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import ArgumentParser
+internal import Model
+
+struct JobResult: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "result", abstract: "Print what a job gave as its result.",
+        discussion: """
+            That is the last line `::result TEXT` in the output of each copy, up to 4096
+            bytes. Of several copies each has a line: its number, a tab, its result. The
+            exit code is 1 when one is missing or cut; -o json shows what there is, with
+            the exit code of each copy.
+
+            Example:
+              hivemind job result count-512
+            """, aliases: ["results"])
+
+    @OptionGroup var job: NameArgument
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+
+    func run() async throws {
+        let name = try job.required("job")
+        let output = try global.result(namespace: scope.namespace)
+        let answer: Answer<ResultsOfJob> = try await global.client(namespace: scope.namespace)
+            .get("/v1/jobs/\(Client.escape(name))/results")
+        let results = answer.value
+        try output.show(json: answer.body, names: [results.job]) { _ in
+            var text = ""
+            for item in results.items {
+                guard let result = item.result else { continue }
+                if results.copies > 1 { text += "\(item.copy)\t" }
+                text += "\(output.terminal.isOutputTTY ? result.printable : result)\n"
+            }
+            return text
+        }
+        guard !output.format.isForPrograms else { return }
+        for notice in results.notices { output.terminal.note("note: \(notice.printable)") }
+        try Self.requireWhole(results)
+    }
+
+    /// So that a script does not go on with a part.
+    private static func requireWhole(_ results: ResultsOfJob) throws {
+        if let cut = results.items.first(where: \.truncated) {
+            throw CLIError(
+                .general, "the result of copy \(cut.copy) is too long, and was cut",
+                hint: "hivemind job logs \(results.job) has the line; keep what is larger in a volume")
+        }
+        let missing = results.copies - results.items.count(where: { $0.result != nil })
+        guard missing > 0 else { return }
+        let whose = results.copies > 1 ? " of \(missing) of its \(results.copies) copies" : ""
+        throw CLIError(
+            .general, "job `\(results.job)` is \(results.state.rawValue) and has no result\(whose)",
+            hint: results.state.isEnded
+                ? "a job gives one by printing a line `::result TEXT`" : "hivemind job wait \(results.job)")
+    }
+}

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import ArgumentParser
+internal import FoundationEssentials
+internal import Model
+
+/// `--param`: variables of a job's containers, whose names a label keeps.
+struct ParameterOption: ParsableArguments {
+    private static let label = "hivemind.parameters"
+
+    @Option(
+        name: .customLong("param"),
+        help: ArgumentHelp(
+            "A variable that `job info` shows, and a retry or trigger may change; repeatable.", valueName: "name=value")
+    )
+    var given: [String] = []
+
+    /// Each takes the place of a variable of its name.
+    func add(to service: inout ServiceSpec, _ terminal: Terminal) throws {
+        guard !given.isEmpty else { return }
+        let all = try values(terminal)
+        service.environment.merge(all) { _, new in new }
+        service.labels[Self.label] = all.keys.sorted().joined(separator: " ")
+    }
+
+    /// Of a retry or a trigger.
+    func body(_ terminal: Terminal) throws -> APIRequest.Body {
+        if given.isEmpty { return .none }
+        let body: [String: [String: String]] = ["parameters": try values(terminal)]
+        return .bytes(Array(try JSON.encode(body)))
+    }
+
+    /// Those that a job has: `DAY=monday LIMIT=5`.
+    static func text(of service: ServiceSpec) -> String {
+        let names = (service.labels[label] ?? "").split(separator: " ").map { String($0) }
+        let pairs: [String] = names.compactMap { name in service.environment[name].map { "\(name)=\($0)" } }
+        return pairs.joined(separator: " ")
+    }
+
+    private func values(_ terminal: Terminal) throws -> [String: String] {
+        var all: [String: String] = [:]
+        for text in given {
+            let (name, value) = try EnvironmentParser.variable(text, flag: "--param", environment: terminal.environment)
+            all[name] = value
+        }
+        return all
+    }
+}
