@@ -19,6 +19,14 @@ import Testing
             }
             try ground.deploy(key("calm"), [service("one", "a:2"), service("two")])
             _ = try ground.settle(key("calm"))
+            try ground.deploy(key("asleep"), [service("one"), service("two")])
+            _ = try ground.settle(key("asleep"))
+            var rule = AutoscaleRequest(min: 0, max: 2, cpuPercent: 70)
+            rule.idleMilliseconds = 60_000
+            try ground.apply(.putAutoscaler(PutAutoscaler(app: key("asleep"), service: "one", rule: rule)))
+            for name in ["one", "two"] {
+                try ground.apply(.scaleService(ScaleService(app: key("asleep"), service: name, replicas: 0)))
+            }
             try ground.apply(.stopApp(AppChange(app: key("ended"))))
             try ground.apply(.changeService(ChangeService(app: key("partly"), service: "two", action: .stop)))
             var slow = service("one", "a:2")
@@ -49,10 +57,11 @@ import Testing
                 )
             }
             #expect(all == alone)
-            #expect(all.count == (namespace == nil ? 10 : namespace == "shop" ? 5 : 0))
+            #expect(all.count == (namespace == nil ? 12 : namespace == "shop" ? 6 : 0))
         }
         let all = try ground.state.read { try AppPicture.all($0) }
         #expect(all.contains(where: \.isStopped) && all.contains { !$0.stoppedServices.isEmpty })
+        #expect(all.flatMap { Array($0.asleep.keys) } == ["one", "one"])
         #expect(all.contains { !$0.openCommands.isEmpty } && all.contains { !$0.quiet.isEmpty })
     }
 }

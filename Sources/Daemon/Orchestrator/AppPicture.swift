@@ -76,19 +76,23 @@ public struct AppPicture: Hashable, Sendable {
     public static func all(_ state: StateView, namespace: String? = nil) throws -> [AppPicture] {
         let nodes = try state.nodes()
         var cluster: ClusterPicture?
+        let sleepers = Dictionary(grouping: try SleepingService.all(state), by: \.app)
         return try state.facts(namespace: namespace).map {
-            try AppPicture(state, $0, nodes: nodes, cluster: &cluster)
+            try AppPicture(state, $0, nodes: nodes, sleepers: sleepers[$0.app.key] ?? [], cluster: &cluster)
         }
     }
 
     /// - Parameter cluster: the one that is kept; few apps ask for it.
     init?(_ state: StateView, _ key: ObjectKey, nodes: [NodeRow]?, cluster: inout ClusterPicture?) throws {
         guard let facts = try state.facts(of: key) else { return nil }
-        try self.init(state, facts, nodes: try nodes ?? state.nodes(), cluster: &cluster)
+        let maySleep = facts.services.contains { $0.replicas == 0 && !$0.removed }
+        let sleepers: [SleepingService] = try maySleep ? SleepingService.all(state, of: key) : []
+        try self.init(state, facts, nodes: try nodes ?? state.nodes(), sleepers: sleepers, cluster: &cluster)
     }
 
     private init(
-        _ state: StateView, _ facts: AppFacts, nodes: [NodeRow], cluster: inout ClusterPicture?
+        _ state: StateView, _ facts: AppFacts, nodes: [NodeRow], sleepers: [SleepingService],
+        cluster: inout ClusterPicture?
     ) throws {
         let key = facts.app.key
         self.init(
@@ -102,9 +106,7 @@ public struct AppPicture: Hashable, Sendable {
             stoppedServices.formUnion(withoutHosts())
             guestHomes = try state.volumeHomes()
         }
-        if services.contains(where: { $0.replicas == 0 && !$0.removed }) {
-            for sleeper in try SleepingService.all(state, of: key) { asleep[sleeper.service] = sleeper }
-        }
+        for sleeper in sleepers { asleep[sleeper.service] = sleeper }
         openCommands = facts.openCommands
         quiet = facts.quiet
         job = facts.job
