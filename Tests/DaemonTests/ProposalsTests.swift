@@ -13,6 +13,18 @@ import Testing
 
     private func isLost(_ outcome: Proposals.Outcome) -> Bool { if case .lost = outcome { true } else { false } }
 
+    @Test func `who watches the log is woken by its entry, and at once by being cancelled`() async throws {
+        let proposals = Proposals()
+        let staying = Task { try await proposals.watch(for: 1, deadline: .max) }
+        let leaving = Task { try await proposals.watch(for: 1, deadline: .max) }
+        #expect(await eventually { proposals.watching == 2 })
+        leaving.cancel()
+        await #expect(throws: CancellationError.self) { try await leaving.value }
+        #expect(proposals.watching == 1)
+        proposals.applied([applied(1, term: 1)])
+        try await staying.value
+    }
+
     @Test func `a change of a leader of the past is given up when the log goes on without it`() async {
         let proposals = Proposals()
         proposals.applied([applied(4, term: 1)])

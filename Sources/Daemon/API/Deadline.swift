@@ -31,8 +31,8 @@ struct RequestLimits: Sendable {
     var archiveBytesMax: Int64 = 32 << 30
     /// Free space an upload leaves on the disk of the data directory.
     var reserveBytes: Int64 = 512 << 20
-    /// Connections served at once; more wait in the backlog of the socket.
-    var connectionsMax = 1024
+    /// Connections served at once; more wait in the backlog of the socket. A browser with the page open keeps up to six.
+    var connectionsMax = 4096
 }
 
 /// Runs `operation` and answers with `timeout` at the deadline, whether or not it reacts to cancellation. An operation

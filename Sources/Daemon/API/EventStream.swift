@@ -35,6 +35,13 @@ struct EventStream: BodySource {
     static let pageEventsMax = 128
     /// What is gathered before a write, in bytes.
     private static let writeBytesMax = 32 << 10
+    /// All who follow are told the same news, and writing it as JSON is most of the work.
+    private static let news = SharedAnswers<News, ByteBuffer>(countMax: 256)
+
+    private struct News: Hashable, Sendable {
+        var id: EventPosition
+        var event: EventView
+    }
 
     var contentType: String { "text/event-stream" }
     var isEndless: Bool { true }
@@ -88,7 +95,11 @@ struct EventStream: BodySource {
             if isLive, let last = progress.last(before: event) {
                 buffer.writeImmutableBuffer(try Self.frame(event: last.kind, id: nil, data: last))
             }
-            buffer.writeImmutableBuffer(try Self.frame(event: event.kind, id: id, data: event))
+            let told = News(id: id, event: event)
+            let frame = try await Self.news.answer(to: told) {
+                try Self.frame(event: told.event.kind, id: told.id, data: told.event)
+            }
+            buffer.writeImmutableBuffer(frame)
             hasSent = true
             if buffer.readableBytes >= Self.writeBytesMax {
                 try await writer.write(buffer)

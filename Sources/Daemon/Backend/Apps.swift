@@ -17,16 +17,20 @@ extension NodeBackend {
 
     func app(_ key: ObjectKey) async throws -> AppView {
         let reasons = PlacementReasons(core)
-        let view: AppView? = try await state.read { state in
-            var reasons = reasons
-            guard let picture = try AppPicture(state, key) else { return nil }
-            var view = Views.app(picture, placement: try reasons.reason(for: picture, state))
-            view.warnings = try PlacementReasons.idle(picture, state)
-            return view
+        let question = SharedReads.At(
+            index: try await stateIndex(), question: SharedReads.App(key: key, placement: reasons.known(of: key)))
+        let view: AppView? = try await sharedReads.apps.answer(to: question) { [self] in
+            try await state.read { state -> AppView? in
+                var reasons = reasons
+                guard let picture = try AppPicture(state, key) else { return nil }
+                var view = Views.app(picture, placement: try reasons.reason(for: picture, state))
+                view.warnings = try PlacementReasons.idle(picture, state)
+                let former = try state.formerNames(of: key)
+                if !former.isEmpty { view.formerNames = former }
+                return view
+            }
         }
         guard var view else { throw Self.unknownApp(key) }
-        let former = try await state.read { try $0.formerNames(of: key) }
-        if !former.isEmpty { view.formerNames = former }
         let obstacles = networkRepair.obstacles
         if !view.ports.isEmpty, !obstacles.isEmpty { view.warnings = (view.warnings ?? []) + obstacles }
         return view

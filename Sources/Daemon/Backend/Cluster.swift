@@ -10,14 +10,16 @@ extension NodeBackend {
     func status() async throws -> StatusView {
         let info = await effects.runtime.info()
         let status = core.status
-        let (apps, tasks, index) = try await state.read { state in
-            let silent = NodeRow.silent(try state.nodes())
-            return (
-                try state.apps().count - (try state.jobKeys().count { try state.app($0) != nil }),
-                try state.tasks().count { $0.status.ready && silent[$0.node] == nil },
-                try state.meta().appliedIndex
-            )
+        let counts = try await sharedReads.counts.answer(to: try await stateIndex()) { [self] in
+            try await state.read { state -> SharedReads.Counts in
+                let silent = NodeRow.silent(try state.nodes())
+                return SharedReads.Counts(
+                    apps: try state.apps().count - (try state.jobKeys().count { try state.app($0) != nil }),
+                    tasks: try state.tasks().count { $0.status.ready && silent[$0.node] == nil },
+                    index: try state.meta().appliedIndex)
+            }
         }
+        let (apps, tasks, index) = (counts.apps, counts.tasks, counts.index)
         var conditions = info.conditions
         if !info.isReady, !conditions.contains(where: { $0.hasSuffix("does not answer") }) {
             conditions.insert("the container runtime at \(info.address) does not answer", at: 0)

@@ -8,6 +8,18 @@ internal import Store
 /// What happened, and what it happened to.
 extension NodeBackend {
     func events(after position: EventPosition, limit: Int) async throws -> EventPage {
+        // What a stream asks every second while nothing happens.
+        if position.sub == nil, position.index == core.proposals.appliedIndex {
+            return EventPage(events: [], end: position, hasMore: false)
+        }
+        let question = SharedReads.At(
+            index: try await stateIndex(), question: SharedReads.Events(position: position, limit: limit))
+        return try await sharedReads.events.answer(to: question) { [self] in
+            try await readEvents(after: position, limit: limit)
+        }
+    }
+
+    private func readEvents(after position: EventPosition, limit: Int) async throws -> EventPage {
         let found = try await state.read {
             try $0.events(after: position.index, sub: position.sub, limit: limit)
         }
@@ -43,6 +55,11 @@ extension NodeBackend {
     }
 
     func object(of event: EventView) async throws -> EventView.Object? {
+        let question = SharedReads.At(index: try await stateIndex(), question: event)
+        return try await sharedReads.objects.answer(to: question) { [self] in try await readObject(of: event) }
+    }
+
+    private func readObject(of event: EventView) async throws -> EventView.Object? {
         guard event.change != .deleted, let kind = StateEvent.Kind(rawValue: event.kind) else { return nil }
         let stored = StateEvent(
             index: event.index, sub: event.sub, kind: kind, namespace: event.namespace ?? "", name: event.name,
@@ -77,11 +94,7 @@ extension NodeBackend {
 
     func waitForIndex(beyond index: UInt64, limit: Duration) async throws {
         let end = Clock.monotonic() + max(0, Int64(limit / .milliseconds(1)))
-        // In short waits, to notice a client that has gone.
-        while Clock.monotonic() < end {
-            try Task.checkCancellation()
-            if await core.proposals.applied(through: index + 1, deadline: min(end, Clock.monotonic() + 200)) { return }
-        }
+        try await core.proposals.watch(for: index + 1, deadline: end)
     }
 
     func isReady() async -> Bool { core.status.isCaughtUp && core.status.isAdopted }

@@ -33,6 +33,7 @@ final class NodeBackend: Backend {
     let readModel: ServedModelReader
     let sessions = OpenSessions()
     let modelCalls = OpenAICalls()
+    let sharedReads = SharedReads()
     let log: Logger
     /// For reads of a few rows.
     let reader: StateReader

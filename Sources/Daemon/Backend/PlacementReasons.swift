@@ -37,6 +37,9 @@ struct PlacementReasons: Sendable {
         }
     }
 
+    /// What the leader has found; nil on other nodes.
+    func known(of key: ObjectKey) -> Reason? { found?[key] }
+
     /// False where the leader knows, without reading the app, that it lacks nothing.
     func mayLack(_ key: ObjectKey) -> Bool { found.map { $0[key] != nil } ?? true }
 

@@ -50,6 +50,8 @@ final class Proposals: Sendable {
         var index: UInt64
         var continuation: CheckedContinuation<Bool, Never>
         var deadline: Int64
+        /// Of one that can be cancelled.
+        var token: UInt64?
     }
 
     private struct State {
@@ -111,6 +113,8 @@ final class Proposals: Sendable {
     var isFull: Bool { state.withLock { $0.isFull } }
     /// Proposals that wait for their result.
     var waiting: Int { state.withLock { $0.waiters.count } }
+    /// Those who wait for an index.
+    var watching: Int { state.withLock { $0.indexWaiters.count } }
     var appliedIndex: UInt64 { state.withLock { $0.applied } }
     /// The term may be that of an earlier entry, never of a later one.
     var applied: LogPosition { state.withLock { LogPosition(index: $0.applied, term: $0.appliedTerm) } }
@@ -195,6 +199,38 @@ final class Proposals: Sendable {
             }
             if let known { continuation.resume(returning: known) }
         }
+    }
+
+    /// Waits until that index is applied here or the time is over.
+    /// - Throws: `CancellationError` as soon as the task is cancelled, and when the node stops.
+    func watch(for index: UInt64, deadline: Int64) async throws {
+        let token = state.withLock { $0.token() }
+        let isApplied: Bool = await withTaskCancellationHandler {
+            await withCheckedContinuation { (continuation: CheckedContinuation<Bool, Never>) in
+                let known = state.withLock { state -> Bool? in
+                    if state.applied >= index { return true }
+                    // The handler may have come and found nobody.
+                    if state.isClosed || Task.isCancelled { return false }
+                    state.indexWaiters.append(
+                        IndexWaiter(index: index, continuation: continuation, deadline: deadline, token: token))
+                    return nil
+                }
+                if let known { continuation.resume(returning: known) }
+            }
+        } onCancel: {
+            // A handler holds a lock of its task, which who resumes that task under our lock waits for.
+            Task<Void, Never> { self.endWatch(token) }
+        }
+        try Task.checkCancellation()
+        if !isApplied, state.withLock({ $0.isClosed }) { throw CancellationError() }
+    }
+
+    private func endWatch(_ token: UInt64) {
+        let waiter = state.withLock { state -> IndexWaiter? in
+            guard let place = state.indexWaiters.firstIndex(where: { $0.token == token }) else { return nil }
+            return state.indexWaiters.remove(at: place)
+        }
+        waiter?.continuation.resume(returning: false)
     }
 
     /// Waits for the end of a transfer of leadership; nil when the node stops.

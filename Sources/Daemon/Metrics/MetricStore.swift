@@ -46,6 +46,11 @@ final class MetricStore: Sendable {
         var isStopped = false
     }
 
+    private struct Question: Hashable, Sendable {
+        var query: MetricQuery
+        var appended: Int
+    }
+
     private static let damagedPrefix = "damaged-"
     private static let damagedMax = 3
 
@@ -59,6 +64,9 @@ final class MetricStore: Sendable {
     /// Apart from the files: whoever asks for it does not wait for a disk.
     private let last = Mutex<MetricTick?>(nil)
     private let reads = Mutex(0)
+    /// Ticks that were written.
+    private let appended = Mutex(0)
+    private let answers = SharedAnswers<Question, [MetricSeries]>(countMax: 32, kept: .seconds(10))
 
     init(directory: String, limits: Limits = Limits(), notice: @escaping @Sendable (Notice) -> Void) {
         self.directory = directory
@@ -153,6 +161,7 @@ final class MetricStore: Sendable {
     /// A disk that is full or broken ends the writing until it is better.
     func append(_ tick: MetricTick, now: Int64) {
         last.withLock { $0 = tick }
+        defer { appended.withLock { $0 += 1 } }
         state.withLock { state in
             let minute = state.fold.add(tick)
             do throws(DiskFailure) {
@@ -219,6 +228,23 @@ final class MetricStore: Sendable {
     }
 
     // MARK: - Reading
+
+    /// `series` on a thread of its own. What every open page asks, a few points of the node, is read once a tick.
+    /// - Parameter name: of this node.
+    func sharedSeries(
+        _ query: MetricQuery, name: @escaping @Sendable () async throws -> String
+    ) async throws -> [MetricSeries] {
+        let read: @Sendable () async throws -> [MetricSeries] = { [self] in
+            let node = try await name()
+            return try await Thread.value { [self] in
+                Result { () throws(Problem) in try self.series(query, node: node) }
+            }.get()
+        }
+        guard query.expression.metrics.allSatisfy(\.isOfNodes), query.span.count <= MetricSpan.countUsual else {
+            return try await read()
+        }
+        return try await answers.answer(to: Question(query: query, appended: appended.withLock { $0 }), read)
+    }
 
     /// - Parameter node: the name of this node.
     /// - Throws: `busy`; `badRequest` for more than an answer may have.

@@ -226,10 +226,9 @@ final class NodeCalls: Sendable {
     /// What this node knows of its own past.
     func series(_ query: MetricQuery) async throws -> [MetricSeries] {
         let own = logs.own
-        let name = try await logs.state.read { try $0.node(own)?.name ?? own.raw }
-        return try await Thread.value { [metrics] in
-            Result { () throws(Problem) in try metrics.series(query, node: name) }
-        }.get()
+        return try await metrics.sharedSeries(query) { [state = logs.state] in
+            try await state.read { try $0.node(own)?.name ?? own.raw }
+        }
     }
 
     private var disk: NodeDisk {
