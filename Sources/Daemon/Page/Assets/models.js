@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // Models: which are served, and whose files are here. Also the logins of registries, which are beside them.
-import { ask, at, get } from './api.js';
+import { ask, at, get, once } from './api.js';
 import { appLink } from './apps.js';
 import { h } from './dom.js';
-import { askDelete, attempt, button, empty, field, input, note, open, refused, small, tabs, tell, waiting, why } from './parts.js';
-import { may, mayAll, need, renew } from './state.js';
+import { askDelete, askFirst, attempt, button, empty, field, input, note, open, refused, small, tabs, tell, waiting, why } from './parts.js';
+import { keep, keyOf, may, mayAll, need, renew } from './state.js';
 import { bytes, count, plural, prose, state, when } from './words.js';
 
 export const imageTabs = here => tabs([mayAll('viewer') && ['images', 'Images', '#/images'], ['models', 'Models', '#/models'], mayAll('operator') && ['registries', 'Registries', '#/registries']], here, 'Images, models and registries');
@@ -56,13 +56,33 @@ const copy = volume => {
   return h('div', { key: volume.volume }, state({ tone, word: `${word} on ${volume.node}` }), ['fetching', 'copying'].includes(volume.phase) && volume.received_bytes !== undefined && h('small', ` ${bytes(volume.received_bytes)}`), volume.reason && h('small', ' ', prose(volume.reason.message)));
 };
 
+/** A served model is an app. */
+const change = async (model, verb, done, body) => {
+  keep('app', await ask('POST', at('apps', model, verb), { query: { namespace: model.namespace }, headers: once(), body }));
+  renew('models/served');
+  tell(done);
+};
+const activate = model => attempt(`model/${keyOf(model)}`, () => change(model, 'start', `\`${model.name}\` is being loaded.`));
+const deactivate = model => askFirst({
+  title: `Deactivate ${model.name}?`, action: 'Deactivate', kind: 'danger', text: 'Its replicas end, and nobody gets an answer until you activate it. Its definition and its files stay.',
+  run: () => change(model, 'stop', { text: `\`${model.name}\` is being deactivated.`, action: 'Activate', run: () => activate(model) }) });
+const decide = (model, step, done) => attempt(`model/${keyOf(model)}`, () => change(model, 'rollout', done, { step }));
+
+function servedTools(model) {
+  if (!may('operator') || model.state === 'deleting') return null;
+  const tool = (label, test, onclick) => button(label, { key: test, kind: 'quiet', busy: `model/${keyOf(model)}`, 'aria-label': `${label} ${model.name}`, 'data-test': test, onclick });
+  return h('span.tools', model.state === 'canary' && [tool('Promote', 'promote-model', () => decide(model, 'promote', `Version ${model.version} of \`${model.name}\` goes to all replicas.`)),
+    tool('Take back', 'abort-model', () => decide(model, 'abort', 'The version before comes back.'))],
+  model.state === 'inactive' ? tool('Activate', 'activate-model', () => activate(model)) : tool('Deactivate', 'deactivate-model', () => deactivate(model)));
+}
+
 export const installed = () => need('models/files', () => get('/v1/weights'), { every: 4000 });
 
 export function modelList() {
   const running = need('models/served', () => get('/v1/models'), { every: 8000 }), files = installed();
   return [imageTabs('models'), h('div.page', h('header.split', h('h1', 'Models'), may('operator') && h('div.tools', button('Search', { icon: 'search', 'data-test': 'search-models', onclick: search }), button('Install a model', { icon: 'plus', kind: 'primary', 'data-test': 'install-model', onclick: install }))),
-    h('section', h('h2', 'Served'), refused(running.error), !running.value && !running.error && waiting(), running.value && (running.value.items.length ? small(['Name', 'State', 'Replicas', 'Runtime', 'Address in the cluster'], running.value.items.map(model => ({ key: `${model.namespace}/${model.name}`, cells: [
-      h('a', { href: appLink(model) }, model.name), [state({ tone: served[model.state] ?? 'idle', word: model.state }), why(model.reason)], `${model.replicas.ready} / ${model.replicas.desired}`, model.runtime, model.address && h('code', model.address)] })), { label: 'Served models' })
+    h('section', h('h2', 'Served'), refused(running.error), !running.value && !running.error && waiting(), running.value && (running.value.items.length ? small(['Name', 'State', 'Replicas', 'Runtime', 'Address in the cluster', ''], running.value.items.map(model => ({ key: `${model.namespace}/${model.name}`, cells: [
+      h('a', { href: appLink(model) }, model.name), [state({ tone: served[model.state] ?? 'idle', word: model.state }), why(model.reason)], `${model.replicas.ready} / ${model.replicas.desired}`, model.runtime, model.address && h('code', model.address), servedTools(model)] })), { label: 'Served models' })
       : h('p.dim', prose('None yet. With a definition: `hivemind model apply -f FILE`.')))),
     h('section', h('h2', 'Installed'), refused(files.error), !files.value && !files.error && waiting(), files.value && (files.value.items.length ? small(['Name', 'Model', 'Size', 'Files', 'Used by', ''], files.value.items.map(model => {
       const users = [...new Set(model.volumes.flatMap(volume => volume.used_by))];
