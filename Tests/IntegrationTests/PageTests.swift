@@ -24,9 +24,13 @@ extension BlackBox {
                     try await ways.fail(with: try await registry.push(.crash))
                     try await ways.adjust()
                     try await ways.searchModels()
+                    try await ways.serve(image)
+                    try await ways.meet()
+                    try await ways.doze()
                     try await Self.empty(browser)
                     try await ways.goBack()
                     try await ways.handOver()
+                    try await ways.lose()
                 } catch {
                     let shown = try? await browser.run("document.body.innerText").string
                     await browser.close()
@@ -166,6 +170,15 @@ extension BlackBox {
             try await eventually("a line comes by itself") {
                 try await browser.text("log-lines")?.contains("late <b>bold</b> ⟨202E⟩turned") == true
             }
+            // Of what moves a terminal's cursor or names its window nothing is left; a colour stays one.
+            let escaped = "printf '\\033[2J\\033]0;named\\007in \\033[31mred\\033[0m\\010\\n' > /proc/1/fd/1"
+            try await daemon.cli("exec", "store", "--", "sh", "-c", escaped).checked()
+            try await eventually("a line has its colour and nothing else") {
+                try await browser.text("log-lines")?.contains("in red⟨0008⟩") == true
+            }
+            let red = try await browser.run("document.querySelector('[data-test=log-lines] .ink1')?.textContent")
+            #expect(red.string == "red")
+            #expect(try await browser.text("log-lines")?.contains("named") == false)
             try await browser.fill("log-search", "BOLD")
             let lines = "[...document.querySelectorAll('[data-test=log-lines] p')].length"
             try await eventually("only what is searched is left") { try await browser.run(lines).int == 1 }

@@ -162,23 +162,23 @@ extension BlackBox.Page {
             }
         }
 
-        private func go(_ place: String) async throws { _ = try await browser.run("location.hash = '#/\(place)'") }
+        func go(_ place: String) async throws { _ = try await browser.run("location.hash = '#/\(place)'") }
 
         /// Without a text it only has to be there.
-        private func shows(_ mark: String, _ text: String) async throws {
+        func shows(_ mark: String, _ text: String) async throws {
             try await eventually("`\(mark)` says `\(text)`") { () async throws -> Bool in
                 guard let shown = try await browser.text(mark) else { return false }
                 return text.isEmpty || shown.contains(text)
             }
         }
 
-        private func holds(_ mark: String, _ value: String) async throws {
+        func holds(_ mark: String, _ value: String) async throws {
             try await eventually("the field `\(mark)` holds `\(value)`") {
                 try await browser.run("document.querySelector('[data-test=\(mark)]')?.value").string == value
             }
         }
 
-        private func isForAll() async throws {
+        func isForAll() async throws {
             try await eventually("it can be used by all", within: .seconds(15)) { () async throws -> Bool in
                 let barriers = try await browser.barriers()
                 guard barriers.isEmpty else { throw TestFailure(barriers) }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // The list of apps, and what one may do with each.
-import { ask, at, once } from './api.js';
+import { ask, at, get, once } from './api.js';
 import { h } from './dom.js';
-import { askDelete, askFirst, askName, attempt, button, empty, field, input, open, tell } from './parts.js';
+import { askDelete, askFirst, askName, attempt, button, empty, field, input, open, overtaken, tell } from './parts.js';
 import { editor, formOf, specWith } from './spec.js';
-import { all, forget, isRead, keep, keyOf, known, may, one } from './state.js';
+import { all, forget, isRead, keep, keyOf, known, may } from './state.js';
 import { table } from './table.js';
 import { appState, hostText, needsLook, plural, prose, shortImage, state, when } from './words.js';
 
@@ -28,7 +28,12 @@ export const scale = (app, service, replicas) => {
   const before = app.services.find(other => other.name === service), text = `\`${service}\` will have ${plural(replicas, 'replica')}.`;
   // One that slept does so again by itself.
   const canUndo = before && !(before.reason && !before.replicas.desired);
-  return act(app, 'scale', canUndo ? { text, action: 'Undo', run: () => scale(one('app', keyOf(app)) ?? app, service, before.replicas.desired) } : text, { service, replicas });
+  const undo = () => attempt(`undo/${keyOf(app)}`, async () => {
+    const now = await get(at('apps', app), { namespace: app.namespace });
+    if (now.services.find(other => other.name === service)?.replicas.desired !== replicas) throw overtaken(service);
+    await scale(now, service, before.replicas.desired);
+  });
+  return act(app, 'scale', canUndo ? { text, action: 'Undo', run: undo } : text, { service, replicas });
 };
 export const rollback = (app, release) => askFirst({
   title: `Go back to ${release ? `release ${release}` : 'the release before'}?`, action: release ? `Go back to ${release}` : 'Go back', text: `\`${app.name}\` gets the image, environment and ports of ${release ? `release ${release}` : 'the release before'}.`,

@@ -4,7 +4,7 @@ import { ask, at, get } from './api.js';
 import { appLink } from './apps.js';
 import { nodeCharts, nodeNow } from './chart.js';
 import { h } from './dom.js';
-import { askDelete, askFirst, attempt, button, choice, copyable, empty, facts, field, input, note, open, small, tell, waiting, why } from './parts.js';
+import { askDelete, askFirst, attempt, button, choice, copyable, empty, facts, field, input, note, open, overtaken, small, tell, waiting, why } from './parts.js';
 import { all, forget, isRead, keep, known, look, may, mayAll, need, one, renew, tasks } from './state.js';
 import { table } from './table.js';
 import { bytes, cores, nodeState, percent, plural, prose, state, taskState, when } from './words.js';
@@ -19,7 +19,12 @@ const turns = { active: 'takes replicas again.', cordoned: 'takes no new replica
 const turn = async (node, availability) => {
   const before = node.availability;
   await change(node, { availability });
-  tell({ text: `\`${node.name}\` ${turns[availability]}`, ...(before !== availability && { action: 'Undo', run: () => attempt(`node/${node.name}`, () => turn({ ...node, availability }, before)) }) });
+  const undo = async () => {
+    const now = await get(at('nodes', node));
+    if (now.availability !== availability) throw overtaken(node.name);
+    await turn(now, before);
+  };
+  tell({ text: `\`${node.name}\` ${turns[availability]}`, ...(before !== availability && { action: 'Undo', run: () => attempt(`node/${node.name}`, undo) }) });
 };
 const cordon = node => attempt(`node/${node.name}`, () => turn(node, 'cordoned'));
 export const activate = node => attempt(`node/${node.name}`, () => turn(node, 'active'));
@@ -92,11 +97,16 @@ const label = async (node, key, value = null) => {
   const before = node.labels[key] ?? null;
   await change(node, { labels: { [key]: value } });
   const text = value === null ? `\`${node.name}\` has no label \`${key}\` any more.` : `\`${node.name}\` has the label \`${key}\`.`;
-  tell({ text, ...(before !== value && { action: 'Undo', run: () => attempt(`label/${key}`, () => label(one('node', node.name) ?? node, key, before)) }) });
+  const undo = async () => {
+    const now = await get(at('nodes', node));
+    if ((now.labels[key] ?? null) !== value) throw overtaken(key);
+    await label(now, key, before);
+  };
+  tell({ text, ...(before !== value && { action: 'Undo', run: () => attempt(`label/${key}`, undo) }) });
 };
 const labels = node => open({
-  title: `Labels of ${node.name}`, form: { name: '', value: '' }, action: 'Set',
-  body: form => [h('p.dim', 'Apps can ask for nodes by their labels.'), h('div.fields', field('Name', input(form, 'name', { autofocus: true, placeholder: 'zone' })), field('Value', input(form, 'value', { placeholder: 'eu-1' })))],
+  title: `Labels of ${node.name}`, form: { name: '', value: '' }, action: 'Set', test: 'label-form',
+  body: form => [h('p.dim', 'Apps can ask for nodes by their labels.'), h('div.fields', field('Name', input(form, 'name', { autofocus: true, placeholder: 'zone', 'data-test': 'name' })), field('Value', input(form, 'value', { placeholder: 'eu-1', 'data-test': 'value' })))],
   submit: form => label(node, form.name.trim(), form.value.trim()),
 });
 

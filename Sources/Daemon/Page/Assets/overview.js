@@ -8,8 +8,8 @@ import { h } from './dom.js';
 import { allLogs } from './logs.js';
 import { load, nodeLink } from './nodes.js';
 import { button, empty, note, waiting } from './parts.js';
-import { all, changed, isRead, known, may, need, tasks } from './state.js';
-import { appState, count, dot, needsLook, nodeState, plural, prose, taskState } from './words.js';
+import { all, changed, isRead, known, may, need, seen, tasks } from './state.js';
+import { appState, count, dot, needsLook, nodeState, plural, prose, taskState, when } from './words.js';
 
 const names = list => {
   const first = list.slice(0, 3).map((item, index) => [index > 0 && (index === list.length - 1 ? ' and ' : ', '), item]);
@@ -18,6 +18,10 @@ const names = list => {
 
 function sentence() {
   const apps = all('app'), nodes = all('node'), bad = apps.filter(needsLook), down = nodes.filter(node => nodeState(node).tone === 'bad');
+  const { state, since } = known.link;
+  if (state === 'waiting' && Date.now() - since > 2000) return ['warn', ['This node does not answer: what is shown is as it was ', when(new Date(since).toISOString()), '.']];
+  const removed = !known.cluster?.leader && known.status?.conditions?.some(text => text.startsWith('the cluster removed this node'));
+  if (removed) return ['bad', 'The cluster has removed this node: open the page of another one.'];
   if (known.cluster && known.cluster.leader === null) return ['bad', 'The cluster has no leader: what runs goes on, and nothing can be changed until most of its voters are back.'];
   if (down.length) return ['bad', [names(down.map(node => h('a', { href: nodeLink(node) }, node.name))), down.length === 1 ? ' is down.' : ' are down.', bad.length > 0 && ` ${plural(bad.length, 'app needs', 'apps need')} a look.`]];
   if (bad.length) return [bad.some(app => appState(app).tone === 'bad') ? 'bad' : 'warn', [names(bad.map(app => h('a', { href: appLink(app) }, app.name))), bad.length === 1 ? ' needs a look' : ' need a look', apps.length > bad.length * 2 ? '; everything else is well.' : '.']];
@@ -64,7 +68,7 @@ function map() {
 }
 
 function lately() {
-  const found = need('timeline', () => get('/v1/timeline', { limit: 14 }), { stamp: Math.floor(changed() / 5), every: 10_000 });
+  const found = need('timeline', () => get('/v1/timeline', { limit: 14 }), { stamp: `${Math.floor(changed() / 5)}/${seen()}`, every: 60_000 });
   return h('section.lately', { 'aria-label': 'Lately' }, h('h2', 'Lately'), found.value ? found.value.items.length ? timeline(found.value.items) : h('p.dim', 'Nothing happened yet.') : waiting());
 }
 

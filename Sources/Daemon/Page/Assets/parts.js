@@ -22,6 +22,9 @@ export async function attempt(key, run, done) {
   }
 }
 
+/** What an undo says that would take away what somebody else has done since. */
+export const overtaken = name => new Error(`\`${name}\` was changed again meanwhile, so nothing is undone.`);
+
 export const button = (label, { icon: name, kind = '', busy, bare, ...rest } = {}) => {
   const isBusy = busy !== undefined && pending.has(busy);
   return h('button', { type: 'button', class: kind, disabled: isBusy, 'aria-busy': isBusy, ...(bare ? { 'aria-label': label, title: label } : {}), ...rest },

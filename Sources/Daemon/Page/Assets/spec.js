@@ -63,7 +63,7 @@ export function specWith(spec, form) {
   for (const { name, value } of form.environment) {
     if (!name.trim() && !value) continue;
     if (!name.trim() || name.includes('=')) throw new Error('Each variable needs a name without `=`.');
-    if (name.trim() in next.environment) throw new Error(`The variable \`${name.trim()}\` is there twice.`);
+    if (Object.hasOwn(next.environment, name.trim())) throw new Error(`The variable \`${name.trim()}\` is there twice.`);
     next.environment[name.trim()] = value;
   }
   next.ports = form.ports.filter(row => row.container.trim() || row.host.trim()).map(row => ({
@@ -115,16 +115,31 @@ export function changes(old, next) {
   return found;
 }
 
+const isSame = (one, other) => JSON.stringify(one) === JSON.stringify(other);
+
+function mergedFields(base = {}, mine = {}, theirs = {}) {
+  const next = { ...theirs };
+  for (const name of Object.keys({ ...base, ...mine })) {
+    if (isSame(base[name], mine[name])) continue;
+    if (mine[name] === undefined) delete next[name]; else next[name] = mine[name];
+  }
+  return next;
+}
+
+/** Rows are the same where `text` says so. */
+function mergedRows(text, base = [], mine = [], theirs = []) {
+  const has = (rows, row) => rows.some(other => text(other) === text(row));
+  return [...theirs.filter(row => has(mine, row) || !has(base, row)), ...mine.filter(row => !has(base, row) && !has(theirs, row))];
+}
+
 /** `theirs` with what `mine` changed of `base`. */
 export function merged(base, mine, theirs) {
-  const next = structuredClone(theirs), differs = name => JSON.stringify(base[name]) !== JSON.stringify(mine[name]);
-  for (const name of ['image', 'replicas', 'command', 'ports', 'resources', 'mounts', 'update']) if (differs(name)) next[name] = mine[name];
+  const next = structuredClone(theirs);
+  for (const name of ['image', 'replicas', 'command']) if (!isSame(base[name], mine[name])) next[name] = mine[name];
   if (next.image !== theirs.image) delete next.image_digest;
-  next.environment = { ...theirs.environment };
-  for (const name of new Set([...Object.keys(base.environment ?? {}), ...Object.keys(mine.environment ?? {})])) {
-    if (base.environment?.[name] === mine.environment?.[name]) continue;
-    if (mine.environment[name] === undefined) delete next.environment[name]; else next.environment[name] = mine.environment[name];
-  }
+  for (const name of ['environment', 'resources', 'update']) next[name] = mergedFields(base[name], mine[name], theirs[name]);
+  next.ports = mergedRows(portText, base.ports, mine.ports, theirs.ports);
+  next.mounts = mergedRows(mountText, base.mounts, mine.mounts, theirs.mounts);
   return next;
 }
 
@@ -170,7 +185,7 @@ export const editor = (form, { isNew, isGlobal, isJob } = {}) => [
   isJob && field('Command', input(form, 'command', { placeholder: "sh -c 'echo hello'", class: 'mono' }), 'Empty runs what the image says.'),
   !isJob && ports(form), variables(form), !isJob && volumes(form),
   h('details', h('summary', 'Limits', !isJob && (isGlobal ? ' and command' : ', command and releases')),
-    h('div.fields', field('Memory, MiB', input(form, 'memory', { inputmode: 'decimal', placeholder: 'no limit' })), field('CPU, cores', input(form, 'cpu', { inputmode: 'decimal', placeholder: 'no limit' }))),
+    h('div.fields', field('Memory, MiB', input(form, 'memory', { inputmode: 'decimal', placeholder: 'no limit', 'data-test': 'memory' })), field('CPU, cores', input(form, 'cpu', { inputmode: 'decimal', placeholder: 'no limit' }))),
     !isJob && field('Command', input(form, 'command', { class: 'mono' }), 'Empty runs what the image says.'),
     !isJob && !isGlobal && field('New releases come', choice(form, 'mode', modes, { 'data-test': 'mode' }))),
 ];

@@ -97,20 +97,27 @@ async function refreshApps() {
   await new Promise(done => setTimeout(done, 300));
   const keys = [...dirty];
   dirty.clear();
+  const areMany = keys.length > Math.max(6, shelves.app.items.size / 20);
+  let pause = areMany ? 1500 : 0;
   try {
-    if (keys.length > 6) await read('app');
+    if (areMany) await read('app');
     else {
       await Promise.all(keys.map(async key => {
         const [namespace, name] = key.split('/');
         try {
           keep('app', await get(at('apps', name), { namespace, consistency: 'local' }));
         } catch (error) {
-          if (error.status === 404) forget('app', key);
+          if (error.status !== 404) throw error;
+          forget('app', key);
         }
       }));
     }
-  } catch { /* The next event, or the next connection, asks again. */ }
-  if (keys.length > 6) await new Promise(done => setTimeout(done, 1500));
+  } catch (error) {
+    // Their events do not come again.
+    if (![401, 403].includes(error.status)) for (const key of keys) dirty.add(key);
+    pause = 3000;
+  }
+  await new Promise(done => setTimeout(done, pause));
   isAsking = false;
   refreshApps();
 }
@@ -201,6 +208,7 @@ function stop() {
 export async function begin() {
   try {
     known.me = await get('/v1/whoami');
+    stop();
     position = undefined;
     run();
   } catch (error) {
@@ -213,19 +221,33 @@ export async function begin() {
 }
 whenLoggedOut(() => {
   if (known.me === false) return;
-  known.me = false;
+  Object.assign(known, { me: false, status: null, cluster: null, alerts: null });
   stop();
+  // Whoever logs in next may see less, or another cluster.
+  for (const shelf of Object.values(shelves)) Object.assign(shelf, { items: new Map(), isSorted: false, isRead: false });
+  grouped = undefined;
+  needs.clear();
+  setLink('connecting');
   draw();
 });
 
 // What no event tells, and what is told apart from the lists.
-async function look() {
+export async function look(names = ['status', 'cluster', 'alerts']) {
   if (!known.me || document.hidden) return;
-  await Promise.all(['status', 'cluster', 'alerts'].map(name => get(`/v1/${name}`).then(value => { known[name] = value; }, () => {})));
+  await Promise.all(names.map(name => get(`/v1/${name}`).then(value => { known[name] = value; }, () => {})));
   draw();
 }
-export { look };
-setInterval(look, 10_000);
+
+let looks = 0, lookedAt;
+/** How far the log was at the last look: what is only in the state need not be asked for again while this stays. */
+export const seen = () => lookedAt;
+// A node has hundreds of open pages: each asks no more than may have changed. Benchmarks/page.py asks the same.
+setInterval(() => {
+  looks += 1;
+  const isSlowTurn = looks % 6 === 0;
+  look(['cluster', (isSlowTurn || lookedAt !== position) && 'alerts', (isSlowTurn || !known.status || !known.cluster?.leader) && 'status'].filter(Boolean));
+  lookedAt = position;
+}, 10_000);
 // Events of nodes are in no namespace, and do not come to a token that is bound to one.
 setInterval(() => { if (known.me?.namespace && !document.hidden) read('node').catch(() => { /* It is asked again. */ }); }, 10_000);
 
@@ -256,7 +278,7 @@ function onSight() {
     } else if (Date.now() - heardAt > 8000) stream?.abort();
     wake();
     look();
-  }
+  } else if (known.me === false) begin(); // Somebody may have logged in by another tab.
 }
 // A browser may keep a page that was left, for the way back, and with it the connections that the next one waits for.
 addEventListener('pagehide', sleep);
