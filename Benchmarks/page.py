@@ -1,22 +1,33 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Measures the web page in Chromium, on a node of its own with many apps. Started by `Benchmarks/run page`."""
+"""Measures the web page and the history behind it, each on a node of its own. Started by `Benchmarks/run`.
+
+  page      loading and scrolling in Chromium, with APPS apps (1,000)
+  pages     what PAGES open pages (500) cost the daemon over SECONDS_WATCHED (60)
+  metrics   what the history of TASKS containers (200) costs in processor time and on the disk, over as long
+"""
+import asyncio
 import concurrent.futures
 import http.client
 import json
 import os
+import resource
 import select
 import shutil
 import socket
 import statistics
 import subprocess
 import sys
-import threading
 import time
+import urllib.parse
 
 APPS = int(os.environ.get("APPS", "1000"))
 LOADS = max(10, int(os.environ.get("ROUNDS", "15")))
-DIRECTORY, BINARIES = f"{os.environ['DIRECTORY']}/page", os.environ["BINARIES"]
+PAGES, TASKS = int(os.environ.get("PAGES", "500")), int(os.environ.get("TASKS", "200"))
+SECONDS = int(os.environ.get("SECONDS_WATCHED", "60"))
+DIRECTORY, BINARIES = os.environ["DIRECTORY"], os.environ["BINARIES"]
+# A node measures at whole tens of seconds of the wall clock.
+TICK = 10
 
 # In each page before its own scripts: when what people came for is on the screen.
 WATCH = """
@@ -64,16 +75,33 @@ def eventually(what, look, seconds=60, pause=0.01):
 
 
 class Node:
-    """A daemon whose containers are simulated: what the page shows costs no processor time beside it."""
+    """A daemon. Containers that are simulated cost no processor time beside it."""
 
-    def __init__(self):
-        self.socket = f"{DIRECTORY}/s"
+    def __init__(self, is_simulated=True):
+        self.socket, self.data = f"{DIRECTORY}/s", f"{DIRECTORY}/d"
+        # What was measured before may have left a node there.
+        self.sweep()
         with open(f"{DIRECTORY}/daemon.log", "wb") as log:
             self.process = subprocess.Popen(
-                [f"{BINARIES}/hivemind", "daemon", "--runtime", "simulated", "--data-dir", f"{DIRECTORY}/d",
+                [f"{BINARIES}/hivemind", "daemon", *["--runtime", "simulated"] * is_simulated, "--data-dir", self.data,
                  "--socket", self.socket, "--node-name", "bench"], stdout=log, stderr=log)
-        self.here = threading.local()
-        eventually(f"the node is ready ({DIRECTORY}/daemon.log)", self.is_ready)
+
+    def __enter__(self):
+        try:
+            eventually(f"the node is ready ({DIRECTORY}/daemon.log)", self.is_ready)
+        except BaseException:
+            self.__exit__()
+            raise
+        return self
+
+    def __exit__(self, *_):
+        self.process.kill()
+        self.process.wait()
+        self.sweep()
+
+    def sweep(self):
+        if os.path.exists(self.data):
+            subprocess.run(["scripts/sweep", "--data-dir", self.data, "--delete-data", "--quiet"], check=True)
 
     def is_ready(self):
         try:
@@ -82,25 +110,125 @@ class Node:
             return False
 
     def call(self, method, path, body=None):
-        connection = getattr(self.here, "connection", None)
-        if connection is None:
+        """On a connection of its own: the node closes one that was idle for long."""
+        with socket.socket(socket.AF_UNIX) as way:
+            way.connect(self.socket)
             connection = http.client.HTTPConnection("localhost")
-            connection.sock = socket.socket(socket.AF_UNIX)
-            connection.sock.connect(self.socket)
-            self.here.connection = connection
-        connection.request(method, path, json.dumps(body) if body else None, {"Content-Type": "application/json"})
-        reply = connection.getresponse()
-        return reply.status, reply.read()
+            connection.sock = way
+            connection.request(method, path, json.dumps(body) if body else None, {"Content-Type": "application/json"})
+            reply = connection.getresponse()
+            return reply.status, reply.read()
 
-    def deploy(self, number):
-        service = {"name": "main", "image": "hello:1.0", "replicas": 0}
-        status, text = self.call("PUT", f"/v1/apps/app-{number}", {"services": [service]})
-        if status not in (200, 202):
-            sys.exit(f"error: app-{number} is refused: {status} {text.decode()}")
+    def ask(self, method, path, body=None):
+        status, text = self.call(method, path, body)
+        if status >= 300:
+            sys.exit(f"error: {method} {path} is refused: {status} {text.decode()}")
+        return json.loads(text)
+
+    def deploy(self, number, replicas=0, image="hello:1.0"):
+        service = {"name": "main", "image": image, "replicas": replicas}
+        self.ask("PUT", f"/v1/apps/app-{number}", {"services": [service]})
+
+    def await_tasks(self, count, seconds=60):
+        eventually(f"{count} tasks run", lambda: self.ask("GET", "/v1/status")["tasks_running"] >= count, seconds, 1)
 
     def link(self):
-        words = [f"{BINARIES}/hivemind", "ui", "--no-open", "-o", "json", "--socket", self.socket]
-        return json.loads(subprocess.run(words, check=True, capture_output=True).stdout)["url"]
+        return self.ask("POST", "/v1/page/links")["url"]
+
+    def megabytes(self):
+        with open(f"/proc/{self.process.pid}/status") as file:
+            return next(int(line.split()[1]) * 1024 / 1e6 for line in file if line.startswith("VmRSS"))
+
+    def seconds(self):
+        """Processor time of all threads that the daemon has or had, by the clock of clock_getcpuclockid(3)."""
+        return time.clock_gettime(~self.process.pid << 3 | 2)
+
+
+class OpenPage:
+    """Asks what the overview asks, as often: state.js, overview.js and `nodeNow` in chart.js of the page's files."""
+
+    def __init__(self, link):
+        self.link, self.login = urllib.parse.urlsplit(link), ""
+        self.turn, self.has_news, self.connection = asyncio.Lock(), asyncio.Event(), None
+        self.stale, self.position, self.events, self.requests = set(), None, 0, 0
+
+    async def connect(self):
+        return await asyncio.open_connection(self.link.hostname, self.link.port)
+
+    async def send(self, connection, path):
+        """The fields of the answer's head."""
+        reader, writer = connection
+        writer.write(f"GET {path} HTTP/1.1\r\nHost: {self.link.netloc}\r\n{self.login}\r\n".encode())
+        first, *lines = (await reader.readuntil(b"\r\n\r\n")).decode().strip().split("\r\n")
+        if int(first.split()[1]) >= 400:
+            raise RuntimeError(f"GET {path}: {first}")
+        return {name.lower(): value for name, _, value in (line.partition(": ") for line in lines)}
+
+    async def get(self, path):
+        async with self.turn:
+            self.connection = self.connection or await self.connect()
+            fields = await self.send(self.connection, path)
+            await self.connection[0].readexactly(int(fields["content-length"]))
+        self.requests += 1
+        return fields
+
+    async def open(self):
+        fields = await self.get(self.link.path)
+        cookie, proof = fields["set-cookie"].partition(";")[0], fields["location"].partition("#login=")[2]
+        self.login = f"Cookie: {cookie}\r\nX-Hivemind-Page: {proof}\r\n"
+        await self.get("/v1/whoami")
+        lists = [await self.get(f"/v1/{kind}") for kind in ["apps", "tasks", "nodes", "volumes", "jobs", "crons"]]
+        self.position = min(int(fields["hivemind-index"]) for fields in lists)
+        self.stream = await self.connect()
+        await self.send(self.stream, f"/v1/events?after={self.position}")
+
+    async def follow(self):
+        reader = self.stream[0]
+        while size := int(await reader.readline() or b"0", 16):
+            for line in (await reader.readexactly(size + 2)).splitlines():
+                if line.startswith(b"id:"):
+                    self.position = line[3:].strip().decode()
+                elif line.startswith(b"data:"):
+                    self.take(json.loads(line[5:]))
+        raise RuntimeError("a stream of events has ended")
+
+    def take(self, event):
+        self.events += 1
+        if event["kind"] == "task" and event.get("object"):
+            self.stale.add(event["object"]["app"])
+        elif event["kind"] == "service":
+            self.stale.add(event["name"].partition("/")[0])
+        self.has_news.set()
+
+    async def refresh(self):
+        told = 0
+        while await self.has_news.wait():
+            await asyncio.sleep(0.3)
+            self.has_news.clear()
+            names, self.stale = self.stale, set()
+            for name in names:
+                await self.get(f"/v1/apps/{name}?namespace=default&consistency=local")
+            if told != self.events // 5:
+                told = self.events // 5
+                await self.get("/v1/timeline?limit=14")
+
+    async def poll(self, delay):
+        await asyncio.sleep(delay)
+        looked = None
+        for turn in range(sys.maxsize):
+            pause = asyncio.create_task(asyncio.sleep(10))
+            await self.get("/v1/cluster")
+            if looked != self.position:
+                looked = self.position
+                await self.get("/v1/alerts")
+                await self.get("/v1/timeline?limit=14")
+            if turn % 6 == 0:
+                await self.get("/v1/status")
+            if turn % 2 == 0:
+                now = int(time.time())
+                for name in ["cpu_percent", "memory_bytes", "disk_used_bytes"]:
+                    await self.get(f"/v1/metrics/range?name=hivemind_node_{name}&from={now - 180}&to={now}&step=15")
+            await pause
 
 
 class Browser:
@@ -185,40 +313,129 @@ def loads(browser, url, what):
         row(f"{what}: {name}", unit, [load[key] / (1000 if key == "bytes" else 1) for load in warm], aim)
 
 
-def main():
+def page():
     if not shutil.which("chromium"):
         sys.exit("error: chromium is not installed\nhint: apt-get install chromium")
-    os.mkdir(DIRECTORY)
-    node, browser = Node(), None
-    try:
+    with Node() as node:
         began = time.monotonic()
         with concurrent.futures.ThreadPoolExecutor(16) as several:
             list(several.map(node.deploy, range(APPS)))
-        print(f"bench: {APPS} apps after {time.monotonic() - began:.1f} s", file=sys.stderr)
-        browser = Browser()
-        link = node.link()
-        address = link.split("/page/")[0] + "/"
-        browser.load(link)
         version = subprocess.run(["chromium", "--version"], capture_output=True, text=True).stdout.strip()
-        print(f"{version}; commit {os.environ.get('COMMIT', 'unknown')}; load average {os.getloadavg()[0]:.2f}\n")
-        print("| what | unit | n | Hivemind: median (min - max) | peer: median (min - max) | ratio | aim |")
-        print("|---|---|---|---|---|---|---|")
-        loads(browser, address, f"web page, {APPS} apps, overview")
-        loads(browser, f"{address}#/apps", f"web page, {APPS} apps, their list")
-        row("its rows in the page", "", [browser.run("document.querySelectorAll('[data-test=apps-list] .row').length")])
-        browser.run(FRAMES)
-        for distance in [-12000, 12000] * 3:
-            browser.call(
-                "Input.synthesizeScrollGesture", x=640, y=500, yDistance=distance, speed=6000,
-                gestureSourceType="mouse")
-        frames = sorted(browser.run("isScrolling = false, frames_"))
-        row("scrolling through it: time of a frame", "ms", frames, "<= 17")
-        row("scrolling through it: the slowest tenth", "ms", frames[-len(frames) // 10:])
-    finally:
-        for process in [browser and browser.process, node.process]:
-            if process:
-                process.kill()
-                process.wait()
+        print(f"bench: {APPS} apps after {time.monotonic() - began:.1f} s; {version}", file=sys.stderr)
+        browser = Browser()
+        try:
+            browse(browser, node.link())
+        finally:
+            browser.process.kill()
+            browser.process.wait()
+
+
+def browse(browser, link):
+    address = link.split("/page/")[0] + "/"
+    browser.load(link)
+    loads(browser, address, f"web page, {APPS} apps, overview")
+    loads(browser, f"{address}#/apps", f"web page, {APPS} apps, their list")
+    row("its rows in the page", "", [browser.run("document.querySelectorAll('[data-test=apps-list] .row').length")])
+    browser.run(FRAMES)
+    for distance in [-12000, 12000] * 3:
+        browser.call(
+            "Input.synthesizeScrollGesture", x=640, y=500, yDistance=distance, speed=6000, gestureSourceType="mouse")
+    frames = sorted(browser.run("isScrolling = false, frames_"))
+    row("scrolling through it: time of a frame", "ms", frames, "<= 17")
+    row("scrolling through it: the slowest tenth", "ms", frames[-len(frames) // 10:])
+
+
+def pages():
+    # Two connections a page.
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    with Node() as node:
+        for number in range(20):
+            node.deploy(number, replicas=2)
+        states = lambda: {app["status"] for app in node.ask("GET", "/v1/apps")["items"]}
+        eventually("all apps run", lambda: states() == {"running"}, pause=1)
+        asyncio.run(watch(node))
+
+
+async def watch(node):
+    """Twenty apps of two replicas, one of which gets another every twenty seconds."""
+    before = node.megabytes()
+    opened, work = [], []
+    for number in range(PAGES):
+        one = OpenPage(node.link())
+        await asyncio.wait_for(one.open(), 30)
+        opened.append(one)
+        # People do not open theirs at the same moment.
+        work += map(asyncio.create_task, [one.follow(), one.refresh(), one.poll(20 * number / PAGES)])
+
+    async def wait(seconds):
+        for ended in (await asyncio.wait(work, timeout=seconds, return_when=asyncio.FIRST_COMPLETED))[0]:
+            sys.exit(f"error: an open page fails: {ended.exception()!r}")
+
+    await wait(20)
+    began, used, asked = time.monotonic(), node.seconds(), sum(one.requests for one in opened)
+    most = node.megabytes()
+    for one in opened:
+        one.events = 0
+    for second in range(SECONDS):
+        if second % 20 == 0:
+            path = f"/v1/apps/app-{second // 20 % 20}/scale"
+            await asyncio.to_thread(node.ask, "POST", path, {"replicas": 3 + second // 400})
+        await wait(1)
+        most = max(most, node.megabytes())
+    lasted = time.monotonic() - began
+    share = (node.seconds() - used) / lasted * 100
+    if not all(one.events for one in opened):
+        sys.exit("error: some pages were told of no change")
+    row(f"{PAGES} open pages: memory of the daemon, how much more at most", "MB", [most - before], "< 100")
+    row(f"{PAGES} open pages, a change every 20 s: the daemon's share of a core", "%", [share], "< 10")
+    row("their requests", "1/s", [(sum(one.requests for one in opened) - asked) / lasted])
+    row("events that each was told", "", [one.events for one in opened])
+
+
+def metrics():
+    """Measuring cannot be switched off: it costs what the seconds around a tick cost more than those between two."""
+    with Node(is_simulated=False) as node:
+        subprocess.run([f"{BINARIES}/hivemind", "image", "import", f"{DIRECTORY}/image.tar", "--socket", node.socket],
+                       check=True, capture_output=True)
+        for number, first in enumerate(range(0, TASKS, 10)):
+            node.deploy(number, replicas=min(10, TASKS - first), image="hivemind/hello:1.0")
+        node.await_tasks(TASKS, seconds=300)
+
+        def at(moment):
+            time.sleep(max(0, moment - time.time()))
+            return node.seconds()
+
+        def written():
+            return sum(file.stat().st_size for file in os.scandir(f"{node.data}/metrics"))
+
+        # The first record that has a task names it, which a day does not repeat every minute.
+        tick = (time.time() // TICK + 2) * TICK
+        begin = tick + TICK / 4
+        first = used = at(begin)
+        before, shares, ticks = written(), [], max(1, SECONDS // TICK)
+        for number in range(ticks):
+            between, around = at(begin + (number + 0.5) * TICK), at(begin + (number + 1) * TICK)
+            shares.append(((around - between) - (between - used)) / TICK * 100)
+            used = around
+        grown = written() - before
+        series = node.ask("GET", "/v1/metrics/range?name=hivemind_task_memory_bytes")["series"]
+        if len(series) < TASKS:
+            sys.exit(f"error: {len(series)} of {TASKS} tasks were measured")
+        row(f"history of {TASKS} idle containers: share of a core that measuring takes", "%", shares, "< 1")
+        row("the whole daemon meanwhile", "%", [(used - first) / (ticks * TICK) * 100])
+        row(f"on the disk, a day as these {ticks * TICK} s", "MB", [grown * 86_400 / (ticks * TICK) / 1e6], "< 20")
+
+
+def main():
+    known = {"page": page, "pages": pages, "metrics": metrics}
+    words = sys.argv[1:] or known
+    if unknown := [word for word in words if word not in known]:
+        sys.exit(f"error: there is no benchmark `{unknown[0]}`\nhint: name some of {', '.join(known)}")
+    print(f"commit {os.environ.get('COMMIT', 'unknown')}; load average {os.getloadavg()[0]:.2f}\n")
+    print("| what | unit | n | Hivemind: median (min - max) | peer: median (min - max) | ratio | aim |")
+    print("|---|---|---|---|---|---|---|", flush=True)
+    for word in words:
+        known[word]()
 
 
 if __name__ == "__main__":
