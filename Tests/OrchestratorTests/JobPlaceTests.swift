@@ -59,4 +59,28 @@ import Testing
         #expect(try cluster.places(high).count == 1)
         for job in waiting { #expect(try cluster.tasks(job).isEmpty) }
     }
+
+    @Test(arguments: [true, false])
+    func `a new leader hears the nodes before it judges a deadline`(hasEnded: Bool) throws {
+        var cluster = try DeviceCluster(cards: [0])
+        let job = try cluster.begin("short", gpus: 0, borrow: nil, deadline: 15_000)
+        try cluster.run(seconds: 3)
+        let exit = cluster.now + 3_000
+        cluster.now = cluster.now + 20_000
+        try cluster.changeLeader()
+        try cluster.run(seconds: 2)
+        #expect(try state(job, cluster)?.state == .running)
+        guard hasEnded else {
+            try cluster.run(seconds: 15)
+            #expect(try state(job, cluster)?.reason?.code == .deadlineExceeded)
+            return
+        }
+        let task = try #require(try cluster.tasks(job).first)
+        var report = TaskReport(task: task.id, status: TaskStatus(state: .stopped, exitCode: 0))
+        report.exitedAt = exit
+        try cluster.apply(.recordTasks(RecordTasks(reports: [report])))
+        try cluster.run(seconds: 1)
+        let row = try #require(try state(job, cluster))
+        #expect(row.state == .completed && row.endedAt == exit, "it took as long as its container ran")
+    }
 }

@@ -247,6 +247,20 @@ import Testing
         #expect(codes == [.registryUnreachable, .registryUnreachable, nil])
     }
 
+    @Test func `a node says when a container ended, not when it saw that`() throws {
+        let row = try TaskRow.sample(restart: .no), now = Timestamp(milliseconds: 1_700_000_000_000)
+        var reconciler = NodeReconciler()
+        _ = reconciler.update([row.id: row], now: now)
+        _ = reconciler.next(now: now)
+        _ = reconciler.observe(.inventory(Inventory(token: 0, containers: [], attached: [], logged: [])), now: now)
+        _ = reconciler.next(now: now)
+        _ = reconciler.observe(.started(row.id, attempt: 0, StartedContainer(pid: 7, startedAt: now)), now: now)
+        let exit = ExitStatus(code: 0, outOfMemory: false, at: now + 6_000)
+        _ = reconciler.observe(.exited(ContainerID(task: row.id, attempt: 0), exit), now: now + 50_000)
+        let output = reconciler.next(now: now + 50_000)
+        #expect(output.reports.first?.exitedAt == exit.at)
+    }
+
     // MARK: - The queue
 
     private func schedule(_ ground: inout Ground, at next: Timestamp, window: Int64? = nil) throws {

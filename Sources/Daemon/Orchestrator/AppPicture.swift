@@ -41,6 +41,8 @@ public struct AppPicture: Hashable, Sendable {
     public var refusal: Reason?
     /// Since when their nodes say of tasks that they cannot start them, as far as this leader has heard.
     public var startFaults: [TaskID: Timestamp] = [:]
+    /// Since when the node that decides leads: what happened before, nodes may have yet to tell it.
+    public var ledSince: Timestamp?
     /// Services that nobody asks for, by name.
     public var asleep: [String: SleepingService] = [:]
     /// Replicas, by service, that are not there as long as a job has their devices.

@@ -12,6 +12,8 @@ enum JobRun {
     /// A copy counts as failed when its node has not begun with it for so long, or says for so long that it cannot start it, as when
     /// its image cannot be had. One that is on its way may take longer.
     static let startMillisecondsMax: Int64 = 600_000
+    /// So long nodes have to tell a new leader what became of copies, before it holds the clock against these.
+    static let reportMilliseconds: Int64 = 15_000
 
     static func next(_ picture: AppPicture, _ job: JobRow, now: Timestamp) -> Rollout.Step {
         var step = Rollout.Step()
@@ -39,7 +41,8 @@ enum JobRun {
         var lost = living.filter { picture.down.contains($0.node) && !$0.spec.isBoundToNodes }
         for task in living where task.status.state < .running && picture.silent[task.node] == nil {
             let since = task.status.state == .pending ? task.createdAt : picture.startFaults[task.id]
-            guard let end = since.map({ $0 + startMillisecondsMax }) else { continue }
+            guard let since else { continue }
+            let end = lapse(of: startMillisecondsMax, from: since, picture)
             if end <= now { lost.append(task) } else { step.wakeAt = min(step.wakeAt ?? end, end) }
         }
         let failed = wanted.filter { $0.hasEnded && !$0.hasEndedWell }
@@ -52,15 +55,15 @@ enum JobRun {
         }
         // What it waits for a node is not its time.
         if let limit = job.spec.deadlineMilliseconds, let started = picture.tasks.first?.createdAt {
-            if now - started > limit {
+            let overdue = lapse(of: limit + 1, from: started, picture)
+            if overdue <= now {
                 let text = DurationText.text(milliseconds: limit)
                 return end(
                     .failed,
                     Reason(
                         .deadlineExceeded, "it was not over after \(text)", hint: "give it more time with --deadline"))
             }
-            let end = started + (limit + 1)
-            step.wakeAt = min(step.wakeAt ?? end, end)
+            step.wakeAt = min(step.wakeAt ?? overdue, overdue)
         }
 
         var again = lost
@@ -87,6 +90,12 @@ enum JobRun {
         let count = min(service.replicas - stay.count, (job.spec.parallel ?? service.replicas) - running) - leaving
         if count > 0 { step.create.append(Rollout.Creation(service: service, count: count)) }
         return step
+    }
+
+    /// When a time counts as over. What began before this leader did may have ended in time while nobody listened.
+    private static func lapse(of milliseconds: Int64, from begin: Timestamp, _ picture: AppPicture) -> Timestamp {
+        guard let led = picture.ledSince, begin < led else { return begin + milliseconds }
+        return max(begin + milliseconds, led + reportMilliseconds)
     }
 
     /// It left a drained node, and does not count as tried. What the leader takes for waiting may have begun a moment before its node

@@ -32,6 +32,8 @@ struct LeaderPlanner {
     private var random: SplitMix64
     /// This node leads and knows everything that was acknowledged.
     private var isLeading = false
+    /// When it first decided as the leader it is now.
+    private var ledSince: Timestamp?
     /// So long the tasks of a new release must have been well before it counts.
     var minHealthyMilliseconds = Rollout.minHealthyMillisecondsStandard
 
@@ -72,6 +74,7 @@ struct LeaderPlanner {
     /// - Parameter appliedIndex: of the state, by which it is decided.
     mutating func next(appliedIndex: UInt64, now: Timestamp) throws -> [Decision] {
         guard isLeading else { return [] }
+        ledSince = ledSince ?? now
         var decisions: [Decision] = []
         try plan(appliedIndex: appliedIndex, now: now, &decisions)
         try moveQueue(now: now, &decisions)
@@ -91,6 +94,7 @@ struct LeaderPlanner {
             return []
         }
         let placed = refusals.keys.sorted().map { Decision.placement($0, nil) }
+        ledSince = nil
         queueWake = nil
         plannedApps = []
         placingApps = []
@@ -163,6 +167,7 @@ struct LeaderPlanner {
 
     mutating func clockWasSetBack(by milliseconds: Int64) {
         appWakes = appWakes.mapValues { $0 + -milliseconds }
+        ledSince = ledSince.map { $0 + -milliseconds }
         startFaults = startFaults.mapValues { $0.mapValues { $0 + -milliseconds } }
         // Schedules go by the clock: their times are where they were.
         hasNewJobs = true
@@ -198,6 +203,7 @@ struct LeaderPlanner {
                 continue
             }
             picture.refusal = refusals[key]
+            picture.ledSince = ledSince
             picture.startFaults = noteStartFaults(in: picture, now: now)
             picture.minHealthyMilliseconds = minHealthyMilliseconds
             let step = Rollout.next(picture, now: now)

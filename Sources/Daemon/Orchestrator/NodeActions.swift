@@ -32,6 +32,7 @@ extension NodeReconciler {
                 var report = TaskReport(
                     task: id, status: local.status, health: local.taskHealth, incident: local.incident)
                 report.reloaded = local.reloaded
+                report.exitedAt = local.exitedAt
                 output.reports.append(report)
             }
             locals[id] = local

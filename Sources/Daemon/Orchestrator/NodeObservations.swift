@@ -227,6 +227,7 @@ extension NodeReconciler {
         guard replaced != nil || local.row.spec.restart.restarts(afterExitCode: exit.code)
         else {
             local.status.reason = exit.reason
+            local.exitedAt = exit.at
             return clean(&local, final: exit.code == 0 ? .stopped : .failed)
         }
         local.failures = ran >= Backoff.forgivenAfterMilliseconds ? 1 : local.failures + 1

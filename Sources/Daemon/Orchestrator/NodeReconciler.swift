@@ -43,6 +43,8 @@ public struct NodeReconciler: Sendable {
         var fileSwap = FileSwap()
         /// The last one, of any of its containers.
         var incident: TaskIncident?
+        /// Of the container after which no other comes.
+        var exitedAt: Timestamp?
         /// Where its container, or the next one, has its network from; nil for one with its own.
         var host: NetworkHost?
         /// Why the container that runs is being ended for another one.

@@ -410,6 +410,8 @@ public struct TaskReport: Hashable, Codable, Sendable {
     public var incident: TaskIncident?
     /// `TaskReload.index`, once its container has those files; from feature level 5 on.
     public var reloaded: UInt64?
+    /// When its last process ended by itself, by the clock of its node; kept for jobs, from feature level 5 on.
+    public var exitedAt: Timestamp?
 
     public init(task: TaskID, status: TaskStatus, health: TaskHealth? = nil, incident: TaskIncident? = nil) {
         self.task = task

@@ -134,8 +134,26 @@ extension Applier {
         return .done(.changed)
     }
 
+    /// Does nothing for an app that is no running job, nor for a time before its start: that clock is wrong.
+    func recordExit(_ at: Timestamp, inJob key: ObjectKey) throws {
+        try db.run(
+            """
+            INSERT INTO job_exits SELECT namespace, id, ?3 FROM jobs
+            WHERE namespace = ?1 AND id = ?2 AND state = 'running' AND started_at <= ?3
+            ON CONFLICT (namespace, job) DO UPDATE SET at = max(at, excluded.at)
+            """, [key.namespace, key.name, min(at, now).milliseconds])
+    }
+
     private func end(_ change: EndJob) throws {
         let key = change.job
+        // Where a copy decided, the job ended with that, also when the leader was away then.
+        var endedAt = now
+        if change.exitCode != nil,
+            let exit = try db.row("SELECT at FROM job_exits WHERE namespace = ? AND job = ?", [key.namespace, key.name])
+        {
+            endedAt = exit.time("at")
+        }
+        try db.run("DELETE FROM job_exits WHERE namespace = ? AND job = ?", [key.namespace, key.name])
         try db.run(
             """
             UPDATE jobs SET state = ?, exit_code = ?, reason_code = ?, reason_message = ?, reason_hint = ?, ended_at = ?,
@@ -143,7 +161,7 @@ extension Applier {
             """,
             [
                 change.state.rawValue, change.exitCode, change.reason?.code.rawValue, change.reason?.message,
-                change.reason?.hint, now.milliseconds, version, key.namespace, key.name,
+                change.reason?.hint, endedAt.milliseconds, version, key.namespace, key.name,
             ])
         try db.run("DELETE FROM job_waits WHERE namespace = ? AND job = ?", [key.namespace, key.name])
         note(.job, key, .updated)

@@ -192,6 +192,7 @@ extension Applier {
             }
             if keepsHealth, let asked = report.reloaded { try recordReload(asked, of: task) }
             if status == task.status { continue }
+            if keepsHealth, let at = report.exitedAt { try recordExit(at, inJob: task.app) }
             let ended = status.state.isTerminal
             try db.run(
                 """

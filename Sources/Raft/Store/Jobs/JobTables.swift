@@ -40,6 +40,13 @@ enum JobTables {
             PRIMARY KEY (namespace, other, job)
         ) STRICT, WITHOUT ROWID;
 
+        CREATE TABLE IF NOT EXISTS job_exits (
+            namespace TEXT NOT NULL,
+            job TEXT NOT NULL,
+            at INTEGER NOT NULL,
+            PRIMARY KEY (namespace, job)
+        ) STRICT, WITHOUT ROWID;
+
         CREATE TABLE IF NOT EXISTS crons (
             namespace TEXT NOT NULL,
             name TEXT NOT NULL,
@@ -77,6 +84,6 @@ enum JobTables {
 
     static let tables = [
         ("jobs", "namespace, id"), ("job_waits", "namespace, other, job"), ("crons", "namespace, name"),
-        ("timeline", "log_index, sub"),
+        ("timeline", "log_index, sub"), ("job_exits", "namespace, job"),
     ]
 }
