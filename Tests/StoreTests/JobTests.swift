@@ -300,4 +300,36 @@ import Testing
         #expect(try lines(TimelineFilter(actsOnly: true, limit: 2)).count == 2)
         #expect(try lines(TimelineFilter(until: Timestamp(milliseconds: 1))).isEmpty)
     }
+
+    @Test(arguments: JobOverlap.allCases)
+    func `a run that somebody asks for is the last one of its schedule, and overlaps as its times do`(
+        overlap: JobOverlap
+    ) throws {
+        let fixture = try fixture()
+        let key = try put(overlap, fixture)
+        let trigger = Change.putJob(PutJob(namespace: "default", name: "tick", spec: Self.spec(), cron: "tick"))
+        func cron() throws -> CronRow? { try fixture.state.read { try $0.cron(key) } }
+        let first = ObjectKey(name: "tick-\(try fixture.apply(trigger).version)")
+        #expect(try cron()?.lastJob == first.name)
+        #expect(try cron()?.lastAt == job(first, fixture)?.createdAt)
+        try fixture.apply(.startJob(JobChange(job: first)))
+        guard overlap != .skip else {
+            #expect(try fixture.refusal(trigger)?.detail.contains(first.name) == true)
+            #expect(try cron()?.lastJob == first.name)
+            return
+        }
+        let second = ObjectKey(name: "tick-\(try fixture.apply(trigger).version)")
+        #expect(try cron()?.lastJob == second.name)
+        #expect(try job(first, fixture)?.state == (overlap == .replace ? .cancelled : .running))
+        #expect(try job(second, fixture)?.waitsFor == (overlap == .wait ? 1 : 0))
+    }
+
+    @Test func `a name after which a job is to run stands for its newest job`() throws {
+        let fixture = try fixture()
+        try end(try run("mig", fixture), .failed, fixture)
+        let newest = try run("mig", fixture)
+        let next = try run("next", fixture, Self.spec(after: ["mig", newest.name]))
+        let row = try #require(try job(next, fixture))
+        #expect(row.waitsFor == 1 && row.spec.after == [newest.name])
+    }
 }

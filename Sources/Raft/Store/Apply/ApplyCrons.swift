@@ -61,16 +61,53 @@ extension Applier {
         return .done(.changed)
     }
 
+    /// Its jobs that are not over, the newest first.
+    private func openRuns(of key: ObjectKey) throws -> [Row] {
+        try db.rows(
+            """
+            SELECT id, state FROM jobs WHERE namespace = ? AND cron = ? AND ended_at IS NULL ORDER BY sequence DESC
+            """, [key.namespace, key.name])
+    }
+
+    private func replace(_ runs: [Row], of key: ObjectKey, because why: String) throws {
+        for row in runs {
+            _ = try endJob(
+                EndJob(
+                    job: ObjectKey(namespace: key.namespace, name: row.text("id")), state: .cancelled,
+                    reason: Reason(.replaced, why)))
+        }
+    }
+
+    /// A run that somebody asks for keeps to the schedule's rule for overlaps, and is its last one from now on.
+    func runNow(_ change: PutJob, of cron: CronRow) throws -> Applied.Outcome {
+        let key = cron.key, open = try openRuns(of: cron.key)
+        let last = open.first?.text("id")
+        if let last, cron.overlap == .skip {
+            return .refused(
+                Problem(
+                    .conflict, "job `\(last)` of schedule `\(key)` is not over, and its runs do not overlap",
+                    hint: "hivemind job wait \(last), or hivemind job cancel \(last)"))
+        }
+        // As at its times, a run follows no other jobs.
+        var run = change
+        run.spec.after = nil
+        let outcome = try enqueue(run, follows: cron.overlap == .wait ? last : nil, scheduledAt: nil)
+        guard case .done = outcome else { return outcome }
+        if cron.overlap == .replace { try replace(open, of: key, because: "somebody asked for the next one") }
+        try db.run(
+            "UPDATE crons SET last_at = ?, last_job = ?, version = ? WHERE namespace = ? AND name = ?",
+            [now.milliseconds, "\(change.name)-\(index)", version, key.namespace, key.name])
+        note(.cron, key, .updated)
+        return outcome
+    }
+
     func fireCron(_ change: FireCron) throws -> Applied.Outcome {
         let key = change.cron
         guard let cron = try StateView(db: db).cron(key), !cron.paused, cron.nextAt == change.due else {
             return .done(.unchanged)
         }
         let job = "\(key.name)-\(index)"
-        let open = try db.rows(
-            """
-            SELECT id, state FROM jobs WHERE namespace = ? AND cron = ? AND ended_at IS NULL ORDER BY sequence DESC
-            """, [key.namespace, key.name])
+        let open = try openRuns(of: key)
         var omission: String?
         if change.isLate { omission = "\(change.at) had passed too long ago when the cluster could start it" }
         let waiting = try waitingJobCount()
@@ -81,13 +118,7 @@ extension Applier {
             case .wait where last.text("state") == JobState.queued.rawValue:
                 omission = "job `\(last.text("id"))` waited already at \(change.at)"
             case .wait: break
-            case .replace:
-                for row in open {
-                    _ = try endJob(
-                        EndJob(
-                            job: ObjectKey(namespace: key.namespace, name: row.text("id")), state: .cancelled,
-                            reason: Reason(.replaced, "the next one was due")))
-                }
+            case .replace: try replace(open, of: key, because: "the next one was due")
             }
         }
         // How the last one ended is not how a time that was left out did.

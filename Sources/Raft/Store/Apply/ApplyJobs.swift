@@ -33,6 +33,11 @@ extension Applier {
         let level = try StateMachine.level(db)
         guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         if let problem = try refusal(ofEver: change.spec, in: change.namespace) { return .refused(problem) }
+        if let name = change.cron,
+            let cron = try StateView(db: db).cron(ObjectKey(namespace: change.namespace, name: name))
+        {
+            return try runNow(change, of: cron)
+        }
         return try enqueue(change, follows: nil, scheduledAt: nil)
     }
 
@@ -54,9 +59,16 @@ extension Applier {
         }
         let key = ObjectKey(namespace: change.namespace, name: "\(change.name)-\(index)")
         var others = follows.map { [($0, false)] } ?? []
-        for id in change.spec.after ?? [] {
-            let other = ObjectKey(namespace: change.namespace, name: id)
-            guard let row = try jobRow(other) else { return .refused(unknownJob(other)) }
+        var followed: Set<String> = []
+        for word in change.spec.after ?? [] {
+            let other = ObjectKey(namespace: change.namespace, name: word)
+            // By its id, else the newest of that name.
+            guard
+                let row = try jobRow(other)
+                    ?? StateView(db: db).jobs(namespace: other.namespace, name: word, limit: 1).first
+            else { return .refused(unknownJob(other)) }
+            let id = row.key.name
+            guard followed.insert(id).inserted else { continue }
             switch row.state {
             case .completed: break
             case .queued, .running: others.append((id, true))
@@ -67,6 +79,8 @@ extension Applier {
                         hint: "hivemind job retry \(id), and let it follow that"))
             }
         }
+        var spec = change.spec
+        if spec.after != nil { spec.after = followed.sorted() }
         for (id, needsSuccess) in others {
             try db.run("INSERT INTO job_waits VALUES (?, ?, ?, ?)", [key.namespace, id, key.name, needsSuccess])
         }
@@ -75,7 +89,7 @@ extension Applier {
             INSERT INTO jobs VALUES (?, ?, ?, 'queued', ?, ?, ?, ?, ?, NULL, NULL, NULL, NULL, ?, NULL, NULL, ?, ?)
             """,
             [
-                key.namespace, key.name, change.name, try encodeText(change.spec), change.spec.priority, others.count,
+                key.namespace, key.name, change.name, try encodeText(spec), spec.priority, others.count,
                 change.cron, scheduledAt?.milliseconds, now.milliseconds, version, version,
             ])
         note(.job, key, .created)

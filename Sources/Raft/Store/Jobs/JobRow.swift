@@ -64,7 +64,7 @@ public struct CronRow: Hashable, Sendable {
     /// The time it waits for; nil when none comes.
     public var nextAt: Timestamp?
     public var lastAt: Timestamp?
-    /// Id of the job that time made.
+    /// Id of its newest job that was not left out, whether a time made it or somebody asked.
     public var lastJob: String?
     public var createdAt: Timestamp
     public var version: UInt64
@@ -297,7 +297,8 @@ extension StateView {
                     AND l.state = 'cancelled' AND l.scheduled_at IS NOT NULL AND l.started_at IS NULL) AS omissions
             FROM crons c CROSS JOIN jobs o INDEXED BY jobs_by_cron ON o.namespace = c.namespace AND o.cron = c.name
             WHERE c.paused = 0 AND o.ended_at IS NULL
-                AND c.last_at > (SELECT scheduled_at FROM jobs WHERE namespace = c.namespace AND id = c.last_job)
+                AND c.last_at > (
+                    SELECT coalesce(scheduled_at, created_at) FROM jobs WHERE namespace = c.namespace AND id = c.last_job)
             ORDER BY o.sequence
             """)
         return Dictionary(
