@@ -125,4 +125,26 @@ import Testing
         try ground.end(second)
         #expect(try ground.news(beyond: memory) == ["ci \(second.name)"])
     }
+
+    @Test func `a job that no node takes is listed as queued, with the reason`() throws {
+        var ground = try Ground()
+        let placed = try ground.start("a", task: "t1", host: 2)
+        var service = ServiceSpec(name: "work", image: "work:1", restart: .no)
+        service.placement = Placement(constraints: ["node.labels.disk == ssd"])
+        try ground.apply(.putJob(PutJob(namespace: "default", name: "b", spec: JobSpec(service: service))))
+        let key = try #require(try ground.state.read { try $0.nextJobs(limit: 1) }.first)
+        try ground.apply(.startJob(JobChange(job: key)))
+        let state = ground.state
+        func listed(_ wanted: JobState?) throws -> [JobView] {
+            try state.read { view in
+                try NodeBackend.listedJobs(
+                    view, namespace: nil, name: nil, wanted: wanted, limit: 1, reasons: PlacementReasons(found: nil),
+                    said: [:])
+            }
+        }
+        let job = try #require(try listed(nil).first)
+        #expect(job.id == key.name && job.state == .queued && job.startedAt == nil && job.reason != nil, "\(job)")
+        #expect(try listed(.queued).map(\.id) == [key.name])
+        #expect(try listed(.running).map(\.id) == [placed.name])
+    }
 }

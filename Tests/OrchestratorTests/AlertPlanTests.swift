@@ -110,4 +110,32 @@ import Testing
         try ground.apply(.changeAlerts(ChangeAlerts(present: [disk])))
         #expect(try look([short], after: 5_000)?.over == [disk.id])
     }
+
+    @Test func `a run that finds no node is found within minutes, and the newest run says whether it failed`() throws {
+        var ground = try Ground(nodes: 1)
+        try ground.apply(.raiseLevel(RaiseLevel(level: .newest)))
+        var service = ServiceSpec(name: "nightly", image: "work:1", restart: .no)
+        service.placement = Placement(constraints: ["node.labels.disk == ssd"])
+        let spec = JobSpec(service: service)
+        try ground.apply(
+            .putCron(
+                PutCron(
+                    cron: ObjectKey(name: "nightly"), schedule: "0 3 * * *", zone: "UTC", zoneRule: "UTC0",
+                    overlap: .skip, windowMilliseconds: nil, spec: spec, nextAt: nil)))
+        func trigger() throws -> ObjectKey {
+            try ground.apply(.putJob(PutJob(namespace: "default", name: "nightly", spec: spec, cron: "nightly")))
+            let job = try #require(try ground.state.read { try $0.nextJobs(limit: 1) }.first)
+            try ground.apply(.startJob(JobChange(job: job)))
+            return job
+        }
+        let first = try trigger()
+        #expect(try found(ground).isEmpty)
+        ground.now = ground.now + AlertPlan.unplacedMilliseconds
+        #expect(try found(ground) == ["schedule_held/default/nightly"])
+        try ground.apply(.endJob(EndJob(job: first, state: .failed, exitCode: 1)))
+        #expect(try found(ground) == ["schedule_failed/default/nightly"])
+        let second = try trigger()
+        try ground.apply(.endJob(EndJob(job: second, state: .completed, exitCode: 0)))
+        #expect(try found(ground).isEmpty)
+    }
 }

@@ -9,7 +9,9 @@ struct PlacementReasons: Sendable {
     private let found: [ObjectKey: Reason]?
     private var scheduler: Scheduler?
 
-    init(_ core: CoreOwner) { found = core.status.isLeader ? core.placements : nil }
+    init(_ core: CoreOwner) { self.init(found: core.status.isLeader ? core.placements : nil) }
+
+    init(found: [ObjectKey: Reason]?) { self.found = found }
 
     /// Services with fewer tasks than they are to have, and how many are missing.
     static func missing(_ picture: AppPicture) -> [(service: ServiceRow, count: Int)] {

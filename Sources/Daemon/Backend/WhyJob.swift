@@ -12,9 +12,10 @@ extension NodeBackend {
         let job = try await job(key)
         let id = ObjectKey(namespace: job.namespace, name: job.id)
         let items = try await state.read { state -> [WhyView.Item] in
-            switch job.state {
-            case .queued: try Self.turn(of: id, priority: job.spec.priority, state)
-            case .running, .completed, .failed, .cancelled: try Self.tries(of: id, state)
+            // One that finds no node has had its turn.
+            switch try state.job(id)?.state ?? job.state {
+            case .queued: return try Self.turn(of: id, priority: job.spec.priority, state)
+            case .running, .completed, .failed, .cancelled: return try Self.tries(of: id, state)
             }
         }
         var answer = "job `\(job.id)` is \(job.state.rawValue)"

@@ -18,6 +18,8 @@ public struct AlertPlan: Sendable {
     /// A schedule whose last job is not over leaves times out. So many are trouble, and so is one after a day.
     static let omissions = 3
     static let heldMilliseconds: Int64 = 86_400_000
+    /// A job of a schedule may wait so long for a node.
+    static let unplacedMilliseconds: Int64 = 180_000
     /// Those of nodes: they say themselves when they begin and end.
     public static let nodeRules: Set<String> = ["disk_filling"]
 
@@ -93,9 +95,11 @@ public struct AlertPlan: Sendable {
         for picture in try AppPicture.all(state) where !picture.app.deleting && !picture.isStopped {
             alerts += found(picture, incidents, now: now)
         }
-        let held = try state.heldCrons()
+        let held = try state.heldCrons(), unplaced = try unplacedRuns(state, now: now)
         for cron in try state.crons() {
-            if let last = held[cron.key], last.omissions >= omissions || now - last.since >= heldMilliseconds {
+            if let alert = unplaced[cron.key] {
+                alerts.append(alert)
+            } else if let last = held[cron.key], last.omissions >= omissions || now - last.since >= heldMilliseconds {
                 alerts.append(
                     Alert(
                         rule: "schedule_held", kind: "cron", namespace: cron.key.namespace, name: cron.key.name,
@@ -115,6 +119,27 @@ public struct AlertPlan: Sendable {
         }
         alerts += try state.volumeBackups().compactMap { VolumeBackupPlan.alert($0, now: now) }
         return alerts.sorted { $0.id < $1.id }
+    }
+
+    /// By schedule: a job of it has had no node since its turn came, and would find none now.
+    private static func unplacedRuns(_ state: StateView, now: Timestamp) throws -> [ObjectKey: Alert] {
+        var alerts: [ObjectKey: Alert] = [:]
+        var known: Scheduler?
+        for (key, _) in try state.jobsWithoutTask() {
+            guard let job = try state.job(key), let cron = job.cron, let since = job.startedAt,
+                now - since >= unplacedMilliseconds, let picture = try AppPicture(state, key), picture.tasks.isEmpty,
+                let service = picture.services.first
+            else { continue }
+            let scheduler = try known ?? Scheduler(ClusterPicture(state), now: now)
+            known = scheduler
+            guard let reason = scheduler.refusal(of: service, in: picture) else { continue }
+            let schedule = ObjectKey(namespace: key.namespace, name: cron)
+            alerts[schedule] = Alert(
+                rule: "schedule_held", kind: "cron", namespace: key.namespace, name: cron,
+                message: "job `\(key.name)` of schedule `\(schedule)` finds no node: \(reason.message)",
+                hint: "hivemind why job \(key.name)")
+        }
+        return alerts
     }
 
     private static func found(
