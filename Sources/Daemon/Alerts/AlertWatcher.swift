@@ -52,10 +52,10 @@ struct AlertWatcher: Service {
         let (seen, nodes) = try await state.read { (try AlertPlan.found($0, now: now), try $0.nodes()) }
         var found = seen
         if let clocks = duties?.clocks { found += clocks.alerts(nodes, leader: node, known: known) }
+        found += try await notifier.alerts(known: known, now: now)
         found.removeAll { off.contains($0.rule) }
         if let change = plan.next(found, known: known, nodes: nodes, now: now) { try await propose(change) }
-        let told = await notifier.tell(try await state.read { try $0.alerts() }, now: now)
-        if !told.isEmpty { try await propose(ChangeAlerts(told: told)) }
+        if let change = try await notifier.tellOfAlerts(now: now) { try await propose(change) }
     }
 
     private func propose(_ change: ChangeAlerts) async throws {

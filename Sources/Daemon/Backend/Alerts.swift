@@ -43,7 +43,7 @@ extension NodeBackend {
         let row = NotifyTargetRow(
             name: name, kind: request.kind, host: host, sealedURL: try await seal.seal(address),
             createdAt: Clock.now(), events: request.events)
-        try await notifier.send(
+        try await notifier.sendTrial(
             Self.trial("Hivemind tells of \(row.topicWords) here from now on", for: name), to: row, at: address)
         let (index, effect) = try await write(.putNotifyTarget(row))
         return Written(value: NotifyTargetView(row), created: effect == .created, index: index)
@@ -73,7 +73,7 @@ extension NodeBackend {
             )
         }
         let begun = ContinuousClock.now
-        let answer = try await notifier.send(
+        let answer = try await notifier.sendTrial(
             Self.trial("this is a test: Hivemind tells of \(target.topicWords) here", for: name), to: target)
         return NotifyTestView(
             name: name, host: target.host, status: answer.status,

@@ -87,6 +87,23 @@ public struct NotifyTargetRow: Hashable, Codable, Sendable {
     }
 }
 
+/// How far one target has heard of an alert, whoever else has yet to.
+public struct ToldAlert: Hashable, Codable, Sendable {
+    public var alert: String
+    public var target: String
+    /// The beginning that needs no other word there.
+    public var since: Timestamp
+    /// It took that, and has yet to hear of the end.
+    public var awaitsEnd: Bool
+
+    public init(alert: String, target: String, since: Timestamp, awaitsEnd: Bool) {
+        self.alert = alert
+        self.target = target
+        self.since = since
+        self.awaitsEnd = awaitsEnd
+    }
+}
+
 /// What is new about alerts: those that have begun or say something else, ids of those that are over, and of whose beginning or
 /// end somebody was told.
 public struct ChangeAlerts: Hashable, Codable, Sendable {
@@ -95,12 +112,18 @@ public struct ChangeAlerts: Hashable, Codable, Sendable {
     public var told: [String]
     /// Who has heard of ends of jobs since.
     public var jobs: [ToldJobs]?
+    /// Who has heard of alerts since.
+    public var heard: [ToldAlert]?
 
-    public init(present: [Alert] = [], over: [String] = [], told: [String] = [], jobs: [ToldJobs]? = nil) {
+    public init(
+        present: [Alert] = [], over: [String] = [], told: [String] = [], jobs: [ToldJobs]? = nil,
+        heard: [ToldAlert]? = nil
+    ) {
         self.present = present
         self.over = over
         self.told = told
         self.jobs = jobs
+        self.heard = heard
     }
 }
 
@@ -166,6 +189,14 @@ enum AlertTables {
             sub INTEGER NOT NULL
         ) STRICT, WITHOUT ROWID;
 
+        CREATE TABLE IF NOT EXISTS notify_alerts (
+            alert TEXT NOT NULL,
+            target TEXT NOT NULL,
+            since INTEGER NOT NULL,
+            awaits_end INTEGER NOT NULL,
+            PRIMARY KEY (alert, target)
+        ) STRICT, WITHOUT ROWID;
+
         CREATE TABLE IF NOT EXISTS alert_rules_off (
             rule TEXT PRIMARY KEY,
             since INTEGER NOT NULL
@@ -174,6 +205,7 @@ enum AlertTables {
 
     static let tables = [
         ("alerts", "id"), ("notify_targets", "name"), ("notify_jobs", "target"), ("alert_rules_off", "rule"),
+        ("notify_alerts", "alert, target"),
     ]
 }
 
@@ -183,6 +215,21 @@ extension StateView {
     public func alerts() throws -> [AlertRow] {
         guard try StateMachine.level(db) >= .level5 else { return [] }
         return try db.rows("SELECT * FROM alerts ORDER BY ended_at IS NOT NULL, since DESC, id").map(AlertRow.init)
+    }
+
+    /// Who has heard how much of the alerts that some have yet to hear of.
+    public func toldAlerts() throws -> [ToldAlert] {
+        guard try StateMachine.level(db) >= .level5 else { return [] }
+        return try db.rows(
+            """
+            SELECT n.* FROM alerts a JOIN notify_alerts n ON n.alert = a.id
+            WHERE a.told = 0 OR (a.ended_at IS NOT NULL AND a.end_told = 0) ORDER BY n.alert, n.target
+            """
+        ).map { row in
+            ToldAlert(
+                alert: row.text("alert"), target: row.text("target"), since: row.time("since"),
+                awaitsEnd: row.flag("awaits_end"))
+        }
     }
 
     /// Rules that people have switched off.

@@ -32,6 +32,11 @@ extension Applier {
         for id in change.told {
             try db.run("UPDATE alerts SET end_told = ended_at IS NOT NULL, told = 1 WHERE id = ?", [id])
         }
+        for told in change.heard ?? [] {
+            try db.run(
+                "INSERT OR REPLACE INTO notify_alerts SELECT ?1, name, ?3, ?4 FROM notify_targets WHERE name = ?2",
+                [told.alert, told.target, told.since.milliseconds, told.awaitsEnd])
+        }
         for told in change.jobs ?? [] {
             try db.run(
                 "UPDATE notify_jobs SET log_index = ?1, sub = ?2 WHERE target = ?3 AND (log_index, sub) < (?1, ?2)",
@@ -45,6 +50,7 @@ extension Applier {
             DELETE FROM alerts WHERE id IN (
                 SELECT id FROM alerts WHERE ended_at IS NOT NULL ORDER BY ended_at DESC, id LIMIT -1 OFFSET ?)
             """, [Self.endedAlertsKept])
+        if db.changesCount > 0 { try db.run("DELETE FROM notify_alerts WHERE alert NOT IN (SELECT id FROM alerts)", []) }
         return .done(.changed)
     }
 
@@ -117,6 +123,7 @@ extension Applier {
                     hint: "`hivemind notify ls` shows who is"))
         }
         try db.run("DELETE FROM notify_jobs WHERE target = ?", [change.name])
+        try db.run("DELETE FROM notify_alerts WHERE target = ?", [change.name])
         return .done(.changed)
     }
 }
