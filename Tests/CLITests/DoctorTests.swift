@@ -84,4 +84,26 @@ import Testing
             "doctor", daemon: FakeDaemon().on("GET /v1/status", .problem(Problem(.busy, "later"))))
         #expect(result.status != 0 && result.err.contains("later"), "\(result)")
     }
+
+    @Test func `an open alert has a line, and who takes nothing has one in its list, too`() async {
+        let since = Timestamp(milliseconds: 0)
+        let alert = AlertView(
+            id: "notify_failing/ops", rule: "notify_failing", kind: "notify", namespace: nil, name: "ops",
+            message: "status 503", hint: "hivemind notify test ops", since: since, endedAt: nil, ackedBy: nil,
+            silencedUntil: nil)
+        let target = NotifyTargetView(name: "ops", kind: .webhook, host: "h", createdAt: since)
+        let result = await hivemind("doctor", daemon: daemon(alerts: [alert]))
+        #expect(result.status == 1 && result.out.contains("503") && result.out.contains("notify test"), "\(result)")
+        let listing = daemon(alerts: [alert]).on("GET /v1/notify", .ok(ItemList(items: [target], index: 7)))
+        let list = await hivemind("notify", "ls", daemon: listing)
+        #expect(list.status == 0 && list.out.contains("status 503"), "\(list)")
+    }
+
+    @Test(arguments: ["notify", "log-target"])
+    func `who is told no more may be so with a yes`(noun: String) async {
+        let daemon = FakeDaemon().on("DELETE /v1/notify/ops", APIReply(status: 204, body: []))
+            .on("DELETE /v1/log-targets/ops", APIReply(status: 204, body: []))
+        let result = await hivemind(noun, "rm", "ops", "--yes", daemon: daemon)
+        #expect(result.status == 0, "\(result)")
+    }
 }

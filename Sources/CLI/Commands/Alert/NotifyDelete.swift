@@ -9,6 +9,9 @@ struct NotifyDelete: AsyncParsableCommand {
         aliases: ["rm"])
 
     @OptionGroup var targets: NamesArgument
+    /// Nothing is asked; scripts say it to every verb that deletes.
+    @Flag(name: [.customShort("y"), .long], help: .hidden)
+    var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
 

@@ -16,16 +16,22 @@ struct NotifyList: AsyncParsableCommand {
     private func show() async throws {
         let output = try global.result()
         let targets: Answer<ItemList<NotifyTargetView>> = try await global.client().get("/v1/notify", read.query)
+        var troubles: [AlertView] = []
+        if !targets.value.items.isEmpty, !output.format.isForPrograms {
+            let alerts: Answer<ItemList<AlertView>> = try await global.client().get("/v1/alerts", read.query)
+            troubles = alerts.value.items.filter { $0.kind == "notify" && $0.endedAt == nil }
+        }
         let now = output.terminal.now()
         let rows: [[Cell]] = targets.value.items.map { target in
             let events = (target.events ?? [.alerts]).map(\.rawValue).joined(separator: ",")
+            let trouble = troubles.first { $0.name == target.name }
             return [
                 Cell(target.name), Cell(target.kind.rawValue), Cell(target.host), Cell(events),
-                Cell(Format.age(target.createdAt, now: now)),
+                Cell(Format.age(target.createdAt, now: now)), Cell(trouble?.message.printable),
             ]
         }
         try output.show(json: targets.body, names: targets.value.items.map(\.name)) {
-            Table(["NAME", "KIND", "HOST", "EVENTS", "AGE"], rows).rendered($0)
+            Table(["NAME", "KIND", "HOST", "EVENTS", "AGE", "REASON"], rows).rendered($0)
         }
         if targets.value.items.isEmpty { output.next("notify add webhook URL") }
     }

@@ -29,9 +29,15 @@ struct Checkup: Sendable {
         async let network = part("network", network)
         async let disks = part("disks", disks)
         async let certificates = part("certificates", certificates)
-        async let clocks = part("clocks", clocks)
+        async let alerts = part("alerts", alerts)
         async let apps = part("apps", apps)
-        let rest = await [nodes, network, disks, certificates, clocks, apps].flatMap(\.self)
+        let looked = await [nodes, network, disks, certificates, apps].flatMap(\.self)
+        // Where a line sends people to the same command already, an alert adds nothing.
+        let open = await alerts.filter { alert in
+            guard let remedy = alert.remedy else { return true }
+            return !looked.contains { $0.about == alert.about && $0.remedy?.contains(remedy) == true }
+        }
+        let rest = looked + open
         // A node tells of itself what the others say of it, too.
         var seen: Set<String> = []
         let limits = status.value.runtime.isReady ? status.value.runtime.conditions : []
@@ -135,10 +141,12 @@ struct Checkup: Sendable {
         }
     }
 
-    private func clocks() async throws -> [Finding] {
+    private func alerts() async throws -> [Finding] {
         let alerts: Answer<ItemList<AlertView>> = try await client.get("/v1/alerts")
-        return alerts.value.items.filter { $0.rule == AlertRule.clockApart.rawValue && $0.endedAt == nil }.map {
-            Finding(about: "node `\($0.name)`", problem: $0.message, remedy: $0.hint)
+        return alerts.value.items.filter { $0.endedAt == nil }.map { alert in
+            let kind = alert.kind == "cron" ? "schedule" : alert.kind
+            return Finding(
+                about: kind == "cluster" ? kind : "\(kind) `\(alert.name)`", problem: alert.message, remedy: alert.hint)
         }
     }
 
