@@ -147,4 +147,25 @@ import Testing
         #expect(try listed(.queued).map(\.id) == [key.name])
         #expect(try listed(.running).map(\.id) == [placed.name])
     }
+
+    @Test func `the lines of a job say what rotation cut off, and its name leads to its id`() async throws {
+        var ground = try Ground()
+        let key = try ground.start("ex", task: "t1", host: 2)
+        let filter = LogFilter(service: nil, task: nil, tail: nil, since: nil, follow: false)
+        let selection = LogSelection(key, filter, isJob: true)
+        let (tasks, problem) = try await ground.state.read { view in
+            (try view.tasks(app: key), try NodeBackend.unknownApp(ObjectKey(name: "ex"), in: view))
+        }
+        #expect(problem.hint?.contains(key.name) == true)
+        let sources = LocalLogs.sources(selection.choices(among: tasks), selection) { _ in
+            AsyncThrowingStream { output in
+                output.yield(TaskLogBatch([], keptSince: Timestamp(milliseconds: 1_000)))
+                output.finish()
+            }
+        }
+        let source = try #require(sources.first)
+        var notices: [String] = []
+        for try await lines in source.open() { notices += lines.compactMap(\.notice) }
+        #expect(notices.count == 1 && notices.first?.contains("rotation") == true, "\(notices)")
+    }
 }

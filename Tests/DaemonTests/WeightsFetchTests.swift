@@ -34,7 +34,9 @@ import struct Store.WeightsSource
             source: WeightsSource(model: "a/m", endpoint: hub.url, revision: "main", commit: "c0ffee"),
             token: token.map { Secret($0) }, hub: .shared, folder: WeightsFolder(path: directory.path), node: "n1",
             count: { bytes, _ in noted.bytes.withLock { $0 += bytes } }, copies: copies, asksHub: asksHub,
-            sharing: sharing, pause: { pause in noted.pauses.withLock { $0.append(pause) } }, spanBytes: spanBytes
+            sharing: sharing, pause: { pause in noted.pauses.withLock { $0.append(pause) } },
+            waiting: { reason, time in noted.desk.wait(for: time, with: Noted.volume, because: reason) },
+            spanBytes: spanBytes
         ).run(files)
         #expect(noted.bytes.withLock { $0 } == files.reduce(0) { $0 + $1.sizeBytes }, "what is told adds up")
     }
@@ -42,6 +44,8 @@ import struct Store.WeightsSource
     private final class Noted: Sendable {
         let pauses = Mutex<[Duration]>([])
         let bytes = Mutex<Int64>(0)
+        let desk = WeightsDesk()
+        static let volume = ObjectKey(name: "m")
     }
 
     /// Of requests, for a hub that changes its mind.
@@ -369,11 +373,13 @@ import struct Store.WeightsSource
         let count = Count()
         try await Self.withHub { request in
             count.next == 1
-                ? TestHub.Reply(status: 429, headers: ["Retry-After": "7"]) : .file(Self.small, request)
+                ? TestHub.Reply(status: 429, headers: ["Retry-After": "70"]) : .file(Self.small, request)
         } _: { hub, directory in
             let noted = Noted()
+            noted.desk.begin(Noted.volume)
             try await Self.fetch([Self.files[1]], from: hub, into: directory, noted)
-            #expect(noted.pauses.withLock { $0 } == [.seconds(7)])
+            #expect(noted.pauses.withLock { $0 } == [.seconds(70)])
+            #expect(noted.desk.work.first?.delay?.message.contains("70 s") == true, "whoever asks is told")
         }
         try await Self.withHub { _ in
             TestHub.Reply(status: 503)

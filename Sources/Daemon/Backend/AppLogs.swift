@@ -19,7 +19,7 @@ extension NodeBackend {
                     hint: "`hivemind ps \(key.name) --all` lists them")
             }
         }
-        return try await clusterLogs.read(LogSelection(key, filter))
+        return try await clusterLogs.read(LogSelection(key, filter, isJob: picture.job != nil))
     }
 
     func logs(_ selection: LogSelection) async throws -> LogLines {

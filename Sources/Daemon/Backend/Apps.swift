@@ -30,7 +30,7 @@ extension NodeBackend {
                 return view
             }
         }
-        guard var view else { throw Self.unknownApp(key) }
+        guard var view else { throw try await state.read { try Self.unknownApp(key, in: $0) } }
         let obstacles = networkRepair.obstacles
         if !view.ports.isEmpty, !obstacles.isEmpty { view.warnings = (view.warnings ?? []) + obstacles }
         return view
@@ -262,6 +262,16 @@ extension NodeBackend {
                 .notFound, "no operation `\(id)`", hint: "operations are kept for the last 10 deploys of an app")
         }
         return found
+    }
+
+    /// The containers of a job go by its id: whoever says its name is told that.
+    static func unknownApp(_ key: ObjectKey, in state: StateView) throws -> Problem {
+        guard let job = try state.jobs(namespace: key.namespace, name: key.name, limit: 1).first else {
+            return unknownApp(key)
+        }
+        return Problem(
+            .notFound, "no app `\(key)`",
+            hint: "a job has that name: say its id, `\(job.key.name)`, or hivemind job logs \(key.name)")
     }
 
     static func unknownApp(_ key: ObjectKey) -> Problem {

@@ -43,7 +43,8 @@ extension NodeBackend {
                 return WeightsVolumeView(
                     volume: volume.key.name,
                     node: volume.node.map { id in nodes.first { $0.id == id }?.name ?? id.raw } ?? "",
-                    phase: volume.phase, reason: volume.reason, usedBy: users[volume.key] ?? [],
+                    phase: volume.phase, reason: volume.reason ?? work[volume.key]?.delay,
+                    usedBy: users[volume.key] ?? [],
                     isNeeded: needs.contains(volume: volume.key),
                     receivedBytes: there ?? work[volume.key]?.receivedBytes,
                     bytesPerSecond: volume.phase.isOver ? nil : work[volume.key]?.bytesPerSecond,

@@ -47,10 +47,11 @@ struct LogSelection: Hashable, Codable, Sendable {
 // MARK: What nodes of 0.1.0 know
 
 extension LogSelection {
-    init(_ key: ObjectKey, _ filter: LogFilter) {
+    /// - Parameter isJob: no reader of 0.1.0 knows it, so that its lines can say what was cut off.
+    init(_ key: ObjectKey, _ filter: LogFilter, isJob: Bool = false) {
         self.init(
             namespace: key.namespace, targets: [Target(app: key.name, service: filter.service, task: filter.task)],
-            showsEnded: true, namesApps: false, tail: filter.tail, since: filter.since, follow: filter.follow)
+            showsEnded: true, namesApps: isJob, tail: filter.tail, since: filter.since, follow: filter.follow)
     }
 
     /// Nil when it was not made of an app and a filter.

@@ -17,6 +17,8 @@ final class WeightsDesk: Sendable {
         var mark = ContinuousClock.now
         var arrivedAtMark: Int64 = 0
         var bytesPerSecond: Int64 = 0
+        /// Why the hub is left alone, and until when.
+        var rest: (reason: Reason, until: ContinuousClock.Instant)?
 
         mutating func measure(_ now: ContinuousClock.Instant) {
             let (seconds, attoseconds) = (now - mark).components
@@ -54,6 +56,11 @@ final class WeightsDesk: Sendable {
             state.progress[volume]?.arrived += bytes
             state.progress[volume]?.measure(.now)
         }
+    }
+
+    func wait(for time: Duration, with volume: ObjectKey, because reason: Reason) {
+        let until = ContinuousClock.now + time
+        state.withLock { $0.progress[volume]?.rest = (reason: reason, until: until) }
     }
 
     /// What the disk of this node still has to take: for one volume, and for all others that are being filled.
@@ -142,9 +149,11 @@ final class WeightsDesk: Sendable {
             return Set(state.progress.keys).union(state.checks.keys).sorted().map { volume in
                 state.progress[volume]?.measure(now)
                 let progress = state.progress[volume]
+                var delay: Reason?
+                if let rest = progress?.rest, now < rest.until { delay = rest.reason }
                 return WeightsWorkView(
                     volume: volume, receivedBytes: progress?.bytes, bytesPerSecond: progress?.bytesPerSecond,
-                    leftBytes: progress?.left, check: state.checks[volume])
+                    leftBytes: progress?.left, check: state.checks[volume], delay: delay)
             }
         }
     }
@@ -158,4 +167,6 @@ struct WeightsWorkView: Hashable, Codable, Sendable {
     /// What its disk still has to take; nil until that is known.
     var leftBytes: Int64?
     var check: WeightsCheckView?
+    /// Why nothing comes now.
+    var delay: Reason?
 }

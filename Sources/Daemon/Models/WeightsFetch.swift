@@ -33,6 +33,8 @@ struct WeightsFetch: Sendable {
     /// Told how much the disk still has to take for these files, or nil when that goes on as it did.
     var coming: @Sendable (Int64?) -> WeightsDesk.Coming = { WeightsDesk.Coming(own: $0 ?? 0, others: 0) }
     var pause: @Sendable (Duration) async throws -> Void = { try await Task.sleep(for: $0) }
+    /// Told why nothing is asked of the hub now, and for how long.
+    var waiting: @Sendable (Reason, Duration) -> Void = { _, _ in }
     /// What is not larger comes by one connection.
     var spanBytes: Int64 = 64 << 20
     /// After so many the disk is looked at again: others write there, too.
@@ -169,9 +171,15 @@ struct WeightsFetch: Sendable {
                 furthest = max(furthest, part.count)
                 guard tries < Self.triesMax, fault.retryAfterSeconds ?? 0 <= Self.patienceSeconds else { throw fault }
                 if fault.kind == .range { try await restart(part) }
-                try await pause(Self.pause(after: tries, wish: fault.retryAfterSeconds))
+                try await rest(after: tries, fault)
             }
         }
+    }
+
+    func rest(after tries: Int, _ fault: HubFault) async throws {
+        let time = Self.pause(after: tries, wish: fault.retryAfterSeconds)
+        if fault.retryAfterSeconds != nil { waiting(Reason(.waiting, "it waits: \(fault.message)"), time) }
+        try await pause(time)
     }
 
     /// 1 s, doubling, or as long as the hub wishes.

@@ -157,12 +157,13 @@ struct WeightsKeeper: Service {
         let sharing = WeightsSharing(desk: desk) { [self] file in
             try await self.copies(of: [file], for: row, asksHub: true, in: [.ready, .fetching])[file.path] ?? []
         }
-        let fetch = WeightsFetch(
+        var fetch = WeightsFetch(
             source: weights.source, token: token, hub: .shared, folder: folder, node: own,
             count: { [desk] bytes, isNew in desk.add(bytes, to: row.key, isNew: isNew) },
             copies: copies, asksHub: asksHub,
             sharing: asksHub ? sharing : nil,
             coming: { [desk] bytes in desk.coming(bytes, to: row.key) })
+        fetch.waiting = { [desk] reason, time in desk.wait(for: time, with: row.key, because: reason) }
         try await fetch.run(weights.files)
     }
 

@@ -97,7 +97,7 @@ extension WeightsFetch {
                 if fault.kind == .range { return false }
                 tries = at > before ? 1 : tries + 1
                 guard tries < Self.triesMax, fault.retryAfterSeconds ?? 0 <= Self.patienceSeconds else { throw fault }
-                try await pause(Self.pause(after: tries, wish: fault.retryAfterSeconds))
+                try await rest(after: tries, fault)
             }
         }
         return true
