@@ -82,7 +82,9 @@ import Testing
             let hooks = self.hooks
             let send: Deliveries.Send = { message, target in try hooks.send(message, target) }
             for news in try read({ try JobMessenger.news(in: $0, beyond: JobMessenger.Memory()) }) {
-                guard let place = await deliveries.tell(news.ends, to: news.target, now: now, by: send) else { continue }
+                guard let place = await deliveries.tell(news.ends, to: news.target, now: now, by: send) else {
+                    continue
+                }
                 try apply(.changeAlerts(ChangeAlerts(jobs: [ToldJobs(target: news.target.name, place: place)])))
             }
             let (alerts, told, targets) = try read { (try $0.alerts(), try $0.toldAlerts(), try $0.notifyTargets()) }
@@ -126,7 +128,9 @@ import Testing
         #expect(late.isEmpty == (status == 400), "\(late)")
     }
 
-    @Test func `a beginning is told once over a restart, and an end to those alone who took the beginning`() async throws {
+    @Test func `a beginning is told once over a restart, and an end to those alone who took the beginning`()
+        async throws
+    {
         var ground = try Ground(["ill", "well"], refusals: ["ill": 503])
         try ground.begin("a")
         let first = try await ground.look()

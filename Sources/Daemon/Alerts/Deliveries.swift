@@ -242,7 +242,8 @@ final class Deliveries: Sendable {
                     alerts.append(
                         Alert(
                             rule: Self.rule, kind: "notify", name: name,
-                            message: "`\(name)` is not told of \(oldest.key.topic.rawValue): \(oldest.value.trouble.why)",
+                            message:
+                                "`\(name)` is not told of \(oldest.key.topic.rawValue): \(oldest.value.trouble.why)",
                             hint: "hivemind notify test \(name)"))
                 } else if let lasting, !memory.tried.contains(name) {
                     let since = memory.inherited[name] ?? now

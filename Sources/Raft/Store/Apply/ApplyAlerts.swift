@@ -50,7 +50,9 @@ extension Applier {
             DELETE FROM alerts WHERE id IN (
                 SELECT id FROM alerts WHERE ended_at IS NOT NULL ORDER BY ended_at DESC, id LIMIT -1 OFFSET ?)
             """, [Self.endedAlertsKept])
-        if db.changesCount > 0 { try db.run("DELETE FROM notify_alerts WHERE alert NOT IN (SELECT id FROM alerts)", []) }
+        if db.changesCount > 0 {
+            try db.run("DELETE FROM notify_alerts WHERE alert NOT IN (SELECT id FROM alerts)", [])
+        }
         return .done(.changed)
     }
 

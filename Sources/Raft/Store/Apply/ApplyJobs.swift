@@ -163,7 +163,8 @@ extension Applier {
         // Where a copy decided, the job ended with that, also when the leader was away then.
         var endedAt = now
         if change.exitCode != nil,
-            let exit = try db.row("SELECT at FROM job_exits WHERE namespace = ? AND job = ?", [key.namespace, key.name])
+            let exit = try db.row(
+                "SELECT at FROM job_exits WHERE namespace = ? AND job = ?", [key.namespace, key.name])
         {
             endedAt = exit.time("at")
         }
