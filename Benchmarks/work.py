@@ -2,63 +2,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """Measures jobs and the files of models, on a node of its own. Started by `Benchmarks/run jobs models`."""
 import hashlib
-import http.client
 import http.server
 import json
 import os
-import socket
-import statistics
 import subprocess
 import sys
 import threading
 import time
 
-ROUNDS = int(os.environ.get("ROUNDS", "15"))
+from measuring import DIRECTORY, IMAGE, ROUNDS, begin_table, row, single_node
+
 BYTES = int(float(os.environ.get("GIGABYTES", "5")) * 1e9)
-DIRECTORY, BINARIES = os.environ["DIRECTORY"], os.environ["BINARIES"]
 MODEL, COMMIT, PORT = "team/large", "c0ffee", 5080
-
-
-class Node:
-    def __init__(self):
-        self.socket = f"{DIRECTORY}/s"
-        # What was measured before may have left a node there.
-        subprocess.run(["scripts/sweep", "--data-dir", f"{DIRECTORY}/d", "--delete-data", "--quiet"], check=True)
-        with open(f"{DIRECTORY}/daemon.log", "wb") as log:
-            self.process = subprocess.Popen(
-                [f"{BINARIES}/hivemind", "daemon", "--data-dir", f"{DIRECTORY}/d", "--socket", self.socket,
-                 "--node-name", "bench"], stdout=log, stderr=log)
-        end = time.monotonic() + 60
-        while not self.is_ready():
-            if time.monotonic() > end:
-                sys.exit(f"error: the node is not ready within 60 s ({DIRECTORY}/daemon.log)")
-            time.sleep(0.05)
-
-    def is_ready(self):
-        connection = http.client.HTTPConnection("localhost")
-        connection.sock = socket.socket(socket.AF_UNIX)
-        try:
-            connection.sock.connect(self.socket)
-            connection.request("GET", "/ready")
-            return connection.getresponse().status == 200
-        except OSError:
-            return False
-        finally:
-            connection.close()
-
-    def run(self, *words):
-        began = time.monotonic()
-        done = subprocess.run(
-            [f"{BINARIES}/hivemind", *words], capture_output=True, text=True,
-            env={**os.environ, "HIVEMIND_SOCKET": self.socket})
-        if done.returncode:
-            sys.exit(f"error: hivemind {' '.join(words)}: {done.stderr}")
-        return time.monotonic() - began
-
-    def peak(self):
-        """Megabytes that the daemon has had in memory at most."""
-        with open(f"/proc/{self.process.pid}/status") as file:
-            return next(int(line.split()[1]) / 1024 for line in file if line.startswith("VmHWM"))
 
 
 class Hub(http.server.BaseHTTPRequestHandler):
@@ -99,19 +54,9 @@ class Hub(http.server.BaseHTTPRequestHandler):
         self.wfile.write(body)
 
 
-def row(what, unit, values, peers=(), ratio="", aim=""):
-    def figures(values):
-        shown = [f"{value:.0f}" if value >= 100 else f"{value:.3g}"
-                 for value in (statistics.median(values), min(values), max(values))]
-        return f"{shown[0]} ({shown[1]} - {shown[2]})"
-
-    print(f"| {what} | {unit} | {len(values)} | {figures(values)} | {figures(peers) if peers else '-'} | {ratio or '-'} "
-          f"| {aim} |", flush=True)
-
-
 def jobs(node):
-    node.run("image", "import", f"{DIRECTORY}/image.tar")
-    times = [node.run("job", "run", "nothing", "--image", "hivemind/hello:1.0", "--", "true") * 1000 for _ in range(ROUNDS + 1)]
+    node.import_image()
+    times = [node.run("job", "run", "nothing", "--image", IMAGE, "--", "true") * 1000 for _ in range(ROUNDS + 1)]
     row("`job run … -- true`, to its end", "ms", times[1:], aim="< 250")
 
 
@@ -135,24 +80,15 @@ def models(node):
         os.unlink(f"{DIRECTORY}/copy")
         ours.append(BYTES / 1e6 / node.run("model", "install", MODEL, "--name", f"m{number}", "--endpoint", url))
         node.run("model", "rm", f"m{number}", "--yes")
-    ratio = statistics.median(ours) / statistics.median(theirs)
-    row(f"files of a model, {BYTES / 1e9:.3g} GB from loopback, against `curl`", "MB/s", ours, theirs, f"{ratio:.2f}",
-        "≥ 0.9")
+    row(f"files of a model, {BYTES / 1e9:.3g} GB from loopback", "MB/s", ours, ("curl", theirs), "≥ 0.9")
     row("memory of the daemon, how much more at most", "MB", [node.peak() - before])
 
 
 def main():
-    words = sys.argv[1:] or ["jobs", "models"]
-    node = Node()
-    try:
-        print(f"commit {os.environ.get('COMMIT', 'unknown')}; load average {os.getloadavg()[0]:.2f}\n")
-        print("| what | unit | n | Hivemind: median (min - max) | peer: median (min - max) | ratio | aim |")
-        print("|---|---|---|---|---|---|---|")
-        for word in words:
+    with single_node() as node:
+        begin_table()
+        for word in sys.argv[1:] or ["jobs", "models"]:
             {"jobs": jobs, "models": models}[word](node)
-    finally:
-        node.process.kill()
-        node.process.wait()
 
 
 if __name__ == "__main__":
