@@ -6,8 +6,10 @@
 //     abrupt   ends at once, whatever is open
 //     deaf     goes on until it is killed
 //     early    as abrupt; listens from the start and answers with 503 until it is warm
-// A body is read to its end; GET /poll is answered after 3 s more.
+// A body is read to its end; GET /poll is answered after 3 s more; GET /socket opens a WebSocket that sends back
+// frames of two bytes. With SHARED_PORT=FILE in the environment several may have the port, and FILE is made once this one listens.
 #include <arpa/inet.h>
+#include <fcntl.h>
 #include <netinet/tcp.h>
 #include <pthread.h>
 #include <signal.h>
@@ -24,6 +26,19 @@ static int listener, pause_us, seconds;
 static time_t begun;
 
 static void at_once(int signal) { (void)signal; _exit(0); }
+
+// For clients whose key is the example of RFC 6455.
+static void echo_frames(int file) {
+    const char *answer = "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
+                         "Sec-WebSocket-Accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo=\r\n\r\n";
+    if (send(file, answer, strlen(answer), MSG_NOSIGNAL) < 0) return;
+    // Kind, length, four bytes of mask, two of content.
+    unsigned char frame[8];
+    while (recv(file, frame, sizeof frame, MSG_WAITALL) == sizeof frame) {
+        unsigned char echo[] = {frame[0], 2, frame[6] ^ frame[2], frame[7] ^ frame[3]};
+        if (send(file, echo, sizeof echo, MSG_NOSIGNAL) != sizeof echo || frame[0] == 0x88) return;
+    }
+}
 
 static void *serve(void *argument) {
     int file = (int)(long)argument;
@@ -42,6 +57,10 @@ static void *serve(void *argument) {
         while (missing > 0 && (count = recv(file, rest, sizeof rest, 0)) > 0) missing -= count;
         if (missing > 0) break;
         length = 0;
+        if (!strncmp(text, "GET /socket", 11)) {
+            echo_frames(file);
+            break;
+        }
         if (!strncmp(text, "GET /poll", 9)) sleep(3);
         if (pause_us) usleep((useconds_t)pause_us);
         int is_last = atomic_load(&ending) || strstr(text, "onnection: close") != NULL;
@@ -90,8 +109,11 @@ int main(int count, char **words) {
     listener = socket(AF_INET, SOCK_STREAM, 0);
     int on = 1;
     setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    const char *shared = getenv("SHARED_PORT");
+    if (shared) setsockopt(listener, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on);
     struct sockaddr_in place = {.sin_family = AF_INET, .sin_port = htons((uint16_t)atoi(words[1]))};
     if (bind(listener, (struct sockaddr *)&place, sizeof place) || listen(listener, 1024)) return 1;
+    if (shared && close(creat(shared, 0600))) return 1;
     for (;;) {
         int file = accept(listener, NULL, NULL);
         if (file < 0) {

@@ -51,6 +51,8 @@ struct ClusterBench {
     private func measureLoss(_ cluster: Cluster) throws {
         defer { SwarmCluster.removeNamespaces() }
         let swarm = try SwarmCluster(directory: directory)
+        defer { swarm?.end() }
+        try swarm?.createService()
         if swarm == nil { report.note("dockerd is not installed: nothing beside the loss of a node") }
         var theirs = (noticed: Samples(), replaced: Samples())
         let (first, lost) = (cluster.nodes[0], cluster.nodes[2])
@@ -163,7 +165,7 @@ struct ClusterBench {
                 program: program, place: place,
                 nodes: (1...nodes).map {
                     Cluster.Node(
-                        name: "node\($0)", netns: "hmb\(number)-\($0)", socket: "\(place)/\($0).sock",
+                        name: "node\($0)", netns: "bench\(number)-\($0)", socket: "\(place)/\($0).sock",
                         address: "198.18.\(number).\($0)", dataDir: "\(place)/\($0)")
                 }))
     }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Foundation
 
-/// Clients that ask without a pause, half of them by a new connection each time, half by one they keep.
+/// Clients that ask again and again, half of them by a new connection each time, half by one they keep.
 final class RequestLoad: @unchecked Sendable {
     /// Where an app is asked, and for what.
     struct Door {
@@ -12,8 +12,10 @@ final class RequestLoad: @unchecked Sendable {
         /// Of each request; a server may take its time for it.
         var head = "GET /"
         var body = ""
-        /// Between the pieces of a body, as a slow client sends it.
+        /// Between the pieces of a body, as a slow client sends it, and between messages.
         var pause: useconds_t = 0
+        /// More than 0: the request opens a WebSocket, and is answered when so many messages have come back on it.
+        var messages = 0
     }
 
     struct Counts {
@@ -44,13 +46,14 @@ final class RequestLoad: @unchecked Sendable {
     private static let patienceSeconds = 20
 
     /// - Parameter clients: spread evenly over the doors; an even number for each.
-    init(_ doors: [Door], clients: Int) {
+    /// - Parameter paceMilliseconds: from one request of a client to its next; 0 for no pause.
+    init(_ doors: [Door], clients: Int, paceMilliseconds: Double = 0) {
         for number in 0..<clients {
             done.enter()
             let door = doors[number / 2 % doors.count]
             Thread.detachNewThread { [self] in
                 defer { done.leave() }
-                ask(door, keeps: number % 2 == 0)
+                ask(door, keeps: number % 2 == 0, pace: paceMilliseconds)
             }
         }
     }
@@ -61,8 +64,11 @@ final class RequestLoad: @unchecked Sendable {
     var counts: Counts { lock.withLock { total } }
     var faults: [String: Int] { lock.withLock { seen } }
 
+    /// No client begins another request.
+    func beginEnd() { lock.withLock { isEnding = true } }
+
     func end() -> Counts {
-        lock.withLock { isEnding = true }
+        beginEnd()
         done.wait()
         return counts
     }
@@ -76,9 +82,13 @@ final class RequestLoad: @unchecked Sendable {
 
     private var isOver: Bool { lock.withLock { isEnding } }
 
-    private func ask(_ door: Door, keeps: Bool) {
+    private func ask(_ door: Door, keeps: Bool, pace: Double) {
         var kept: Connection?
+        var due = now()
         while !isOver {
+            // Up to a second that was lost is made up for.
+            due = max(due + pace, now() - 1000)
+            if case let early = due - now(), early > 0 { usleep(useconds_t(early * 1000)) }
             let isOld = kept != nil
             var outcome = send(&kept, door, keeps: keeps)
             var isRepeated = false
@@ -132,6 +142,7 @@ final class RequestLoad: @unchecked Sendable {
             }
             connection = Connection(descriptor: descriptor)
         }
+        if door.messages > 0 { return converse(connection, door) }
         var first: String?
         do {
             var head = "\(door.head) HTTP/1.1\r\nHost: \(door.host)\r\n"
@@ -158,6 +169,33 @@ final class RequestLoad: @unchecked Sendable {
             return .lost("no \(first == nil ? "answer" : "end of the answer") within \(patienceSeconds) s")
         } catch {
             return first == nil ? .ended : .lost("ended within its answer")
+        }
+    }
+
+    /// A WebSocket (RFC 6455) from its upgrade to its closing frames. The key is the RFC's example, the one the server knows.
+    private static func converse(_ connection: Connection, _ door: Door) -> Outcome {
+        do {
+            let head =
+                "\(door.head) HTTP/1.1\r\nHost: \(door.host)\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
+                + "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n"
+            try connection.write(Array(head.utf8))
+            let status = try connection.line()
+            guard status.hasPrefix("HTTP/1.1 101") else { return .lost(status) }
+            while !(try connection.line()).isEmpty {}
+            // Binary messages of two bytes, then the close with code 1000.
+            let messages: [(kind: UInt8, bytes: [UInt8])] = (0..<door.messages).map { (0x82, [0, UInt8($0 % 256)]) }
+            for (kind, bytes) in messages + [(0x88, [0x03, 0xe8])] {
+                let mask = (0..<4).map { _ in UInt8.random(in: 0...255) }
+                let masked: [UInt8] = zip(bytes, mask).map { $0 ^ $1 }
+                try connection.write([kind, 0x82] + mask + masked)
+                guard try connection.read(4) == [kind, 2] + bytes else { return .lost("another message came back") }
+                if kind == 0x82 { usleep(door.pause) }
+            }
+            return .answered
+        } catch is SilentPeer {
+            return .lost("no message within \(patienceSeconds) s")
+        } catch {
+            return .lost("ended without a closing frame")
         }
     }
 }

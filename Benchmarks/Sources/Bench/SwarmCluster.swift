@@ -2,7 +2,7 @@
 import Foundation
 
 /// Docker Swarm of Debian with its defaults: three managers that run tasks, each a dockerd in a network namespace of its
-/// own, joined by a switch. The processes end with the benchmark, as everything does.
+/// own, joined by a switch.
 struct SwarmCluster {
     struct Node {
         var name: String
@@ -13,13 +13,15 @@ struct SwarmCluster {
 
     let name = "Docker Swarm"
     let nodes: [Node]
+    private let daemons: [Program]
     private static let service = "bench"
     private static let network = "hmbs"
-    private static let image = "docker.io/hivemind/sleeper:1.0"
+    static let image = "docker.io/hivemind/sleeper:1.0"
 
     /// - Returns: nil where there is no dockerd.
     init?(directory: String) throws {
         guard (try? Program.run(["sh", "-c", "command -v dockerd docker"])) != nil else { return nil }
+        try Program.run(["mkdir", "-p", directory])
         let archive = "\(directory)/sleeper.tar"
         try Program.run([
             "scripts/demo-image", "--kind", "sleeper", "--tag", "1.0", "--format", "docker", "--output", archive,
@@ -29,6 +31,7 @@ struct SwarmCluster {
         Self.removeNamespaces()
         try Program.run(["ip", "netns", "add", network])
         try Program.run(["ip", "-n", network, "link", "add", "sw", "up", "type", "bridge"])
+        var daemons: [Program] = []
         nodes = try (1...3).map { number in
             let node = Node(
                 name: "swarm\(number)", netns: "\(network)-\(number)", socket: "unix://\(directory)/s\(number).sock",
@@ -43,15 +46,17 @@ struct SwarmCluster {
             try Program.run(["ip", "-n", node.netns, "addr", "add", "\(node.address)/24", "dev", "eth0"])
             for link in ["lo", "eth0"] { try Program.run(["ip", "-n", node.netns, "link", "set", link, "up"]) }
             // Debian's has a containerd of its own for each dockerd that finds no other.
-            _ = try Program(
+            let daemon = try Program(
                 [
                     "nsenter", "--net=/run/netns/\(node.netns)", "unshare", "--uts", "--mount", "sh", "-c",
                     "hostname \(node.name); exec dockerd --data-root \(place)/data --exec-root \(place)/exec "
                         + "--pidfile \(place)/pid -H \(node.socket) --iptables=false --ip-forward=false --bridge=none "
                         + "--cgroup-parent /hivemind-bench/\(node.name) --userland-proxy=false",
                 ], output: "\(place)/log")
+            daemons.append(daemon)
             return node
         }
+        self.daemons = daemons
         for node in nodes {
             _ = try eventually("dockerd of \(node.name) answers", everyMicroseconds: 50_000) {
                 try? Self.docker(node, "info")
@@ -67,6 +72,25 @@ struct SwarmCluster {
                 "\(nodes[0].address):2377")
         }
         try waitReady()
+    }
+
+    /// With their containers.
+    func end() {
+        for daemon in daemons { daemon.kill(SIGTERM) }
+        for daemon in daemons { daemon.wait() }
+    }
+
+    /// Joins the benchmark's own network namespace to the switch.
+    func plugIn() throws {
+        let network = Self.network
+        try Program.run(["ip", "link", "add", "swarm0", "type", "veth", "peer", "name", "p0", "netns", network])
+        try Program.run(["ip", "-n", network, "link", "set", "p0", "up", "master", "sw"])
+        try Program.run(["ip", "addr", "add", "198.18.77.254/24", "dev", "swarm0"])
+        try Program.run(["ip", "link", "set", "swarm0", "up"])
+    }
+
+    /// Three tasks that do nothing: those that `places` and `scale` are about.
+    func createService() throws {
         try Self.docker(
             nodes[0], "service", "create", "--detach", "--no-resolve-image", "--name", Self.service, "--replicas", "3",
             "--network", "host", Self.image)
