@@ -13,7 +13,8 @@ extension BlackBox {
                 }
                 // By its own time, while the rest goes on.
                 try await daemon.cli(
-                    "cron", "create", "tick", "--schedule", "* * * * *", "--image", image, "--", "echo", "tick"
+                    "cron", "create", "tick", "--schedule", "* * * * *", "--overlap", "wait", "--image", image, "--",
+                    "echo", "tick"
                 ).checked()
 
                 let said = try await run(["say"], "echo one; echo two >&2; echo '::progress 50 half'")

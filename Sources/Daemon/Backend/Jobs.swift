@@ -7,9 +7,10 @@ internal import Store
 extension NodeBackend {
     func jobs(namespace: String?, name: String?, state: JobState?, limit: Int) async throws -> ItemList<JobView> {
         let said = await jobProgress.current()
+        let reasons = PlacementReasons(core)
         return try await list { view in
-            try view.jobs(namespace: namespace, name: name, state: state, limit: limit)
-                .map { try Self.view($0, view, saying: said[$0.key]) }
+            try Self.listedJobs(
+                view, namespace: namespace, name: name, wanted: state, limit: limit, reasons: reasons, said: said)
         }
     }
 
@@ -21,7 +22,9 @@ extension NodeBackend {
             else { return nil }
             var view = try Self.view(row, state)
             if view.reason == nil { view.reason = try Self.delay(of: row, state, reasons) }
-            return view
+            guard row.state == .running, view.copies.running == 0 else { return view }
+            var asked = reasons
+            return view.waiting(for: try Self.lack(ofJob: row.key, state, &asked))
         }
         guard var view = found else {
             throw Problem(.notFound, "no job `\(key)`", hint: "`hivemind job ls` shows what there is")
