@@ -81,6 +81,14 @@ struct SwarmTraffic: TrafficTarget {
 
     /// With a deadline: its command line waits for ever for a service that does not settle.
     private func docker(_ words: [String]) throws {
-        try Program.run(["timeout", "180", "docker", "-H", swarm.nodes[0].socket] + words)
+        _ = try eventually("Docker Swarm takes the change", everyMicroseconds: 100_000) { () -> Bool? in
+            do {
+                try Program.run(["timeout", "180", "docker", "-H", swarm.nodes[0].socket] + words)
+                return true
+            } catch let error as BenchError where error.description.contains("update out of sequence") {
+                // Swarm itself wrote to the object since the command line read it.
+                return nil
+            }
+        }
     }
 }
