@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
 .PHONY: help setup build debug test unit simulate planted-bugs integration soak bench fmt check docs protos demo \
-	install package vm-test apps-test clean
+	install package vm-test apps-test model-test clean
 
 # The Swift runtime goes into the binary, so that it runs on a machine without Swift.
 # Nothing loads it as a library: what it would export only keeps the linker from dropping what nobody calls.
@@ -97,6 +97,11 @@ apps-test: ## Bring up, use, update, roll back and take down ten Compose applica
 	@scripts/setup apps
 	@$(if $(HIVEMIND_BIN),,$(MAKE) --no-print-directory build)
 	@scripts/apps-test $(CASES)
+
+model-test: ## Install, serve, promote and remove a real model on three nodes (as root)
+	@scripts/setup test
+	@$(if $(HIVEMIND_BIN),,$(MAKE) --no-print-directory build)
+	@scripts/model-test
 
 clean: ## Remove what was built
 	swift package clean

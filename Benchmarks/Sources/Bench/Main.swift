@@ -5,10 +5,13 @@ import Foundation
 enum Main {
     static let sections = [
         "start", "daemon", "idle", "memory", "hundred", "replicas", "pull", "names", "network", "programs", "overlay",
-        "consensus", "writes", "loss", "cluster", "scheduler", "requests", "traffic", "logs", "exec", "run", "cp",
+        "consensus", "writes", "loss", "cluster", "scheduler", "requests", "traffic", "endpoint", "logs", "exec", "run",
+        "cp",
     ]
     /// Those that start what they need themselves, or need nothing.
-    private static let alone: Set = ["overlay", "consensus", "writes", "loss", "cluster", "scheduler", "traffic"]
+    private static let alone: Set = [
+        "overlay", "consensus", "writes", "loss", "cluster", "scheduler", "traffic", "endpoint",
+    ]
 
     static func main() {
         signal(SIGPIPE, SIG_IGN)
@@ -50,6 +53,7 @@ enum Main {
         if wanted.contains("overlay") {
             try OverlayBench(directory: directory, report: report, rounds: rounds).run()
         }
+        if wanted.contains("endpoint") { try EndpointBench(directory: directory, report: report, rounds: rounds).run() }
         let clusters = ClusterBench(directory: directory, binaries: binaries, report: report, rounds: rounds)
         if wanted.contains("loss") { try clusters.runLoss() }
         if wanted.contains("cluster") { try clusters.run() }
