@@ -90,16 +90,26 @@ final class OutgoingConnection: Sendable {
         }
     }
 
+    /// The beginning of the kernel's `tcp_info`. No vector stands for it: one this wide, kept over an `await`, is not safe in optimised code.
+    private struct TCPInfo: Sendable {
+        typealias Bytes56 = (UInt64, UInt64, UInt64, UInt64, UInt64, UInt64, UInt64)
+
+        var before: (UInt64, UInt64, UInt64)
+        /// At byte 24.
+        var unconfirmedPackets: UInt32
+        var selectivelyConfirmedPackets: UInt32
+        var between: (Bytes56, Bytes56)
+        /// At byte 144.
+        var unsentBytes: UInt32
+    }
+
     /// Waits until the other machine has said that it has every byte: a write alone says that this one has them.
     func delivered() async throws {
         while true {
             if let end = inbox.state.withLock({ $0.end }) { throw end }
             guard let options = channel as? any SocketOptionProvider else { return }
-            // The kernel's `tcp_info` as numbers of 32 bits: packets that nobody has confirmed, and bytes not sent yet.
-            let facts: SIMD64<UInt32> = try await options.unsafeGetSocketOption(
-                level: .tcp, name: .init(rawValue: 11)
-            ).get()
-            if facts[6] == 0, facts[36] == 0 { return }
+            let facts: TCPInfo = try await options.unsafeGetSocketOption(level: .tcp, name: .init(rawValue: 11)).get()
+            if facts.unconfirmedPackets == 0, facts.unsentBytes == 0 { return }
             try await Task.sleep(for: .milliseconds(5))
         }
     }
