@@ -169,7 +169,7 @@ def spread():
 
 
 def routes():
-    """All proxies ask the same container. Ours connects anew for each request, which HAProxy by itself does not."""
+    """All proxies ask the same container. Ours writes down each request and tells the app who asks; HAProxy does neither."""
     domain = "shop.example.com"
     os.makedirs(f"{DIRECTORY}/server", exist_ok=True)
     run("cc", "-O2", "-static", "-pthread", "-o", f"{DIRECTORY}/server/server", "Benchmarks/Server/server.c")

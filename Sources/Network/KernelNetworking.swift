@@ -14,7 +14,8 @@ public import Model
 public final class KernelNetworking: Networking {
     private let engine: NetworkEngine
     private let hostFirewall: HostFirewall
-    private let webProxy: WebProxy
+    let webProxy: WebProxy
+    private let proxyRest: ProxyRest
     private let proxyRequests: ProxyRequests
 
     /// Works in the network namespace of the process. Opens nothing yet.
@@ -38,6 +39,7 @@ public final class KernelNetworking: Networking {
         self.hostFirewall = hostFirewall
         webProxy = WebProxy(
             worker: try WorkerThread(namespacePath: namespacePath), dataDirectory: dataDirectory, ports: webPorts)
+        proxyRest = ProxyRest(dataDirectory: dataDirectory)
         proxyRequests = ProxyRequests(
             worker: try WorkerThread(namespacePath: namespacePath),
             path: "\(dataDirectory)/web/\(ProxyConfiguration.requestPipe)")
@@ -130,14 +132,20 @@ public final class KernelNetworking: Networking {
     /// sends a datagram to such a VIP gets EPERM.
     ///
     /// An endpoint past the 1000th of a service gets no connections. A port two services publish goes to the one with
-    /// the lower VIP and is returned for the other.
-    public func program(_ table: BalancingTable) async throws -> [PublishedPort] { try await engine.program(table) }
+    /// the lower VIP and is returned for the other. The web proxy sends nothing more by connections that it has kept.
+    public func program(_ table: BalancingTable) async throws -> [PublishedPort] {
+        let refused = try await engine.program(table)
+        await proxyRest.follow(table.services)
+        return refused
+    }
 
     public func twins() async -> IPv6Twins? { await engine.twins() }
 
     /// By an HAProxy of the node, whose connections to services are balanced like all others.
     public func serve(_ table: WebTable) async throws -> [Reason] {
+        proxyRest.know(table.targets, isInForce: false)
         let obstacles = try await webProxy.serve(table)
+        proxyRest.know(table.targets, isInForce: true)
         await engine.open(await webProxy.published)
         proxyRequests.know(table.targets)
         return obstacles

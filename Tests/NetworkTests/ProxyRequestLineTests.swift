@@ -40,3 +40,7 @@ import Testing
     @Test(arguments: ["", "Proxy web stopped (cumulated conns: FE: 2, BE: 0).", "request 1 2 3"])
     func `other things that the program says are none`(text: String) { #expect(ProxyRequestLine(text) == nil) }
 }
+
+extension ProxyRequestLine {
+    fileprivate init?(_ text: String) { self.init(ArraySlice(text.utf8)) }
+}

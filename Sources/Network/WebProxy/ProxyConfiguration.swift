@@ -39,6 +39,7 @@ struct ProxyConfiguration: Hashable, Sendable {
     let httpsPort: UInt16?
     /// The machine has IPv6 as well.
     let hasIPv6: Bool
+    var busyRate = ProxyKeeping.busyRate
 
     /// Tells one configuration from another, also after the daemon has started anew. Who has which of `ProxySeats` is no part of it.
     var identity: String { String(StableHash.of(body(hasEmptySeats: true).utf8, salt: certificatesHash), radix: 16) }
@@ -127,8 +128,8 @@ struct ProxyConfiguration: Hashable, Sendable {
         }.joined(separator: "\n")
     }
 
-    /// Only a request that reached nobody is sent again: one that ends its replica would end the others, too. No connection to an
-    /// app is used again, so none is met that the app is just closing.
+    /// Only a request that reached nobody is sent again: one that ends its replica would end the others, too. A connection to an
+    /// app is used again only as `ProxyKeeping` says.
     private func body(hasEmptySeats: Bool) -> String {
         ([
             """
@@ -143,8 +144,6 @@ struct ProxyConfiguration: Hashable, Sendable {
                 ssl-default-bind-options ssl-min-ver TLSv1.2 no-tls-tickets
             defaults
                 mode http
-                option http-server-close
-                http-reuse never
                 option redispatch
                 option idle-close-on-response
                 retries 3
@@ -163,7 +162,7 @@ struct ProxyConfiguration: Hashable, Sendable {
                 http-request return status 404 content-type text/plain string "there is no route for this address\\n"
 
             """,
-            sleepers,
+            ProxyKeeping.section, sleepers,
         ] + table.targets.flatMap { [userList($0), backend($0, hasEmptySeats: hasEmptySeats)] }).joined()
     }
 
@@ -323,6 +322,11 @@ struct ProxyConfiguration: Hashable, Sendable {
             }
         }
         if let time = spec.timeoutMilliseconds { lines.append("    timeout server \(time)ms") }
+        if let address = ProxyKeeping.address(of: target) {
+            lines += ProxyKeeping.lines(to: address, port: target.port, busyRate: busyRate)
+            return lines.joined(separator: "\n") + "\n"
+        }
+        lines += ["    option http-server-close", "    http-reuse never"]
         if ProxyDraw.isUsed(by: target) { lines += ProxyDraw.lines(for: target, servers) }
         if spec.balance == .leastConnections, !ProxyDraw.hasRivals(target) { lines.append("    balance leastconn") }
         let isSticky = spec.sticky == true && servers.count > 1

@@ -65,6 +65,7 @@ struct ProxyCounters: Sendable {
             let forwarded = place("lbtot"),
             let errors = place("hrsp_5xx"), let response = place("rtime")
         else { return [:] }
+        let tries = ["connect", "reuse", "wretr", "wredis"].compactMap(place)
         var counts: [String: Count] = [:], shares: [String: [Int: Count]] = [:], served: [String: Int64] = [:]
         for line in lines {
             let fields = line.split(separator: ",", omittingEmptySubsequences: false)
@@ -77,6 +78,11 @@ struct ProxyCounters: Sendable {
             // `lbtot` leaves out what a cookie or a rule has sent to a server. Servers stand before their backend.
             let isBackend = fields[server] == "BACKEND"
             count.forwarded = max(count.forwarded, isBackend ? served[section, default: 0] : count.requests)
+            // Where servers are not asked about: each try is a connection, new or used again.
+            if isBackend, tries.count == 4 {
+                count.forwarded = max(
+                    count.forwarded, number(tries[0]) + number(tries[1]) - number(tries[2]) - number(tries[3]))
+            }
             if count.forwarded > 0 { count.responseMilliseconds = number(response) }
             guard !isBackend else {
                 counts[section] = count

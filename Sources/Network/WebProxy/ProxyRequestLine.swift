@@ -29,40 +29,44 @@ struct ProxyRequestLine: Hashable, Sendable {
     var backend: String
     var connection: Connection?
 
-    /// Nil for what is none: the program also writes other things there.
-    init?(_ line: some StringProtocol) {
-        let words = line.split(separator: " ", omittingEmptySubsequences: false)
-        guard words.count == 15, words[0] == Self.mark, let time = Int64(words[1]) else { return nil }
-        func text(_ word: some StringProtocol) -> String { word == "-" ? "" : Self.decoded(word) }
-        let status = Int(words[3]) ?? 0
+    private typealias Word = ArraySlice<UInt8>
+
+    /// Nil for what is none: the program also writes other things there. By bytes, as there may be ten thousand in a second.
+    init?(_ line: ArraySlice<UInt8>) {
+        let words = line.split(separator: UInt8(ascii: " "), omittingEmptySubsequences: false)
+        guard words.count == 15, words[0].elementsEqual(Self.mark.utf8), let time = Int64(Self.text(words[1]))
+        else { return nil }
+        func number(_ index: Int) -> Int64 { Int64(Self.text(words[index])) ?? 0 }
+        let status = Int(number(3))
         request = WebRequest(
-            endedAt: Timestamp(milliseconds: time), milliseconds: max(0, Int64(words[2]) ?? 0),
-            client: String(words[10]), method: Self.shown(words[11]),
-            url: Self.shown(text(words[13]) + text(words[14])), status: status > 0 ? status : nil)
-        request.sentBytes = Int64(words[5]) ?? 0
-        request.receivedBytes = Int64(words[6]) ?? 0
-        request.fault = Self.fault(words[4])
-        let user = text(words[12])
+            endedAt: Timestamp(milliseconds: time), milliseconds: max(0, number(2)), client: Self.text(words[10]),
+            method: Self.shown(words[11]), url: Self.shown(Self.decoded(words[13]) + Self.decoded(words[14])),
+            status: status > 0 ? status : nil)
+        request.sentBytes = number(5)
+        request.receivedBytes = number(6)
+        request.fault = Self.fault(Self.text(words[4]))
+        let user = Self.decoded(words[12])
         request.user = user.isEmpty ? nil : Self.shown(user)
-        backend = String(words[7])
+        backend = Self.text(words[7])
         if let (source, sourcePort) = Self.end(words[8]), let (destination, port) = Self.end(words[9]) {
             connection = Connection(
                 source: source, sourcePort: sourcePort, destination: destination, destinationPort: port)
         }
     }
 
-    private static func end(_ text: some StringProtocol) -> (IPv4Address, UInt16)? {
-        let parts = text.split(separator: ":")
-        guard parts.count == 2, let address = IPv4Address(String(parts[0])), let port = UInt16(parts[1]), port > 0
-        else {
-            return nil
-        }
+    private static func text(_ word: Word) -> String { String(decoding: word, as: UTF8.self) }
+
+    private static func end(_ word: Word) -> (IPv4Address, UInt16)? {
+        guard let colon = word.firstIndex(of: UInt8(ascii: ":")), let address = IPv4Address(text(word[..<colon])),
+            let port = UInt16(text(word[(colon + 1)...])), port > 0
+        else { return nil }
         return (address, port)
     }
 
     /// - Parameter state: two letters: who ended it, and what it was at (HAProxy's manual, "Session state at disconnection").
-    private static func fault(_ state: some StringProtocol) -> WebRequestFault? {
-        switch (state.first, state.last) {
+    private static func fault(_ state: String) -> WebRequestFault? {
+        guard state != "--" else { return nil }
+        return switch (state.first, state.last) {
         case ("C", _): .clientLeft
         case ("c", _): .clientSilent
         case ("S", "C"), ("s", "C"), ("s", "Q"), ("S", "Q"): .unreachable
@@ -73,33 +77,36 @@ struct ProxyRequestLine: Hashable, Sendable {
         }
     }
 
-    private static func decoded(_ text: some StringProtocol) -> String {
-        var bytes: [UInt8] = [], rest = Array(text.utf8)[...]
+    /// Empty for `-`.
+    private static func decoded(_ word: Word) -> Word {
+        guard !word.elementsEqual("-".utf8) else { return [] }
+        guard word.contains(UInt8(ascii: "%")) else { return word }
+        var bytes: Word = [], rest = word
+        bytes.reserveCapacity(word.count)
         while let byte = rest.popFirst() {
-            let digits = rest.prefix(2)
-            if byte == UInt8(ascii: "%"), digits.count == 2,
-                let value = UInt8(String(decoding: digits, as: UTF8.self), radix: 16)
-            {
+            if byte == UInt8(ascii: "%"), rest.count >= 2, let value = UInt8(text(rest.prefix(2)), radix: 16) {
                 bytes.append(value)
                 rest.removeFirst(2)
             } else {
                 bytes.append(byte)
             }
         }
-        return String(decoding: bytes, as: UTF8.self)
+        return bytes
     }
 
     /// As browsers write it: nothing in it moves a cursor, or ends a word.
-    private static func shown(_ text: some StringProtocol) -> String {
+    private static func shown(_ word: Word) -> String {
+        func isPlain(_ byte: UInt8) -> Bool { byte > 0x20 && byte < 0x7f }
+        guard !word.allSatisfy(isPlain) else { return word.isEmpty ? "-" : text(word) }
         var shown = ""
-        for byte in text.utf8 {
-            if byte > 0x20, byte < 0x7f {
+        for byte in word {
+            if isPlain(byte) {
                 shown.unicodeScalars.append(Unicode.Scalar(byte))
             } else {
                 let digits = String(byte, radix: 16, uppercase: true)
                 shown += "%" + (digits.count == 1 ? "0" : "") + digits
             }
         }
-        return shown.isEmpty ? "-" : shown
+        return shown
     }
 }

@@ -89,7 +89,7 @@ actor ProxyRequests {
         return true
     }
 
-    private func read() -> [Substring] {
+    private func read() -> [ArraySlice<UInt8>] {
         let raw = pipe?.raw ?? -1
         var part = [UInt8](repeating: 0, count: 1 << 16)
         // More than the pipe holds may come while it is read.
@@ -102,9 +102,9 @@ actor ProxyRequests {
             if rest.count >= Int(Self.pipeBytes) { rest = [] }
             return []
         }
-        let text = String(decoding: rest[..<end], as: UTF8.self)
-        rest.removeFirst(end + 1)
-        return text.split(separator: "\n")
+        let whole = rest[..<end]
+        rest = Array(rest[(end + 1)...])
+        return whole.split(separator: UInt8(ascii: "\n"))
     }
 
     /// Whom the kernel has led a connection to.

@@ -19,6 +19,7 @@ actor WebProxy {
     private var counters = ProxyCounters()
     /// The process that counts now is asked about its servers, too.
     private var countsServers = false
+    private var busyRate = ProxyKeeping.busyRate
 
     nonisolated var unownedExecutor: UnownedSerialExecutor { worker.asUnownedSerialExecutor() }
 
@@ -28,6 +29,9 @@ actor WebProxy {
         directory = dataDirectory + "/web"
         self.ports = ports
     }
+
+    /// Requests in a second from which on connections are kept, with the next table that differs.
+    func count(asBusy rate: Int) { busyRate = rate }
 
     /// Ports that clients are to reach.
     var published: [UInt16] { last.map { $0.table.isEmpty ? [] : [ports.http, ports.https] } ?? [] }
@@ -75,7 +79,8 @@ actor WebProxy {
         }
         var configuration = ProxyConfiguration(
             table: table, directory: directory, httpPort: usable(ports.http),
-            httpsPort: table.certificates.isEmpty ? nil : usable(ports.https), hasIPv6: Self.hasIPv6)
+            httpsPort: table.certificates.isEmpty ? nil : usable(ports.https), hasIPv6: Self.hasIPv6,
+            busyRate: busyRate)
         guard configuration.httpPort != nil || configuration.httpsPort != nil else {
             throw NetworkError(.busy, obstacles.map(\.message).joined(separator: "; "), hint: obstacles.first?.hint)
         }
@@ -264,28 +269,7 @@ actor WebProxy {
     /// - Parameter name: of the socket: that of the process that takes connections, or that of the master of all.
     /// - Returns: nil when nobody answers.
     private func ask(_ command: String, at name: String = ProxyConfiguration.socket) -> String? {
-        let descriptor = Descriptor(
-            raw: socket(AF_UNIX, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0))
-        guard descriptor.raw >= 0 else { return nil }
-        var address = sockaddr_un()
-        address.sun_family = sa_family_t(AF_UNIX)
-        let path = Array("\(directory)/\(name)".utf8)
-        guard path.count < MemoryLayout.size(ofValue: address.sun_path) else { return nil }
-        withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: path) }
-        var limit = timeval(tv_sec: 2, tv_usec: 0)
-        setsockopt(descriptor.raw, SOL_SOCKET, SO_RCVTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))
-        let raw = descriptor.raw
-        let status = withUnsafePointer(to: &address) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                connect(raw, $0, socklen_t(MemoryLayout<sockaddr_un>.size))
-            }
-        }
-        let line = command + "\n"
-        guard status == 0, send(descriptor.raw, line, line.utf8.count, Int32(MSG_NOSIGNAL)) == line.utf8.count
-        else { return nil }
-        // The master would wait for more.
-        if name == ProxyConfiguration.masterSocket { shutdown(descriptor.raw, Int32(SHUT_WR)) }
-        return Self.readAll(descriptor.raw)
+        ProxySocket(path: "\(directory)/\(name)").ask(command)
     }
 
     // MARK: - Files and ports
@@ -343,7 +327,7 @@ actor WebProxy {
         return readAll(file.raw)
     }
 
-    private static func readAll(_ descriptor: Int32) -> String? {
+    static func readAll(_ descriptor: Int32) -> String? {
         var all: [UInt8] = []
         var part = [UInt8](repeating: 0, count: 1 << 16)
         while all.count < 8 << 20 {
