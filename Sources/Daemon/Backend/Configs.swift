@@ -21,7 +21,11 @@ extension NodeBackend {
         let (index, effect) = try await write(
             .putConfig(PutConfig(config: key, data: data, condition: condition)))
         let view = ConfigView(name: key.name, namespace: key.namespace, data: data, version: index)
-        let operation = try await reader.read { try $0.firstRollout(ofFileAt: index) }
+        var operation: String?
+        // Most configs are nobody's file: their writes are spared the way to the reader's thread and back.
+        if core.stateOwner.status.appsChangedThrough >= index {
+            operation = try await reader.read { try $0.firstRollout(ofFileAt: index) }
+        }
         return Written(value: view, created: effect == .created, index: index, operation: operation)
     }
 

@@ -40,6 +40,8 @@ final class StateOwner: @unchecked Sendable {
 
     struct Status: Sendable {
         var appliedIndex: UInt64 = 0
+        /// Of the entries whose results were given out, none after this index has changed an app.
+        var appsChangedThrough: UInt64 = 0
         var isCaughtUp = false
         var isAdopted = false
         /// The node applies no more: it met a command it does not know.
@@ -219,6 +221,9 @@ final class StateOwner: @unchecked Sendable {
             switch effect {
             case .propose(let proposals): sinks.propose(proposals)
             case .applied(let entries):
+                // First: whoever gets a result looks at it.
+                let through = core.appsChangedThrough
+                shared.withLock { $0.appsChangedThrough = through }
                 proposals.applied(entries)
                 if let last = entries.last { sinks.applied(last.position.index) }
             case .perform(let action): sinks.node.perform(action)

@@ -85,6 +85,8 @@ public struct NodeCore {
     private var currentAt: UInt64?
     public private(set) var appliedIndex: UInt64
     public private(set) var appliedTerm: UInt64
+    /// No applied entry after this index has changed an app.
+    public private(set) var appsChangedThrough: UInt64
     private var reconciler = NodeReconciler()
 
     private var lastStamp: Timestamp
@@ -136,6 +138,7 @@ public struct NodeCore {
         lastStamp = meta.logTime
         appliedIndex = meta.appliedIndex
         appliedTerm = meta.appliedTerm
+        appsChangedThrough = meta.appliedIndex
     }
 
     /// What runs on this node is known: its reconciler acts.
@@ -243,6 +246,7 @@ public struct NodeCore {
         let (results, touched) = try state.apply(inputs)
         appliedIndex = last.index
         appliedTerm = last.term
+        if !touched.apps.isEmpty { appsChangedThrough = last.index }
         sinceCheckpoint += UInt64(inputs.count)
         var outcomes = results[...]
         var applied: [AppliedEntry] = []
@@ -269,6 +273,7 @@ public struct NodeCore {
         let meta = try state.read { try $0.meta() }
         appliedIndex = meta.appliedIndex
         appliedTerm = meta.appliedTerm
+        appsChangedThrough = meta.appliedIndex
         lastStamp = max(lastStamp, meta.logTime)
         // Whether their entries are in the snapshot cannot be told.
         for accepted in waiting.values.sorted(by: { $0.token < $1.token }) { ended(accepted.token, nil, now: now) }
