@@ -22,11 +22,11 @@ extension Authorization {
         let last = texts.last.flatMap { $0.isEmpty || texts.count < 4 ? nil : $0 }
         let what =
             last ?? ["POST": "create", "PUT": "put", "PATCH": "change", "DELETE": "delete"][route.method.rawValue]
-        // What gets its name by the request has none in the path.
-        let named = route.body == .json ? (try? request.json(NamedRequest.self))?.name : nil
         // An alert may be in none.
         let standard = kind == .alert ? "" : ObjectKey.defaultNamespace
-        let name = request.names["name"] ?? request.names["id"] ?? request.names["registry"] ?? named
+        var name = request.names["name"] ?? request.names["id"] ?? request.names["registry"]
+        // What gets its name by the request has none in the path.
+        if name == nil, route.body == .json { name = (try? request.json(NamedRequest.self))?.name }
         return Act(
             at: Clock.now(), actor: caller.label,
             what: what ?? route.method.rawValue, kind: kind.rawValue,

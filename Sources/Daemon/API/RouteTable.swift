@@ -120,9 +120,22 @@ struct Route: Sendable {
     }
 }
 
-/// All operations. A lookup compares with each: some thirty short lists.
+/// All operations. A lookup compares with those that have the second word of its path, `apps` in `/v1/apps/web`.
 struct RouteTable: Sendable {
     let routes: [Route]
+    /// For each second word the places in `routes` of all that may match, ascending; under nil for any other path.
+    private let candidates: [String?: [Int]]
+
+    init(routes: [Route]) {
+        self.routes = routes
+        let words = routes.map { route -> String? in
+            guard route.parts.count > 1, case .text(let word) = route.parts[1] else { return nil }
+            return word
+        }
+        var candidates: [String?: [Int]] = [:]
+        for word in Set(words) { candidates[word] = words.indices.filter { words[$0] == nil || words[$0] == word } }
+        self.candidates = candidates
+    }
 
     /// - Throws: `badRequest` for a path that cannot be decoded, `notFound`, `methodNotAllowed` with what is allowed.
     func find(_ method: HTTPRequest.Method, path: String) throws(RouteFault) -> (Route, [String: String]) {
@@ -138,7 +151,9 @@ struct RouteTable: Sendable {
         var found: (Route, [String: String])?
         // What is written out in one path is no name in another: `/v1/cluster/tokens/rotate`, with any method.
         var isWrittenOut = false
-        for route in routes {
+        let word: String? = decoded.count > 1 ? decoded[1] : nil
+        for place in candidates[word] ?? candidates[String?.none] ?? [] {
+            let route = routes[place]
             guard let names = route.match(decoded), names.isEmpty || !isWrittenOut else { continue }
             if names.isEmpty, !isWrittenOut { (allowed, found, isWrittenOut) = ([], nil, true) }
             guard route.method == method || (method == .head && route.method == .get) else {
