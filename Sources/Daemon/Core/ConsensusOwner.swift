@@ -9,10 +9,10 @@ internal import Synchronization
 /// The one owner of the consensus core: feeds inputs in and hands outputs on, one turn after the other, and never waits
 /// for a disk.
 ///
-/// Turns are made by a thread of its own, for ticks and whatever waits, or by an event loop or the log's thread that brings an
-/// input while nobody is at the core: one client alone does not wait until a thread wakes. Writes go to the log's thread, committed
-/// entries to the state's, messages to the peers. Messages a write unlocks leave from the log's thread, so that an
-/// acknowledgement does not wait for a turn.
+/// Turns are made by a thread of its own, for ticks and whatever waits, or by an event loop, the log's thread or the state's that
+/// brings an input while nobody is at the core: one client alone does not wait until a thread wakes. Writes go to the log's
+/// thread, committed entries to the state's, messages to the peers. Messages a write unlocks leave from the log's thread, so
+/// that an acknowledgement does not wait for a turn.
 ///
 /// An observer has no part in consensus: until `begin` there is no core, every question is answered as by a member that
 /// does not lead, and messages are dropped.

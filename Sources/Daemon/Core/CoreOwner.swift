@@ -234,7 +234,8 @@ final class CoreOwner: Sendable {
             StateOwner.Sinks(
                 node: node,
                 propose: { [self] in propose($0) },
-                applied: { [consensus] in consensus.put(.applied($0)) },
+                // On the state's thread, if nobody is at the core: waking another one costs more than the turn.
+                applied: { [consensus] in consensus.take([.applied($0)]) },
                 installed: { [self] install in
                     comparer.trust()
                     consensus.put(.installed(install))
