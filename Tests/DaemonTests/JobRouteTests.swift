@@ -110,6 +110,28 @@ import struct Store.Act
         }
     }
 
+    @Test func `an installation says what its volumes wait for, and is followed once it has completed`() throws {
+        func model(_ second: WeightsVolumeView.Phase, _ reason: Reason? = nil) -> WeightsView {
+            WeightsView(
+                name: "m", namespace: "default", model: "a/m", endpoint: HubAddress.standard, revision: "main",
+                commit: "c0", sizeBytes: 5, fileCount: 1, files: nil,
+                volumes: [
+                    WeightsVolumeView(volume: "model-m-1", node: "n1", phase: .ready),
+                    WeightsVolumeView(volume: "model-m-2", node: "n2", phase: second, reason: reason),
+                ], createdAt: Timestamp(milliseconds: 0))
+        }
+        let copying = Installations.why(model(.copying))
+        #expect(copying.answer == "job `m.install` is running")
+        #expect(copying.items.map(\.about) == ["volume model-m-2"])
+        let failed = model(.failed, Reason(.noSpace, "the disk is full"))
+        #expect(Installations.why(failed).answer == "job `m.install` is failed: the disk is full")
+
+        try Installations.checkFollowable(model(.ready))
+        let early = #expect(throws: Problem.self) { try Installations.checkFollowable(model(.copying)) }
+        #expect(early?.hint == "hivemind job wait m.install, then run this job")
+        #expect(throws: Problem.self) { try Installations.checkFollowable(failed) }
+    }
+
     @Test func `a schedule is put, paused and run by hand`() async throws {
         try await withServer { server async throws in
             let body = #"{"schedule":"0 3 * * *","zone":"UTC",\#(Self.work)}"#

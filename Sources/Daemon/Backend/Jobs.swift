@@ -150,10 +150,21 @@ extension NodeBackend {
     func runJob(_ request: JobRequest, namespace: String, idempotencyKey: String?) async throws -> Written<JobView> {
         if let made = try await job(madeBy: idempotencyKey, in: namespace) { return made }
         var spec = request.spec
+        spec.after = try await followed(spec.after ?? [], in: namespace)
         try await refuseTakenPorts(of: [spec.service])
         spec.service.imageDigest = try await digest(of: spec.service.image, request.pull ?? .missing)
         return try await enqueue(
             PutJob(namespace: namespace, name: request.name, spec: spec), idempotencyKey: idempotencyKey)
+    }
+
+    /// Without installations of models, which have to be complete; nil where no job is left.
+    private func followed(_ ids: [String], in namespace: String) async throws -> [String]? {
+        for name in ids.compactMap({ InstallationJob.model(of: $0) }) {
+            let model: WeightsView = try await weights(ObjectKey(namespace: namespace, name: name))
+            try Installations.checkFollowable(model)
+        }
+        let others = ids.filter { InstallationJob.model(of: $0) == nil }
+        return others.isEmpty ? nil : others
     }
 
     /// As `docker run` does, a job takes the image that is there: short work does not wait for a registry each time.

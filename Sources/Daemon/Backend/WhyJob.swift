@@ -9,6 +9,9 @@ extension NodeBackend {
 
     /// Why a job has yet to start, does not get on or ended as it did.
     func whyJob(_ key: ObjectKey) async throws -> WhyView {
+        if let name = InstallationJob.model(of: key.name) {
+            return Installations.why(try await weights(ObjectKey(namespace: key.namespace, name: name)))
+        }
         let job = try await job(key)
         let id = ObjectKey(namespace: job.namespace, name: job.id)
         let items = try await state.read { state -> [WhyView.Item] in
