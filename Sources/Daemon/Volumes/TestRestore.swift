@@ -33,8 +33,7 @@ struct TestRestore: Sendable {
         do {
             let directory = try await volumes.ensure(scratch).path
             var size = file.bytes
-            // Of a backup that nobody knows the volume is the best guess; without one it is tried.
-            if size == 0 { size = (try? await volumes.usedBytes(key)) ?? 0 }
+            if size == 0 { size = try await guessedBytes(of: key) }
             if let room = try await VolumeFile.room(in: directory), room.freeBytes - Self.spareBytes < size {
                 throw Self.noRoom(
                     for: file,
@@ -45,6 +44,18 @@ struct TestRestore: Sendable {
         // Also when the test was broken off.
         await Task { await remove(scratch) }.value
         return try result.get()
+    }
+
+    /// For a backup whose size nobody knows the volume is the best guess. One that is gone or cannot be measured does not keep its
+    /// backup from being tried: that is when it is needed.
+    private func guessedBytes(of key: ObjectKey) async throws -> Int64 {
+        do { return try await volumes.usedBytes(key) ?? 0 } catch {
+            if Task.isCancelled || error is CancellationError { throw error }
+            log.warning(
+                "a backup is tested without knowing whether there is room",
+                metadata: ["volume": "\(key)", "why": "\(error)"])
+            return 0
+        }
     }
 
     private func prove(
