@@ -57,6 +57,17 @@ struct EverydayVerbTests {
         #expect(StayingVolumes(on: "alpha", tasks: [task], volumes: volumes, nodes: closed).question == nil)
     }
 
+    @Test func `a task that writes a path of its node does not move with its volumes`() {
+        var service = ServiceSpec(name: "web", image: "web:1", restart: .no)
+        service.mounts = [
+            MountSpec(source: .volume("data"), target: "/data"),
+            MountSpec(source: .bind("/etc/web"), target: "/etc/web", readOnly: true),
+        ]
+        #expect(!StayingVolumes.writesPath(service))
+        service.mounts.append(MountSpec(source: .bind("/srv"), target: "/srv"))
+        #expect(StayingVolumes.writesPath(service))
+    }
+
     @Test func `volumes of a drained node do not wait for what runs once`() {
         func item(_ app: String, _ reason: Reason) -> WhyView.Item {
             WhyView.Item(about: "task t of app \(app)", reason: reason)

@@ -20,7 +20,7 @@ struct DrainRest {
 
     /// A job is waited for. What runs once is not: a service of a Compose file without `restart` counts as such, and never ends.
     var canMoveVolumes: Bool {
-        isSettled && ending.allSatisfy(Self.runsOnce) && kept.contains { $0.reason?.hint?.contains(" --to ") == true }
+        isSettled && ending.allSatisfy(Self.runsOnce) && kept.contains { $0.reason?.code == .volumeElsewhere }
     }
 
     /// What the drain waits for, once nothing is on its way.

@@ -67,8 +67,11 @@ struct NodeDrain: AsyncParsableCommand {
             }
             if try await Self.stays(on: node, client, &staying, moving: moveVolumes && !hasMoved) {
                 var refusal = Self.refusal(of: staying.items, on: node)
-                guard let volumes = try await StayingVolumes.find(on: node, staying.items, among: own, client) else {
-                    throw refusal
+                guard let volumes = try await StayingVolumes.find(on: node, staying.items, among: own, global) else {
+                    guard staying.isWithEnding else { throw refusal }
+                    // There is nothing to move: what runs once is waited for after all.
+                    (hasMoved, staying) = (true, Staying())
+                    continue
                 }
                 refusal.hint = volumes.hint
                 let begun = ContinuousClock.now
@@ -102,6 +105,8 @@ struct NodeDrain: AsyncParsableCommand {
     private struct Staying {
         var items: [WhyView.Item] = []
         var since: ContinuousClock.Instant?
+        /// Beside them some go on to their end.
+        var isWithEnding = false
         /// See `DrainRest.notes`.
         var notes: [String] = []
     }
@@ -127,7 +132,7 @@ struct NodeDrain: AsyncParsableCommand {
         guard kept.allSatisfy({ $0.reason?.code == .volumeElsewhere }) || now - since >= stayingFor else {
             return false
         }
-        staying.items = kept
+        (staying.items, staying.isWithEnding) = (kept, !rest.isAllKept)
         return true
     }
 }

@@ -24,18 +24,30 @@ struct StayingVolumes {
 
     /// - Returns: nil where no task stays for a volume that can move.
     static func find(
-        on node: String, _ staying: [WhyView.Item], among tasks: [TaskView], _ client: Client
+        on node: String, _ staying: [WhyView.Item], among tasks: [TaskView], _ global: GlobalOptions
     ) async throws -> Self? {
-        // Those that write a path of the node have the same code, and another way out.
-        let bound = staying.filter {
-            $0.reason?.hint?.contains(" --to ") == true && $0.reason?.code == .volumeElsewhere
+        let bound = staying.filter { $0.reason?.code == .volumeElsewhere }
+        var kept: [TaskView] = []
+        for task in tasks where bound.contains(where: { $0.about.hasPrefix("task \(task.id) ") }) {
+            let app: Answer<AppView> = try await global.client(namespace: task.namespace)
+                .get("/v1/apps/\(Client.escape(task.app))")
+            if app.value.services.contains(where: { $0.name == task.service && !writesPath($0.spec) }) {
+                kept.append(task)
+            }
         }
-        guard !bound.isEmpty else { return nil }
+        guard !kept.isEmpty else { return nil }
+        let client = global.client()
         let volumes: Answer<ItemList<VolumeView>> = try await client.get("/v1/volumes")
         let nodes: Answer<ItemList<NodeView>> = try await client.get("/v1/nodes")
-        let kept = tasks.filter { task in bound.contains { $0.about.hasPrefix("task \(task.id) ") } }
         let found = Self(on: node, tasks: kept, volumes: volumes.value.items, nodes: nodes.value.items)
         return found.volumes.isEmpty ? nil : found
+    }
+
+    /// Then its tasks stay on their node, wherever their volumes go.
+    static func writesPath(_ service: ServiceSpec) -> Bool {
+        service.mounts.contains { mount in
+            if case .bind = mount.source { !mount.readOnly } else { false }
+        }
     }
 
     private var names: String {
