@@ -63,6 +63,7 @@ import Testing
             bell.listen(to: job, Client(transport: daemon, namespace: nil))
             try await bell.pause(.seconds(60), terminal)
             #expect(hasSlept.withLock { $0 } == (state == .running))
+            #expect(bell.ended?.exitCode == (state == .completed ? 0 : nil))
         }
     }
 

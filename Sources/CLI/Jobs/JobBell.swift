@@ -12,12 +12,16 @@ final class JobBell: Sendable {
         var sleeper: Task<Void, any Error>?
         var isSilent = false
         var listener: Task<Void, Never>?
+        var ended: JobView?
     }
 
     private let state = Mutex(State())
 
     /// No more will come of it.
     var isSilent: Bool { state.withLock { $0.isSilent } }
+
+    /// The job as it ended, where the event told that.
+    var ended: JobView? { state.withLock { $0.ended } }
 
     /// - Parameter job: as it was last seen; what has happened since is heard, too.
     func listen(to job: JobView, _ client: Client) {
@@ -26,7 +30,9 @@ final class JobBell: Sendable {
                 try await client.events(after: "\(job.version)", [("kind", "job")]) { frame in
                     guard !frame.data.isEmpty, frame.event != "compacted" else { return }
                     let event: Answer<EventView> = try client.decode(APIReply(status: 200, body: frame.data))
-                    if event.value.isEnd(of: job) { ring() }
+                    guard event.value.isEnd(of: job) else { return }
+                    if case .job(let view)? = event.value.object { state.withLock { $0.ended = view } }
+                    ring()
                 }
                 fallSilent()
             } catch {

@@ -38,6 +38,9 @@ struct JobWatch: Sendable {
                     let job: Answer<JobView>
                     if let made = known {
                         job = made
+                    } else if !output.format.isForPrograms, let view = bell?.ended {
+                        // Only programs are shown the daemon's own bytes.
+                        job = Answer(value: view, body: [], status: 200, operation: nil)
                     } else {
                         job = try await client.get(
                             "/v1/jobs/\(Client.escape(id))", [("consistency", lostAt == nil ? "local" : nil)])
