@@ -70,8 +70,14 @@ final class DryRun: Sendable {
     }
 
     /// Runs a verb, as a dry run if it was given the flag.
-    static func around(_ command: any ParsableCommand, _ verb: () async throws -> Void) async throws {
-        guard group(DryRunOption.self, of: command)?.dryRun == true else { return try await verb() }
+    /// - Parameter words: that it was parsed from. Looking through all options of a verb takes milliseconds, and is spared where none
+    ///   of them can be the flag.
+    static func around(
+        _ command: any ParsableCommand, _ words: [String], _ verb: () async throws -> Void
+    ) async throws {
+        guard words.contains(where: { $0.hasPrefix("--dry-run") }),
+            group(DryRunOption.self, of: command)?.dryRun == true
+        else { return try await verb() }
         let terminal = Terminal.current
         let format = try OutputFormat.chosen(group(GlobalOptions.self, of: command)?.output, terminal)
         let run = DryRun()

@@ -105,7 +105,9 @@ struct Hivemind: AsyncParsableCommand {
             let command = try await parsed(arguments)
             do {
                 try await Terminal.$current.withValue(terminal) {
-                    try await Pager.around(command) { try await DryRun.around(command) { try await run(command) } }
+                    try await Pager.around(command) {
+                        try await DryRun.around(command, arguments) { try await run(command) }
+                    }
                 }
                 return ExitStatus.ok.rawValue
             } catch let error as CLIError {
