@@ -255,17 +255,17 @@ import Threads
         try shell("[ $(stat -c %a to/a/file) = $(stat -c %a a/file) ]", in: directory.path)
 
         var position = 0
-        func count(_ bytes: [UInt8]) throws -> Int {
+        func names(_ bytes: [UInt8]) throws -> Set<String> {
             position = 0
-            return try TarReader.count { buffer in
+            return try TarReader.find(["a/file", "a/none"]) { buffer in
                 let count = min(buffer.count, 999, bytes.count - position)
                 buffer.copyBytes(from: bytes[position..<(position + count)])
                 position += count
                 return count
             }
         }
-        #expect(try count(bytes) == 4)
-        #expect(throws: ArchiveError.self) { try count(Array(bytes.dropLast(1_500))) }
+        #expect(try names(bytes) == ["a/file"])
+        #expect(throws: ArchiveError.self) { try names(Array(bytes.dropLast(1_500))) }
     }
 
     @Test func `GNU tar reads what is written`() throws {

@@ -276,7 +276,7 @@ final class NodeCalls: Sendable {
     /// All files of a volume of this node.
     func openVolume(_ key: ObjectKey, _ purpose: FilePurpose) async throws -> any ContainerSession {
         switch purpose {
-        case .read, .copy, .changes, .count:
+        case .read, .copy, .changes:
             return try await VolumeReading(node: logs.own, state: logs.state, runtime: logs.runtime, volumes: volumes)
                 .open(key, purpose)
         case .write:

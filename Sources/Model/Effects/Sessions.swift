@@ -149,8 +149,6 @@ public enum FilePurpose: String, Codable, Sendable, CaseIterable {
     case copy
     /// Read once more, when nobody changes them: what is in `firstCopy` already comes as links to there.
     case changes
-    /// A tar stream is taken to its end and nothing is made of it: how many entries it had comes out.
-    case count
 
     /// Beside the files of a volume while it is copied.
     public static let firstCopy = ".hivemind-first-copy"

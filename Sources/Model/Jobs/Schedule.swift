@@ -86,11 +86,14 @@ public struct Schedule: Hashable, Sendable, CustomStringConvertible {
                 step = value
             }
             let ends = halves[0].split(separator: "-", maxSplits: 1, omittingEmptySubsequences: false)
-            let from: Int, through: Int
+            let from: Int
+            var through: Int
             if halves[0] == "*" || halves[0] == "?" {
                 (from, through) = (range.lowerBound, range.upperBound)
             } else if ends.count == 2 {
                 (from, through) = (try number(ends[0]), try number(ends[1]))
+                // Sunday begins a week and ends it: `mon-sun`.
+                if names == dayNames, through == 0, from > 0 { through = 7 }
             } else {
                 from = try number(halves[0])
                 through = halves.count == 2 ? range.upperBound : from

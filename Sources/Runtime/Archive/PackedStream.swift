@@ -14,12 +14,6 @@ extension TarReader {
         }
     }
 
-    /// The same, but nothing is made.
-    /// - Returns: how many files, directories and links are in it.
-    public static func count(socket: Int32) throws(ArchiveError) -> Int {
-        try unpacking(socket, format(of: socket)) { (input) throws(ArchiveError) in try count(from: input) }
-    }
-
     /// Reads a file from where it stands to its end and makes nothing; it may be packed, too.
     /// - Parameters:
     ///   - names: of files or directories, to be looked for.

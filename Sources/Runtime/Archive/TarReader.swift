@@ -42,7 +42,6 @@ public struct TarReader {
     private var isNew = false
     /// Nothing is made.
     private let isDry: Bool
-    private var entries = 0
     /// Names that somebody looks for, and those of them that came; when nothing is made.
     private var wanted: Set<String> = []
     private var found: Set<String> = []
@@ -65,16 +64,8 @@ public struct TarReader {
     }
 
     /// Reads a stream to its end and makes nothing.
-    /// - Returns: how many files, directories and links are in it.
-    /// - Throws: what is wrong with the stream.
-    static func count(from input: @escaping Input) throws(ArchiveError) -> Int {
-        var reader = Self(input: input, root: -1, directory: FilePath(""), name: nil, options: Options(), isDry: true)
-        try reader.run()
-        return reader.entries
-    }
-
-    /// The same.
     /// - Returns: those of the names that are in it.
+    /// - Throws: what is wrong with the stream.
     static func find(_ names: Set<String>, from input: @escaping Input) throws(ArchiveError) -> Set<String> {
         var reader = Self(input: input, root: -1, directory: FilePath(""), name: nil, options: Options(), isDry: true)
         reader.wanted = names
@@ -249,7 +240,6 @@ public struct TarReader {
 
     private mutating func make(_ header: TarHeader) throws(ArchiveError) {
         let path = try target(header.path)
-        entries += 1
         if isDry {
             if !wanted.isEmpty, wanted.contains(path.text) { found.insert(path.text) }
             if header.kind == .hardLink { _ = try target(header.target) }

@@ -99,14 +99,6 @@ struct ContainerFiles: Sendable {
         }
     }
 
-    /// Takes a tar stream to its end, makes nothing, and says how many entries it had.
-    func counting() throws(RuntimeError) -> PipeSession {
-        try copying(try root()) { (socket, _) throws(ArchiveError) in
-            let text = Array("\(try TarReader.count(socket: socket))\n".utf8)
-            _ = send(socket, text, text.count, Int32(MSG_NOSIGNAL))
-        }
-    }
-
     private static func missing(_ path: String, _ number: Int32) -> RuntimeError {
         let text = String(cString: strerror(number))
         return RuntimeError(

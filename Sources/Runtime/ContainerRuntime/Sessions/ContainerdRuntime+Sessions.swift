@@ -25,7 +25,6 @@ extension ContainerdRuntime {
         case .write: try files.writing(FileTarget(path: "/", isContent: true, keepsOwner: true))
         case .copy: try files.reading("/", copies.begin(directory))
         case .changes: try files.reading("/", copies.end(directory))
-        case .count: try files.counting()
         }
     }
 
