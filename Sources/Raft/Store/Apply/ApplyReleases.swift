@@ -151,12 +151,13 @@ extension Applier {
     /// Of the releases that a command made: one, or that of each app with a secret or config it wrote. A start brings one again that
     /// is there, which is another's.
     func noteAuthor(_ author: String, ofCommand index: UInt64) throws {
+        // A range of the key, up to the character after the dash. With a pattern SQLite compiles the statement at every run.
         try db.run(
             """
             INSERT INTO release_authors SELECT r.namespace, r.app, r.release, ? FROM rollouts r
             JOIN releases e ON e.namespace = r.namespace AND e.app = r.app AND e.release = r.release
                 AND e.created_at = r.started_at
-            WHERE r.id = ? OR r.id GLOB ? ON CONFLICT DO NOTHING
-            """, [author, "deploy-\(index)", "deploy-\(index)-*"])
+            WHERE r.id = ? OR (r.id >= ? AND r.id < ?) ON CONFLICT DO NOTHING
+            """, [author, "deploy-\(index)", "deploy-\(index)-", "deploy-\(index)."])
     }
 }
