@@ -29,10 +29,11 @@ struct RequestLog: Sendable {
         var bytes: [UInt8] = []
         for record in records {
             // Times of logs have nanoseconds.
-            var time: [UInt8] = []
-            record.request.endedAt.append(to: &time)
-            bytes += time.dropLast()
-            bytes += "000000Z stdout F \(record.text)\n".utf8
+            record.request.endedAt.append(to: &bytes)
+            bytes.removeLast()
+            bytes += "000000Z stdout F ".utf8
+            record.append(to: &bytes)
+            bytes.append(UInt8(ascii: "\n"))
         }
         var size: Int?
         var facts = stat()

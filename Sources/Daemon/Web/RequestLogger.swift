@@ -54,33 +54,58 @@ struct RequestLogger: Service {
         return tasks
     }
 
+    /// What the state says of a route.
+    private struct Known {
+        var namespace: String
+        var services: [ServiceRow]
+        var tasks: [TaskRow]
+    }
+
+    /// All that tells who answered a request: most of a busy route are alike in it.
+    private struct Way: Hashable {
+        var route: WebAddress?
+        var server: IPv4Address?
+        var wasAnswered: Bool
+    }
+
     static func records(_ requests: [WebRequest], _ view: StateView) throws -> [RequestRecord] {
-        var known: [WebAddress: (namespace: String, services: [ServiceRow], tasks: [TaskRow])] = [:]
-        for address in Set(requests.compactMap(\.route)) {
-            guard let row = try view.webRoute(address) else { continue }
-            let services = try WebPlan.goals(of: row) { try view.services(of: $0) }.compactMap(\.self)
-            known[address] = (row.namespace, services, try services.flatMap { try tasks(of: $0, view) })
+        var known: [WebAddress: Known?] = [:]
+        func find(_ address: WebAddress) throws -> Known? {
+            if let found = known[address] { return found }
+            let found = try view.webRoute(address).map { row in
+                let services = try WebPlan.goals(of: row) { try view.services(of: $0) }.compactMap(\.self)
+                return Known(
+                    namespace: row.namespace, services: services,
+                    tasks: try services.flatMap { try tasks(of: $0, view) })
+            }
+            known[address] = .some(found)
+            return found
         }
-        return requests.map { request in
-            guard let route = request.route.flatMap({ known[$0] }) else {
-                return RequestRecord(request, namespace: nil, answerer: nil)
-            }
-            guard let server = request.server,
-                let service = route.services.first(where: { $0.vip == server }) ?? route.services.first
-            else {
-                return RequestRecord(request, namespace: route.namespace, answerer: nil)
-            }
-            // An address belongs to one task after the other.
-            let own = route.tasks.filter { $0.address == server }.max { $0.sequence < $1.sequence }
-            let ready = route.tasks.filter {
-                $0.goal == .run && $0.status.ready && !$0.isQuiet && ($0.app, $0.service) == (service.app, service.name)
-            }
-            let task = own ?? (request.status != nil && request.fault == nil && ready.count == 1 ? ready[0] : nil)
-            return RequestRecord(
-                request, namespace: route.namespace,
-                answerer: RequestRecord.Answerer(
-                    app: task?.app ?? service.app, service: task?.service ?? service.name, replica: task?.replica,
-                    task: task?.id))
+        var ends: [Way: (namespace: String?, answerer: RequestRecord.Answerer?)] = [:]
+        return try requests.map { request in
+            let way = Way(
+                route: request.route, server: request.server, wasAnswered: request.status != nil && request.fault == nil
+            )
+            if let end = ends[way] { return RequestRecord(request, namespace: end.namespace, answerer: end.answerer) }
+            let route = try way.route.flatMap(find)
+            let answerer = route.flatMap { Self.answerer(by: way, of: $0) }
+            ends[way] = (route?.namespace, answerer)
+            return RequestRecord(request, namespace: route?.namespace, answerer: answerer)
         }
+    }
+
+    private static func answerer(by way: Way, of route: Known) -> RequestRecord.Answerer? {
+        guard let server = way.server,
+            let service = route.services.first(where: { $0.vip == server }) ?? route.services.first
+        else { return nil }
+        // An address belongs to one task after the other.
+        let own = route.tasks.filter { $0.address == server }.max { $0.sequence < $1.sequence }
+        let ready = route.tasks.filter {
+            $0.goal == .run && $0.status.ready && !$0.isQuiet && ($0.app, $0.service) == (service.app, service.name)
+        }
+        let task = own ?? (way.wasAnswered && ready.count == 1 ? ready[0] : nil)
+        return RequestRecord.Answerer(
+            app: task?.app ?? service.app, service: task?.service ?? service.name, replica: task?.replica,
+            task: task?.id)
     }
 }

@@ -26,19 +26,32 @@ struct RequestRecord: Hashable {
     }
 
     var text: String {
-        let who = answerer.map { who in
-            (who.service == who.app.name ? who.service : "\(who.app.name)/\(who.service)")
-                + (who.replica.map { ".\($0)" } ?? "")
+        var bytes: [UInt8] = []
+        append(to: &bytes)
+        return String(decoding: bytes, as: UTF8.self)
+    }
+
+    /// Its `text`, without a string for each part: a busy node writes ten thousand in a second.
+    func append(to bytes: inout [UInt8]) {
+        func put(_ word: String?, then end: String = " ") {
+            bytes += (word ?? "-").utf8
+            bytes += end.utf8
         }
-        let head = [
-            namespace, request.route?.description, "\(request.receivedBytes)", answerer?.task?.raw,
-        ]
-        let shown = [
-            request.client, request.user, request.method, request.url, request.status.map(String.init),
-            "\(request.milliseconds)ms", "\(request.sentBytes)B", who, request.fault?.rawValue,
-        ]
-        func words(_ words: some Sequence<String?>) -> String { words.map { $0 ?? "-" }.joined(separator: " ") }
-        return "\(words(head))\t\(words(request.fault == nil ? shown.dropLast() : shown[...]))"
+        put(namespace)
+        put(request.route?.description)
+        put(String(request.receivedBytes))
+        put(answerer?.task?.raw, then: "\t")
+        put(request.client)
+        put(request.user)
+        put(request.method)
+        put(request.url)
+        put(request.status.map { String($0) })
+        put(String(request.milliseconds), then: "ms ")
+        put(String(request.sentBytes), then: "B ")
+        if let answerer, answerer.service != answerer.app.name { put(answerer.app.name, then: "/") }
+        put(answerer?.service, then: "")
+        if let replica = answerer?.replica { put(".", then: String(replica)) }
+        if let fault = request.fault { put(" ", then: fault.rawValue) }
     }
 
     /// Nil for what is no such line.
