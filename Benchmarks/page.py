@@ -145,12 +145,12 @@ class Node:
 
 
 class OpenPage:
-    """Asks what the overview asks, as often: state.js, overview.js and `nodeNow` in chart.js of the page's files."""
+    """Asks what the overview asks, as often: early.js and state.js of the page's files."""
 
     def __init__(self, link):
         self.link, self.login = urllib.parse.urlsplit(link), ""
         self.turn, self.has_news, self.connection = asyncio.Lock(), asyncio.Event(), None
-        self.stale, self.position, self.events, self.requests = set(), None, 0, 0
+        self.stale, self.told, self.events, self.requests = set(), set(), 0, 0
 
     async def connect(self):
         return await asyncio.open_connection(self.link.hostname, self.link.port)
@@ -178,57 +178,40 @@ class OpenPage:
         self.login = f"Cookie: {cookie}\r\nX-Hivemind-Page: {proof}\r\n"
         await self.get("/v1/whoami")
         lists = [await self.get(f"/v1/{kind}") for kind in ["apps", "tasks", "nodes", "volumes", "jobs", "crons"]]
-        self.position = min(int(fields["hivemind-index"]) for fields in lists)
+        position = min(int(fields["hivemind-index"]) for fields in lists)
         self.stream = await self.connect()
-        await self.send(self.stream, f"/v1/events?after={self.position}")
+        await self.send(self.stream, f"/v1/events?after={position}&overview=true")
 
     async def follow(self):
         reader = self.stream[0]
         while size := int(await reader.readline() or b"0", 16):
-            for line in (await reader.readexactly(size + 2)).splitlines():
-                if line.startswith(b"id:"):
-                    self.position = line[3:].strip().decode()
-                elif line.startswith(b"data:"):
-                    self.take(json.loads(line[5:]))
+            for line in (await reader.readexactly(size + 2)).decode().split("\n"):
+                if line.startswith("event:"):
+                    name = line[6:].strip()
+                elif line.startswith("data:"):
+                    self.told.add(name)
+                    self.take(name, json.loads(line[5:]))
         raise RuntimeError("a stream of events has ended")
 
-    def take(self, event):
-        self.events += 1
-        if event["kind"] == "task" and event.get("object"):
-            self.stale.add(event["object"]["app"])
-        elif event["kind"] == "service":
-            self.stale.add(event["name"].partition("/")[0])
-        self.has_news.set()
+    def take(self, name, data):
+        if name == "overview.app":
+            self.stale.discard(data["name"])
+        elif not name.startswith("overview."):
+            self.events += 1
+            if name == "task" and data.get("object"):
+                self.stale.add(data["object"]["app"])
+            elif name == "service":
+                self.stale.add(data["name"].partition("/")[0])
+            self.has_news.set()
 
     async def refresh(self):
-        told = 0
+        """Asks for the apps whose counts did not follow their events."""
         while await self.has_news.wait():
             await asyncio.sleep(0.3)
             self.has_news.clear()
             names, self.stale = self.stale, set()
             for name in names:
                 await self.get(f"/v1/apps/{name}?namespace=default&consistency=local")
-            if told != self.events // 5:
-                told = self.events // 5
-                await self.get("/v1/timeline?limit=14")
-
-    async def poll(self, delay):
-        await asyncio.sleep(delay)
-        looked = None
-        for turn in range(sys.maxsize):
-            pause = asyncio.create_task(asyncio.sleep(10))
-            await self.get("/v1/cluster")
-            if looked != self.position:
-                looked = self.position
-                await self.get("/v1/alerts")
-                await self.get("/v1/timeline?limit=14")
-            if turn % 6 == 0:
-                await self.get("/v1/status")
-            if turn % 2 == 0:
-                now = int(time.time())
-                for name in ["cpu_percent", "memory_bytes", "disk_used_bytes"]:
-                    await self.get(f"/v1/metrics/range?name=hivemind_node_{name}&from={now - 180}&to={now}&step=15")
-            await pause
 
 
 class Browser:
@@ -360,12 +343,11 @@ async def watch(node):
     """Twenty apps of two replicas, one of which gets another every twenty seconds."""
     before = node.megabytes()
     opened, work = [], []
-    for number in range(PAGES):
+    for _ in range(PAGES):
         one = OpenPage(node.link())
         await asyncio.wait_for(one.open(), 30)
         opened.append(one)
-        # People do not open theirs at the same moment.
-        work += map(asyncio.create_task, [one.follow(), one.refresh(), one.poll(20 * number / PAGES)])
+        work += map(asyncio.create_task, [one.follow(), one.refresh()])
 
     async def wait(seconds):
         for ended in (await asyncio.wait(work, timeout=seconds, return_when=asyncio.FIRST_COMPLETED))[0]:
@@ -375,7 +357,7 @@ async def watch(node):
     began, used, asked = time.monotonic(), node.seconds(), sum(one.requests for one in opened)
     most = node.megabytes()
     for one in opened:
-        one.events = 0
+        one.events, one.told = 0, set()
     for second in range(SECONDS):
         if second % 20 == 0:
             path = f"/v1/apps/app-{second // 20 % 20}/scale"
@@ -386,6 +368,9 @@ async def watch(node):
     share = (node.seconds() - used) / lasted * 100
     if not all(one.events for one in opened):
         sys.exit("error: some pages were told of no change")
+    for part in ["app", "timeline", "status", "cluster", "use"]:
+        if SECONDS >= 20 and not all(f"overview.{part}" in one.told for one in opened):
+            sys.exit(f"error: some pages were not told `overview.{part}`")
     row(f"{PAGES} open pages: memory of the daemon, how much more at most", "MB", [most - before], "< 100")
     row(f"{PAGES} open pages, a change every 20 s: the daemon's share of a core", "%", [share], "< 10")
     row("their requests", "1/s", [(sum(one.requests for one in opened) - asked) / lasted])

@@ -40,7 +40,8 @@ extension BlackBox {
             }
         }
 
-        /// Why it is quick: of a long list only the rows in sight are there, and nothing of the page comes twice.
+        /// Why it is quick: of a long list only the rows in sight are there, nothing of the page comes twice, and the
+        /// overview asks for nothing but its lists.
         private static func hurry(_ browser: Browser) async throws {
             func holds(_ what: String, _ script: String) async throws {
                 try await eventually(what) { try await browser.run(script).bool == true }
@@ -70,6 +71,19 @@ extension BlackBox {
                   .filter(one => one.name.includes('/page/') && one.transferSize > 0).map(one => one.name).join(' ')
                 """
             #expect(try await browser.run(sent).string == "", "came again")
+
+            try await holds(
+                "its stream tells the rest",
+                """
+                import(document.querySelector('script[src$="early.js"]').src.replace('early.js', 'state.js'))
+                  .then(({ known }) => Boolean(known.cluster?.leader && known.status?.node && known.alerts && known.use
+                    && document.querySelector('[data-test=timeline] li')))
+                """)
+            let asked = """
+                performance.getEntriesByType('resource').map(one => one.name)
+                  .filter(name => /v1.(status|cluster|alerts|timeline|metrics)/.test(name)).join(' ')
+                """
+            #expect(try await browser.run(asked).string == "", "was asked for")
         }
 
         /// An app comes by its Compose file, and a secret that nobody sees again.

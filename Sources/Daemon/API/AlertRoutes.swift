@@ -7,11 +7,9 @@ enum AlertRoutes {
     static let all: [Route] = [
         Route(.get, "/v1/alerts", reads: .local) { request in
             var list = try await request.backend.alerts(all: try request.flag("all"))
-            if let namespace = try request.namespaceFilter() {
-                // Those of nodes and the cluster are in none. Whoever is bound to a namespace sees that one alone.
-                let isBound = request.caller.namespace != nil
-                list.items.removeAll { $0.namespace != namespace && ($0.namespace != nil || isBound) }
-            }
+            let namespace = try request.namespaceFilter()
+            let isBound = request.caller.namespace != nil
+            list.items.removeAll { !$0.isShown(in: namespace, isBound: isBound) }
             return try .json(list, index: list.index)
         },
         Route(.post, "/v1/alerts/answer", body: .json) { request in
@@ -59,4 +57,12 @@ enum AlertRoutes {
             APIReply(.noContent, index: try await request.backend.removeNotifyTarget(request.name))
         },
     ]
+}
+
+extension AlertView {
+    /// Those of nodes and the cluster are in no namespace. Whoever is bound to one sees that one alone.
+    /// - Parameter wanted: nil for all.
+    func isShown(in wanted: String?, isBound: Bool) -> Bool {
+        wanted == nil || namespace == wanted || (namespace == nil && !isBound)
+    }
 }

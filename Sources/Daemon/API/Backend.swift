@@ -373,6 +373,7 @@ protocol Backend: Sendable {
 
     // The web page
     var page: PageSessions { get }
+    var overviewNews: OverviewNews { get }
     /// A link that logs its reader in once, as whoever asks for it.
     func pageLink(for caller: Caller) async throws -> PageLinkView
 

@@ -95,12 +95,12 @@ extension BodyStream {
 
 /// A body writer that crosses into a child task.
 ///
-/// Unchecked because only one task at a time touches it: the source or the heartbeat, whose turn it is, and their parent after both
-/// have ended.
+/// Unchecked because only one task at a time touches it: of two that write, a source and its heartbeat or two parts of
+/// a source without one, that whose turn it is, and their parent after both have ended.
 final class BodyStreamWriter: @unchecked Sendable {
     private struct Turn {
         var isTaken = false
-        /// The source, which waits for the end of a heartbeat.
+        /// Who waits for the end of the other's write.
         var next: CheckedContinuation<Void, Never>?
         var lastAt = ContinuousClock.now
 

@@ -18,6 +18,8 @@ struct RequestLimits: Sendable {
     var bookmark: Duration = .seconds(5)
     /// Between two words of an event stream about how far the same job is.
     var progress: Duration = .seconds(1)
+    /// Between two words to an open web page about what changes without an entry of the log, such as who leads.
+    var overview: Duration = .seconds(10)
     /// An event stream ends when its client takes nothing for so long. The client can come back and go on after its
     /// last event.
     var stall: Duration = .seconds(60)

@@ -16,8 +16,13 @@ enum EventRoutes {
         let first = try await request.backend.events(after: start, limit: EventStream.pageEventsMax)
         var reply = APIReply(.ok, index: now)
         reply.headers[.cacheControl] = "no-store"
-        reply.body = .stream(
-            EventStream(backend: request.backend, filter: filter, start: start, first: first))
+        if try request.flag("overview") {
+            let audience = OverviewNews.Audience(filter: filter, isBound: request.caller.namespace != nil)
+            reply.body = .stream(
+                OverviewStream(backend: request.backend, audience: audience, start: start, first: first))
+        } else {
+            reply.body = .stream(EventStream(backend: request.backend, filter: filter, start: start, first: first))
+        }
         return reply
     }
 }

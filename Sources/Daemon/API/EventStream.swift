@@ -88,10 +88,7 @@ struct EventStream: BodySource {
         for (index, event) in page.events.enumerated() where filter.matches(event) {
             var event = event
             if event.change != .deleted { event.object = try await backend.object(of: event) }
-            let next = index + 1 < page.events.count ? EventPosition(index: page.events[index + 1].index) : page.end
-            // The last one of its entry stands for the whole entry.
-            let isLast = next.index > event.index || next.sub == nil && index + 1 == page.events.count
-            let id = EventPosition(index: event.index, sub: isLast ? nil : event.sub)
+            let id = page.position(after: index)
             if isLive, let last = progress.last(before: event) {
                 buffer.writeImmutableBuffer(try Self.frame(event: last.kind, id: nil, data: last))
             }
@@ -132,14 +129,17 @@ struct EventStream: BodySource {
     /// Tells the client how far it is when nothing happens that it wants. A frame without data moves the client's
     /// position and is not an event.
     private func bookmark(_ position: EventPosition) async -> ByteBuffer {
-        let applied = await backend.appliedIndex()
+        Self.bookmark(position, applied: await backend.appliedIndex())
+    }
+
+    static func bookmark(_ position: EventPosition, applied: UInt64) -> ByteBuffer {
         // A client that is ahead of this node keeps its position.
-        return ByteBuffer(
+        ByteBuffer(
             string: applied < position.index
                 ? ": bookmark \(applied)\n\n" : ": bookmark \(position.index)\nid: \(position)\n\n")
     }
 
-    private static func frame(event: String, id: EventPosition?, data: some Encodable) throws -> ByteBuffer {
+    static func frame(event: String, id: EventPosition?, data: some Encodable) throws -> ByteBuffer {
         var buffer = ByteBuffer()
         if let id { buffer.writeString("id: \(id)\n") }
         buffer.writeString("event: \(event)\ndata: ")
@@ -173,9 +173,20 @@ private struct ToldProgress {
     }
 }
 
+extension EventPage {
+    /// - Parameter index: of one of its events.
+    func position(after index: Int) -> EventPosition {
+        let event = events[index]
+        let next = index + 1 < events.count ? EventPosition(index: events[index + 1].index) : end
+        // The last one of its entry stands for the whole entry.
+        let isLast = next.index > event.index || next.sub == nil && index + 1 == events.count
+        return EventPosition(index: event.index, sub: isLast ? nil : event.sub)
+    }
+}
+
 extension EventView {
     /// - Parameter index: of the last entry before it.
-    fileprivate init(progressOf job: JobView, index: UInt64) {
+    init(progressOf job: JobView, index: UInt64) {
         self.init(
             index: index, sub: 0, kind: "job", namespace: job.namespace, name: job.id, change: .updated,
             version: job.version, object: .job(job), type: "job.progress")

@@ -27,6 +27,7 @@ final class NodeBackend: Backend {
     let notifier: Notifier
     let logTargetDesk: LogTargetDesk
     let page = PageSessions()
+    let overviewNews = OverviewNews()
     let pageListener: PageListener
     let composeDesk: ComposeDesk
     let jobProgress: JobProgressBoard

@@ -46,6 +46,7 @@ final class FakeBackend: Backend {
     let state = Mutex(State())
     let sessions = OpenSessions()
     let page = PageSessions()
+    let overviewNews = OverviewNews()
     let modelCalls = OpenAICalls()
     let fault: (any Error)?
     let lines: @Sendable () -> LogLines

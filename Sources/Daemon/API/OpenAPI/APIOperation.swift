@@ -469,7 +469,7 @@ struct APIOperation: Sendable {
 
     private static let happenings = [
         APIOperation(
-            route: "GET /v1/events", summary: "Follow changes", query: ["after", "kind", "namespace"],
+            route: "GET /v1/events", summary: "Follow changes", query: ["after", "kind", "namespace", "overview"],
             answer: .other("text/event-stream")),
         APIOperation(
             route: "GET /v1/timeline", summary: "List what happened", query: ["app", "since", "until", "limit"],

@@ -135,8 +135,8 @@ enum OpenAPIDocument {
         switch parameter {
         case "consistency":
             ["type": "string", "enum": .list(ReadConsistency.allCases.map { .text($0.rawValue) })]
-        case "all", "end", "follow", "installations", "look", "now", "previous", "remove", "specs", "unfinished",
-            "volumes":
+        case "all", "end", "follow", "installations", "look", "now", "overview", "previous", "remove", "specs",
+            "unfinished", "volumes":
             ["type": "boolean"]
         case "tail": ["type": "integer", "minimum": .number(0), "maximum": .number(1_000_000)]
         case "limit", "step": ["type": "integer", "minimum": .number(1)]

@@ -6,20 +6,19 @@ import { h } from './dom.js';
 import { jobLink } from './jobs.js';
 import { nodeLink } from './nodes.js';
 import { askFirst, attempt, button, choice, empty, field, input, open, refused, small, tabs, tell, waiting } from './parts.js';
-import { known, look, may, mayAll, need, renew } from './state.js';
+import { known, may, mayAll, need, renew } from './state.js';
 import { dot, prose, state, when } from './words.js';
 
 export const isOpenAlert = alert => !alert.ended_at && !alert.acked_by && !alert.silenced_until;
 /** Where what it is about can be looked at. */
 export const subject = alert => ({ app: () => appLink(alert), node: () => nodeLink(alert), job: () => jobLink({ namespace: alert.namespace, id: alert.name }), route: () => '#/routes' }[alert.kind]?.());
 
-const openAlerts = () => (known.alerts?.items ?? []).filter(isOpenAlert).length;
+const openAlerts = () => (known.alerts ?? []).filter(isOpenAlert).length;
 export const overviewTabs = here => tabs([['overview', 'Overview', '#/'], ['alerts', 'Alerts', '#/alerts', openAlerts() || undefined], ['logs', 'Logs', '#/logs']], here, 'Overview, alerts and logs');
 
 const answer = async (alert, hours) => {
   await ask('POST', '/v1/alerts/answer', { body: { id: alert.id, ...(hours ? { silence_milliseconds: hours * 3_600_000 } : {}) } });
   renew('alerts');
-  await look();
 };
 const take = alert => attempt(`alert/${alert.id}`, () => answer(alert), 'The others see that you look after it.');
 const silence = alert => open({
@@ -61,7 +60,6 @@ function told() {
 const turn = rule => attempt(`rule/${rule.name}`, async () => {
   await ask('PUT', at('alert-rules', rule), { body: { enabled: !rule.enabled } });
   renew('alert');
-  await look();
 }, rule.enabled ? `Nobody is told of \`${rule.name}\` any more.` : `\`${rule.name}\` is watched again.`);
 
 function rules() {

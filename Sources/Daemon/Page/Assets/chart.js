@@ -127,16 +127,3 @@ export function nodeCharts(node) {
     chart({ title: 'Memory', lines: [{ name: 'used', points: memory.points }], format: bytes, ...common }),
     chart({ title: 'Disk', lines: [{ name: 'used', points: disk.points }], format: bytes, ...common }))];
 }
-
-/** The newest measure of a node, small and cheap, for lists and the map. */
-export function nodeNow(node) {
-  const entry = need('now', async () => {
-    const to = new Date(), from = new Date(to - 180_000), values = {};
-    await Promise.all(['cpu_percent', 'memory_bytes', 'disk_used_bytes'].map(async name => {
-      const answer = await get('/v1/metrics/range', { name: `hivemind_node_${name}`, from: from.toISOString(), to: to.toISOString(), step: 15 });
-      for (const { labels, points } of answer.series) if (points.length) (values[labels.node] ??= {})[name] = points.at(-1)[1];
-    }));
-    return values;
-  }, { every: 15_000 });
-  return entry.value?.[node.name] ?? {};
-}

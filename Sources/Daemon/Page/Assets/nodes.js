@@ -2,10 +2,10 @@
 // The machines: how they are, what runs there, and how more of them come.
 import { ask, at, get } from './api.js';
 import { appLink } from './apps.js';
-import { nodeCharts, nodeNow } from './chart.js';
+import { nodeCharts } from './chart.js';
 import { h } from './dom.js';
 import { askDelete, askFirst, attempt, button, choice, copyable, empty, facts, field, input, note, open, overtaken, small, tell, waiting, why } from './parts.js';
-import { all, forget, isRead, keep, known, look, may, mayAll, need, one, renew, tasks } from './state.js';
+import { all, forget, isRead, keep, known, may, mayAll, need, one, renew, tasks } from './state.js';
 import { table } from './table.js';
 import { bytes, cores, nodeState, percent, plural, prose, state, taskState, when } from './words.js';
 
@@ -45,7 +45,6 @@ const rebalance = () => attempt('rebalance', async () => {
 
 const lead = node => askFirst({ title: `Let ${node.name} lead?`, action: 'Let it lead', text: 'Changes wait for a moment, and what runs goes on.', run: async () => {
   const { leader } = await ask('POST', '/v1/cluster/transfer-leader', { body: { to: node.name } });
-  await look();
   tell(`\`${leader}\` leads now.`);
 } });
 
@@ -64,6 +63,8 @@ export const addNode = () => open({
 });
 
 const used = (part, whole, text) => h('span.bar-of', { class: part / whole > 0.9 ? 'full' : '', title: text }, h('i', { style: { width: `${Math.min(100, whole ? part / whole * 100 : 0)}%` } }), h('b', text));
+
+const nodeNow = node => known.use?.[node.name] ?? {};
 
 /** What it uses now where that is measured, else what is set aside. */
 export function load(node) {

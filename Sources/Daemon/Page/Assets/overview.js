@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // How everything is, in one sentence and at one look.
 import { alertItems, isOpenAlert, overviewTabs, subject } from './alerts.js';
-import { get } from './api.js';
 import { timeline } from './app.js';
 import { appLink, deploy } from './apps.js';
 import { h } from './dom.js';
 import { allLogs } from './logs.js';
 import { load, nodeLink } from './nodes.js';
 import { button, empty, note, waiting } from './parts.js';
-import { all, changed, isRead, known, may, need, seen, tasks } from './state.js';
+import { all, isRead, known, may, tasks } from './state.js';
 import { appState, count, dot, needsLook, nodeState, plural, prose, taskState, when } from './words.js';
 
 const names = list => {
@@ -26,7 +25,7 @@ function sentence() {
   if (down.length) return ['bad', [names(down.map(node => h('a', { href: nodeLink(node) }, node.name))), down.length === 1 ? ' is down.' : ' are down.', bad.length > 0 && ` ${plural(bad.length, 'app needs', 'apps need')} a look.`]];
   if (bad.length) return [bad.some(app => appState(app).tone === 'bad') ? 'bad' : 'warn', [names(bad.map(app => h('a', { href: appLink(app) }, app.name))), bad.length === 1 ? ' needs a look' : ' need a look', apps.length > bad.length * 2 ? '; everything else is well.' : '.']];
   if (!apps.length) return ['good', `${nodes.length === 1 ? 'This node is' : `${count(nodes.length)} nodes are`} ready, and no app runs yet.`];
-  const open = (known.alerts?.items ?? []).filter(isOpenAlert);
+  const open = (known.alerts ?? []).filter(isOpenAlert);
   if (open.length) return ['warn', [names(open.map(alert => (subject(alert) ? h('a', { href: subject(alert) }, alert.name) : alert.name))), open.length === 1 ? ' needs a look' : ' need a look', '; all apps are well.']];
   const busy = apps.filter(app => appState(app).tone === 'busy');
   return ['good', ['All is well', busy.length > 0 && [': ', names(busy.map(app => h('a', { href: appLink(app) }, app.name))), busy.length === 1 ? ' changes' : ' change', ' right now'], '.']];
@@ -47,7 +46,7 @@ function tiles() {
 }
 
 function alerts() {
-  const items = (known.alerts?.items ?? []).filter(alert => !alert.ended_at);
+  const items = known.alerts ?? [];
   return items.length > 0 && h('section', { 'aria-label': 'Alerts' }, h('h2', 'Needs a look'), alertItems(items));
 }
 
@@ -68,8 +67,7 @@ function map() {
 }
 
 function lately() {
-  const found = need('timeline', () => get('/v1/timeline', { limit: 14 }), { stamp: `${Math.floor(changed() / 5)}/${seen()}`, every: 60_000 });
-  return h('section.lately', { 'aria-label': 'Lately' }, h('h2', 'Lately'), found.value ? found.value.items.length ? timeline(found.value.items) : h('p.dim', 'Nothing happened yet.') : waiting());
+  return h('section.lately', { 'aria-label': 'Lately' }, h('h2', 'Lately'), known.timeline ? known.timeline.length ? timeline(known.timeline) : h('p.dim', 'Nothing happened yet.') : waiting());
 }
 
 export const logPage = () => [overviewTabs('logs'), h('h1.unseen', 'Logs'), allLogs()];

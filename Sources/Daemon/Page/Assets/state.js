@@ -7,7 +7,8 @@ import { lists } from './early.js';
 export const known = {
   /** Nil until it is known who asks; false when nobody is logged in. */
   me: undefined,
-  status: null, cluster: null, alerts: null,
+  /** Nil until the stream has told them; `use` has the newest measures of each node, by its name. */
+  status: null, cluster: null, alerts: null, timeline: null, use: null,
   /** `live`, `waiting` or `connecting`, and since when. */
   link: { state: 'connecting', since: Date.now() },
 };
@@ -70,14 +71,19 @@ export function tasks() {
   return grouped;
 }
 
+function fill(kind, items) {
+  const shelf = shelves[kind];
+  shelf.items = new Map(items.filter(item => !shelf.gone?.(item)).map(item => [keyFor(kind, item), item]));
+  shelf.isSorted = false;
+  shelf.isRead = true;
+  grouped = undefined;
+}
+
 async function read(kind) {
   const shelf = shelves[kind];
   try {
     const list = await get(shelf.path);
-    shelf.items = new Map(list.items.filter(item => !shelf.gone?.(item)).map(item => [keyFor(kind, item), item]));
-    shelf.isSorted = false;
-    shelf.isRead = true;
-    grouped = undefined;
+    fill(kind, list.items);
     draw();
     return list.index;
   } catch (error) {
@@ -88,7 +94,8 @@ async function read(kind) {
   }
 }
 
-// Tasks come and go without a new version of their app: its counts are asked for again, one by one or all at once.
+// Tasks come and go without a new version of their app: its counts follow them in the stream. Where they do not, as when many apps
+// change together or the stream breaks, they are asked for, one by one or all at once.
 const dirty = new Set();
 let isAsking = false;
 async function refreshApps() {
@@ -122,14 +129,23 @@ async function refreshApps() {
   refreshApps();
 }
 
-let position, heardAt = 0, stream, turn = 0, changes = 0;
-/** Counts what happened, for parts that are asked for again when something did. */
-export const changed = () => changes;
+let position, heardAt = 0, stream, turn = 0;
+
+/** What the stream tells beside events. A node has hundreds of open pages: none asks for it. Benchmarks/page.py does the same. */
+function takeOverview(name, value) {
+  if (name === 'app') {
+    const key = keyOf(value);
+    dirty.delete(key);
+    if (!value.object) forget('app', key);
+    // The answer to a change made here may have come first.
+    else if (!(one('app', key)?.version > value.object.version)) keep('app', value.object);
+  } else if (name === 'nodes') fill('node', value);
+  else if (['status', 'cluster', 'alerts', 'timeline', 'use'].includes(name)) known[name] = value;
+  drawSoon();
+}
 
 function take(event) {
-  const { kind, name, namespace, object, change, type } = event;
-  // It comes every second, and nothing else changes with it.
-  if (type !== 'job.progress') changes += 1;
+  const { kind, name, namespace, object, change } = event;
   if (kind === 'cluster') known.cluster = object ?? known.cluster;
   if (kind === 'task' && object) dirty.add(`${object.namespace}/${object.app}`);
   if (kind === 'service') dirty.add(`${namespace}/${name.split('/')[0]}`);
@@ -154,7 +170,7 @@ function setLink(state) {
 
 async function follow(signal) {
   let data = '', id, name;
-  await lines('/v1/events', { after: position }, signal, parts => {
+  await lines('/v1/events', { after: position, overview: true }, signal, parts => {
     heardAt = Date.now();
     setLink('live');
     for (const line of parts) {
@@ -163,7 +179,8 @@ async function follow(signal) {
       else if (line.startsWith('data:')) data += line.slice(5);
       else if (line === '') {
         if (name === 'compacted') throw new Refusal(410);
-        if (data) take(JSON.parse(data));
+        if (name?.startsWith('overview.')) takeOverview(name.slice(9), JSON.parse(data));
+        else if (data) take(JSON.parse(data));
         if (id) position = id;
         data = ''; id = undefined; name = undefined;
       }
@@ -174,7 +191,6 @@ async function follow(signal) {
 async function readAll() {
   const indexes = await Promise.all(Object.keys(shelves).map(read));
   position = String(Math.min(...indexes.filter(Number.isFinite)));
-  look();
 }
 
 /** Reads, follows, and begins again after every end, until `stop`. */
@@ -221,7 +237,7 @@ export async function begin() {
 }
 whenLoggedOut(() => {
   if (known.me === false) return;
-  Object.assign(known, { me: false, status: null, cluster: null, alerts: null });
+  Object.assign(known, { me: false, status: null, cluster: null, alerts: null, timeline: null, use: null });
   stop();
   // Whoever logs in next may see less, or another cluster.
   for (const shelf of Object.values(shelves)) Object.assign(shelf, { items: new Map(), isSorted: false, isRead: false });
@@ -230,26 +246,6 @@ whenLoggedOut(() => {
   setLink('connecting');
   draw();
 });
-
-// What no event tells, and what is told apart from the lists.
-export async function look(names = ['status', 'cluster', 'alerts']) {
-  if (!known.me || document.hidden) return;
-  await Promise.all(names.map(name => get(`/v1/${name}`).then(value => { known[name] = value; }, () => {})));
-  draw();
-}
-
-let looks = 0, lookedAt;
-/** How far the log was at the last look: what is only in the state need not be asked for again while this stays. */
-export const seen = () => lookedAt;
-// A node has hundreds of open pages: each asks no more than may have changed. Benchmarks/page.py asks the same.
-setInterval(() => {
-  looks += 1;
-  const isSlowTurn = looks % 6 === 0;
-  look(['cluster', (isSlowTurn || lookedAt !== position) && 'alerts', (isSlowTurn || !known.status || !known.cluster?.leader) && 'status'].filter(Boolean));
-  lookedAt = position;
-}, 10_000);
-// Events of nodes are in no namespace, and do not come to a token that is bound to one.
-setInterval(() => { if (known.me?.namespace && !document.hidden) read('node').catch(() => { /* It is asked again. */ }); }, 10_000);
 
 // A node says something every 5 s. Silence means that the way is gone, after sleep for instance, though no error came.
 setInterval(() => {
@@ -277,7 +273,6 @@ function onSight() {
       run();
     } else if (Date.now() - heardAt > 8000) stream?.abort();
     wake();
-    look();
   } else if (known.me === false) begin(); // Somebody may have logged in by another tab.
 }
 // A browser may keep a page that was left, for the way back, and with it the connections that the next one waits for.
