@@ -79,8 +79,19 @@ class Node:
 
     def peak(self):
         """Megabytes that the daemon has had in memory at most."""
+        return self.kibibytes("VmHWM") / 1024
+
+    def megabytes(self):
+        """In memory now."""
+        return self.kibibytes("VmRSS") * 1024 / 1e6
+
+    def kibibytes(self, field):
         with open(f"/proc/{self.process.pid}/status") as file:
-            return next(int(line.split()[1]) / 1024 for line in file if line.startswith("VmHWM"))
+            return next(int(line.split()[1]) for line in file if line.startswith(field))
+
+    def seconds(self):
+        """Processor time of all threads that the daemon has or had, by the clock of clock_getcpuclockid(3)."""
+        return time.clock_gettime(~self.process.pid << 3 | 2)
 
 
 @contextlib.contextmanager
@@ -96,13 +107,13 @@ def program(name, *words, **options):
 
 
 @contextlib.contextmanager
-def single_node():
-    """A new one in this network namespace."""
+def single_node(is_simulated=False):
+    """A new one in this network namespace. Containers that are simulated cost no processor time beside it."""
     data, path = f"{DIRECTORY}/d", f"{DIRECTORY}/s"
     # What was measured before may have left a node there.
     run("scripts/sweep", "--data-dir", data, "--delete-data", "--quiet")
     with program("daemon", f"{BINARIES}/hivemind", "daemon", "--data-dir", data, "--socket", path, "--node-name",
-                 "bench") as process:
+                 "bench", *["--runtime", "simulated"] * is_simulated) as process:
         node = Node(path, process=process)
         eventually("the node is ready", node.is_ready)
         yield node

@@ -8,24 +8,21 @@
 """
 import asyncio
 import concurrent.futures
-import http.client
 import json
 import os
 import resource
 import select
 import shutil
-import socket
-import statistics
 import subprocess
 import sys
 import time
 import urllib.parse
 
+from measuring import DIRECTORY, IMAGE, ROUNDS, begin_table, eventually, row, single_node
+
 APPS = int(os.environ.get("APPS", "1000"))
-LOADS = max(10, int(os.environ.get("ROUNDS", "15")))
 PAGES, TASKS = int(os.environ.get("PAGES", "500")), int(os.environ.get("TASKS", "200"))
 SECONDS = int(os.environ.get("SECONDS_WATCHED", "60"))
-DIRECTORY, BINARIES = os.environ["DIRECTORY"], os.environ["BINARIES"]
 # A node measures at whole tens of seconds of the wall clock.
 TICK = 10
 
@@ -65,83 +62,12 @@ FRAMES = """(() => {
 })()"""
 
 
-def eventually(what, look, seconds=60, pause=0.01):
-    end = time.monotonic() + seconds
-    while time.monotonic() < end:
-        if found := look():
-            return found
-        time.sleep(pause)
-    sys.exit(f"error: not within {seconds} s: {what}")
+def deploy(node, number, replicas=0, image="hello:1.0"):
+    node.call("PUT", f"/v1/apps/app-{number}", {"services": [{"name": "main", "image": image, "replicas": replicas}]})
 
 
-class Node:
-    """A daemon. Containers that are simulated cost no processor time beside it."""
-
-    def __init__(self, is_simulated=True):
-        self.socket, self.data = f"{DIRECTORY}/s", f"{DIRECTORY}/d"
-        # What was measured before may have left a node there.
-        self.sweep()
-        with open(f"{DIRECTORY}/daemon.log", "wb") as log:
-            self.process = subprocess.Popen(
-                [f"{BINARIES}/hivemind", "daemon", *["--runtime", "simulated"] * is_simulated, "--data-dir", self.data,
-                 "--socket", self.socket, "--node-name", "bench"], stdout=log, stderr=log)
-
-    def __enter__(self):
-        try:
-            eventually(f"the node is ready ({DIRECTORY}/daemon.log)", self.is_ready)
-        except BaseException:
-            self.__exit__()
-            raise
-        return self
-
-    def __exit__(self, *_):
-        self.process.kill()
-        self.process.wait()
-        self.sweep()
-
-    def sweep(self):
-        if os.path.exists(self.data):
-            subprocess.run(["scripts/sweep", "--data-dir", self.data, "--delete-data", "--quiet"], check=True)
-
-    def is_ready(self):
-        try:
-            return self.call("GET", "/ready")[0] == 200
-        except OSError:
-            return False
-
-    def call(self, method, path, body=None):
-        """On a connection of its own: the node closes one that was idle for long."""
-        with socket.socket(socket.AF_UNIX) as way:
-            way.connect(self.socket)
-            connection = http.client.HTTPConnection("localhost")
-            connection.sock = way
-            connection.request(method, path, json.dumps(body) if body else None, {"Content-Type": "application/json"})
-            reply = connection.getresponse()
-            return reply.status, reply.read()
-
-    def ask(self, method, path, body=None):
-        status, text = self.call(method, path, body)
-        if status >= 300:
-            sys.exit(f"error: {method} {path} is refused: {status} {text.decode()}")
-        return json.loads(text)
-
-    def deploy(self, number, replicas=0, image="hello:1.0"):
-        service = {"name": "main", "image": image, "replicas": replicas}
-        self.ask("PUT", f"/v1/apps/app-{number}", {"services": [service]})
-
-    def await_tasks(self, count, seconds=60):
-        eventually(f"{count} tasks run", lambda: self.ask("GET", "/v1/status")["tasks_running"] >= count, seconds, 1)
-
-    def link(self):
-        return self.ask("POST", "/v1/page/links")["url"]
-
-    def megabytes(self):
-        with open(f"/proc/{self.process.pid}/status") as file:
-            return next(int(line.split()[1]) * 1024 / 1e6 for line in file if line.startswith("VmRSS"))
-
-    def seconds(self):
-        """Processor time of all threads that the daemon has or had, by the clock of clock_getcpuclockid(3)."""
-        return time.clock_gettime(~self.process.pid << 3 | 2)
+def new_link(node):
+    return node.call("POST", "/v1/page/links")["url"]
 
 
 class OpenPage:
@@ -276,38 +202,32 @@ class Browser:
         return self.loaded()
 
     def loaded(self):
-        eventually("the page shows what is there", lambda: self.run("window.shownAt > 0"), pause=0.05)
+        eventually("the page shows what is there", lambda: self.run("window.shownAt > 0"))
         return self.run(LOADED)
-
-
-def row(what, unit, values, aim=""):
-    figure = lambda value: f"{value:.0f}" if value >= 100 else f"{value:.3g}"
-    middle, low, high = (figure(value) for value in (statistics.median(values), min(values), max(values)))
-    print(f"| {what} | {unit} | {len(values)} | {middle} ({low} - {high}) | - | - | {aim} |", flush=True)
 
 
 def loads(browser, url, what):
     browser.load(url)
-    warm = [browser.reload() for _ in range(LOADS)]
+    warm = [browser.reload() for _ in range(ROUNDS)]
     for key, unit, name, aim in [
         ("first", "ms", "first paint", "< 300"), ("content", "ms", "first contentful paint", "< 300"),
         ("shown", "ms", "its data stands there", ""), ("early", "", "requests before the first contentful paint", ""),
         ("requests", "", "requests until its data stands there", ""), ("bytes", "KB", "sent for it", "")]:
-        row(f"{what}: {name}", unit, [load[key] / (1000 if key == "bytes" else 1) for load in warm], aim)
+        row(f"{what}: {name}", unit, [load[key] / (1000 if key == "bytes" else 1) for load in warm], aim=aim)
 
 
 def page():
     if not shutil.which("chromium"):
         sys.exit("error: chromium is not installed\nhint: apt-get install chromium")
-    with Node() as node:
+    with single_node(is_simulated=True) as node:
         began = time.monotonic()
         with concurrent.futures.ThreadPoolExecutor(16) as several:
-            list(several.map(node.deploy, range(APPS)))
+            list(several.map(lambda number: deploy(node, number), range(APPS)))
         version = subprocess.run(["chromium", "--version"], capture_output=True, text=True).stdout.strip()
         print(f"bench: {APPS} apps after {time.monotonic() - began:.1f} s; {version}", file=sys.stderr)
         browser = Browser()
         try:
-            browse(browser, node.link())
+            browse(browser, new_link(node))
         finally:
             browser.process.kill()
             browser.process.wait()
@@ -324,17 +244,17 @@ def browse(browser, link):
         browser.call(
             "Input.synthesizeScrollGesture", x=640, y=500, yDistance=distance, speed=6000, gestureSourceType="mouse")
     frames = sorted(browser.run("isScrolling = false, frames_"))
-    row("scrolling through it: time of a frame", "ms", frames, "<= 17")
+    row("scrolling through it: time of a frame", "ms", frames, aim="<= 17")
     row("scrolling through it: the slowest tenth", "ms", frames[-len(frames) // 10:])
 
 
 def pages():
     # Two connections a page.
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-    with Node() as node:
+    with single_node(is_simulated=True) as node:
         for number in range(20):
-            node.deploy(number, replicas=2)
-        states = lambda: {app["status"] for app in node.ask("GET", "/v1/apps")["items"]}
+            deploy(node, number, replicas=2)
+        states = lambda: {app["status"] for app in node.call("GET", "/v1/apps")["items"]}
         eventually("all apps run", lambda: states() == {"running"}, pause=1)
         asyncio.run(watch(node))
 
@@ -344,7 +264,7 @@ async def watch(node):
     before = node.megabytes()
     opened, work = [], []
     for _ in range(PAGES):
-        one = OpenPage(node.link())
+        one = OpenPage(new_link(node))
         await asyncio.wait_for(one.open(), 30)
         opened.append(one)
         work += map(asyncio.create_task, [one.follow(), one.refresh()])
@@ -361,7 +281,7 @@ async def watch(node):
     for second in range(SECONDS):
         if second % 20 == 0:
             path = f"/v1/apps/app-{second // 20 % 20}/scale"
-            await asyncio.to_thread(node.ask, "POST", path, {"replicas": 3 + second // 400})
+            await asyncio.to_thread(node.call, "POST", path, {"replicas": 3 + second // 400})
         await wait(1)
         most = max(most, node.megabytes())
     lasted = time.monotonic() - began
@@ -371,27 +291,26 @@ async def watch(node):
     for part in ["app", "timeline", "status", "cluster", "use"]:
         if SECONDS >= 20 and not all(f"overview.{part}" in one.told for one in opened):
             sys.exit(f"error: some pages were not told `overview.{part}`")
-    row(f"{PAGES} open pages: memory of the daemon, how much more at most", "MB", [most - before], "< 100")
-    row(f"{PAGES} open pages, a change every 20 s: the daemon's share of a core", "%", [share], "< 10")
+    row(f"{PAGES} open pages: memory of the daemon, how much more at most", "MB", [most - before], aim="< 100")
+    row(f"{PAGES} open pages, a change every 20 s: the daemon's share of a core", "%", [share], aim="< 10")
     row("their requests", "1/s", [(sum(one.requests for one in opened) - asked) / lasted])
     row("events that each was told", "", [one.events for one in opened])
 
 
 def metrics():
     """Measuring cannot be switched off: it costs what the seconds around a tick cost more than those between two."""
-    with Node(is_simulated=False) as node:
-        subprocess.run([f"{BINARIES}/hivemind", "image", "import", f"{DIRECTORY}/image.tar", "--socket", node.socket],
-                       check=True, capture_output=True)
+    with single_node() as node:
+        node.import_image()
         for number, first in enumerate(range(0, TASKS, 10)):
-            node.deploy(number, replicas=min(10, TASKS - first), image="hivemind/hello:1.0")
-        node.await_tasks(TASKS, seconds=300)
+            deploy(node, number, replicas=min(10, TASKS - first), image=IMAGE)
+        eventually(f"{TASKS} tasks run", lambda: node.call("GET", "/v1/status")["tasks_running"] >= TASKS, 300, 1)
 
         def at(moment):
             time.sleep(max(0, moment - time.time()))
             return node.seconds()
 
         def written():
-            return sum(file.stat().st_size for file in os.scandir(f"{node.data}/metrics"))
+            return sum(file.stat().st_size for file in os.scandir(f"{DIRECTORY}/d/metrics"))
 
         # The first record that has a task names it, which a day does not repeat every minute.
         tick = (time.time() // TICK + 2) * TICK
@@ -403,12 +322,12 @@ def metrics():
             shares.append(((around - between) - (between - used)) / TICK * 100)
             used = around
         grown = written() - before
-        series = node.ask("GET", "/v1/metrics/range?name=hivemind_task_memory_bytes")["series"]
+        series = node.call("GET", "/v1/metrics/range?name=hivemind_task_memory_bytes")["series"]
         if len(series) < TASKS:
             sys.exit(f"error: {len(series)} of {TASKS} tasks were measured")
-        row(f"history of {TASKS} idle containers: share of a core that measuring takes", "%", shares, "< 1")
+        row(f"history of {TASKS} idle containers: share of a core that measuring takes", "%", shares, aim="< 1")
         row("the whole daemon meanwhile", "%", [(used - first) / (ticks * TICK) * 100])
-        row(f"on the disk, a day as these {ticks * TICK} s", "MB", [grown * 86_400 / (ticks * TICK) / 1e6], "< 20")
+        row(f"on the disk, a day as these {ticks * TICK} s", "MB", [grown * 86_400 / (ticks * TICK) / 1e6], aim="< 20")
 
 
 def main():
@@ -416,9 +335,7 @@ def main():
     words = sys.argv[1:] or known
     if unknown := [word for word in words if word not in known]:
         sys.exit(f"error: there is no benchmark `{unknown[0]}`\nhint: name some of {', '.join(known)}")
-    print(f"commit {os.environ.get('COMMIT', 'unknown')}; load average {os.getloadavg()[0]:.2f}\n")
-    print("| what | unit | n | Hivemind: median (min - max) | peer: median (min - max) | ratio | aim |")
-    print("|---|---|---|---|---|---|---|", flush=True)
+    begin_table()
     for word in words:
         known[word]()
 
