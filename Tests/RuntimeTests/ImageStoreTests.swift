@@ -152,6 +152,41 @@ private func withLab(_ body: (ImageLab) async throws -> Void) async throws {
     await lab.end()
 }
 
+/// Layers are unpacked from below as far as they have come, never the topmost, and none that is not what the config says.
+private func unpacksAhead(_ lab: ImageLab) async throws {
+    let image = lab.image(["lowest", "middle", "topmost"])
+    let digests = image.layers.map { Digest.of($0) }
+    let layers = image.layers.map {
+        Descriptor(mediaType: MediaType.ociLayer, digest: Digest.of($0), size: Int64($0.count))
+    }
+    let store = lab.store
+    /// - Returns: for each layer, whether it has its snapshot afterwards.
+    func unpacked(after numbers: [Int], diffIDs: [String]) async throws -> [Bool] {
+        let (stored, news) = AsyncStream<String>.makeStream()
+        for number in numbers { news.yield(digests[number]) }
+        news.finish()
+        try await store.unpacker.unpackAhead(layers, diffIDs: diffIDs, of: "ahead", asStored: stored)
+        var found: [Bool] = []
+        for count in 1...3 { found.append(try await store.unpacker.exists(Digest.chain(Array(diffIDs[..<count])))) }
+        return found
+    }
+    try await store.withLease { () async throws -> Void in
+        for (bytes, layer) in zip(image.layers, layers) { try await store.content.write(bytes, as: layer, labels: [:]) }
+        let withoutLowest = try await unpacked(after: [1, 2], diffIDs: digests)
+        #expect(withoutLowest == [false, false, false])
+        let withoutMiddle = try await unpacked(after: [2, 0], diffIDs: digests)
+        #expect(withoutMiddle == [true, false, false])
+        let all = try await unpacked(after: [2, 1, 0], diffIDs: digests)
+        #expect(all == [true, true, false])
+        do {
+            _ = try await unpacked(after: [0], diffIDs: Array(digests.reversed()))
+            Issue.record("a layer passes for another")
+        } catch let error as ImageError { #expect(error.reason.code == .digestMismatch) }
+        let isKept = try await store.unpacker.exists(digests[2])
+        #expect(!isKept)
+    }
+}
+
 @Suite(
     .serialized,
     .enabled(if: ImageLab.isPossible, "needs root, containerd, docker-registry and skopeo"))
@@ -310,6 +345,7 @@ struct ImageStoreTests {
             #expect(error?.reason.code == .digestMismatch)
             #expect(try await lab.store.images().isEmpty)
             #expect(try await lab.store.content.info(Digest.of(image.layers[1])) == nil)
+            try await unpacksAhead(lab)
         }
     }
 

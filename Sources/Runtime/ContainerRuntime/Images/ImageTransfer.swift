@@ -184,19 +184,22 @@ extension ImageStore {
             parts.configBytes, layers: manifest.layers.count, platform: platform, of: name)
         let topChain = Digest.chain(document.diffIDs)
 
-        var keepers = ["containerd.io/gc.ref.content.config": manifest.config.digest]
-        for (number, layer) in manifest.layers.enumerated() {
-            keepers["containerd.io/gc.ref.content.l.\(number)"] = layer.digest
-        }
-        try await transfer(Self.distinct(manifest.layers), obtain)
-        try await content.write(
-            parts.configBytes, as: manifest.config,
-            labels: ["containerd.io/gc.ref.snapshot.\(unpacker.snapshotter)": topChain])
-        try await content.write(parts.manifestBytes, as: parts.manifestDescriptor, labels: keepers)
-        if let index = parts.index {
-            try await content.write(
-                index.bytes, as: index.descriptor,
-                labels: ["containerd.io/gc.ref.content.m.0": parts.manifestDescriptor.digest])
+        let diffIDs = document.diffIDs
+        let (stored, news) = AsyncStream<String>.makeStream()
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            group.addTask { [self] in
+                defer { news.finish() }
+                try await self.transfer(Self.distinct(manifest.layers)) { layer in
+                    try await obtain(layer)
+                    news.yield(layer.digest)
+                }
+                // Nodes that wait for this one go on once the manifest is here: it does not wait for what is unpacked.
+                try await self.storeDocuments(parts, topChain: topChain)
+            }
+            group.addTask { [self] in
+                try await self.unpacker.unpackAhead(manifest.layers, diffIDs: diffIDs, of: name, asStored: stored)
+            }
+            while try await group.next() != nil {}
         }
         _ = try await unpacker.unpack(manifest.layers, diffIDs: document.diffIDs, of: name)
         for (layer, diffID) in zip(manifest.layers, document.diffIDs) where layer.digest != diffID {
@@ -207,6 +210,24 @@ extension ImageStore {
             manifest.layers.reduce(Int64(parts.configBytes.count + parts.manifestBytes.count)) { $0 + $1.size }
             + Int64(parts.index?.bytes.count ?? 0)
         remember(Details(topChainID: topChain, config: document.config, sizeBytes: size), parts.target.digest)
+    }
+
+    /// Each after all it lists, with the labels that keep that.
+    private func storeDocuments(_ parts: Parts, topChain: String) async throws {
+        let manifest = parts.manifest
+        var keepers = ["containerd.io/gc.ref.content.config": manifest.config.digest]
+        for (number, layer) in manifest.layers.enumerated() {
+            keepers["containerd.io/gc.ref.content.l.\(number)"] = layer.digest
+        }
+        try await content.write(
+            parts.configBytes, as: manifest.config,
+            labels: ["containerd.io/gc.ref.snapshot.\(unpacker.snapshotter)": topChain])
+        try await content.write(parts.manifestBytes, as: parts.manifestDescriptor, labels: keepers)
+        if let index = parts.index {
+            try await content.write(
+                index.bytes, as: index.descriptor,
+                labels: ["containerd.io/gc.ref.content.m.0": parts.manifestDescriptor.digest])
+        }
     }
 
     private func transfer(

@@ -24,6 +24,33 @@ struct Unpacker: Sendable {
         return try await unpackOnce(layers, diffIDs, image)
     }
 
+    /// Unpacks what lies below while the layers above it are on their way. The topmost is left to `unpack`, which has to follow:
+    /// its sync is the one that brings the manifest to the disk.
+    /// - Parameter stored: digests of layers, in the order in which they have come; its end ends this.
+    func unpackAhead(
+        _ layers: [Descriptor], diffIDs: [String], of image: String, asStored stored: AsyncStream<String>
+    ) async throws {
+        var news = stored.makeAsyncIterator()
+        var there: Set<String> = []
+        var below: [String] = []
+        for (layer, diffID) in zip(layers, diffIDs).dropLast() {
+            while !there.contains(layer.digest) {
+                guard let digest = await news.next() else { return }
+                there.insert(digest)
+            }
+            let parent = Digest.chain(below)
+            below.append(diffID)
+            let chain = Digest.chain(below)
+            if try await exists(chain) { continue }
+            do {
+                try await apply(layer, diffID: diffID, parent: parent, chain: chain, image: image)
+            } catch let error as RuntimeError where error.status == .notFound {
+                // The image went that had a layer below: `unpack` begins anew.
+                return
+            }
+        }
+    }
+
     private func unpackOnce(_ layers: [Descriptor], _ diffIDs: [String], _ image: String) async throws -> String {
         var below: [String] = []
         var isSynced = false
@@ -144,6 +171,8 @@ struct Unpacker: Sendable {
         var request = Containerd_Services_Snapshots_V1_RemoveSnapshotRequest()
         request.snapshotter = snapshotter
         request.key = key
-        _ = try? await client.unary.snapshots.remove(request)
+        let call = request
+        // In a task of its own, as a cancelled one makes no call.
+        await Task { [client] in _ = try? await client.unary.snapshots.remove(call) }.value
     }
 }
