@@ -89,10 +89,13 @@ struct ContentStore: Sendable {
     /// Stores a blob unless it is there; the labels are set either way.
     ///
     /// Checked here and by containerd: nothing appears under a digest it does not have.
-    /// - Parameter produce: gives the bytes in order; runs at most once.
+    /// - Parameters:
+    ///   - isChecked: `produce` throws unless size and digest were right, so they are not looked at here once more.
+    ///   - produce: gives the bytes in order; runs at most once.
     func write(
         _ descriptor: Descriptor,
         labels: [String: String],
+        isChecked: Bool = false,
         produce: @escaping @Sendable (_ sink: Sink) async throws -> Void
     ) async throws {
         if try await info(descriptor.digest) != nil, try await hold(descriptor) {
@@ -100,7 +103,7 @@ struct ContentStore: Sendable {
         }
         let reference = "hivemind-\(descriptor.digest)"
         try await abort(reference)
-        let upload = Upload()
+        let upload = Upload(isChecked: isChecked)
         do {
             try await send(descriptor, labels, as: reference, upload, produce)
         } catch {
@@ -209,6 +212,9 @@ struct ContentStore: Sendable {
         }
 
         private let progress = Mutex(Progress())
+        private let isChecked: Bool
+
+        init(isChecked: Bool) { self.isChecked = isChecked }
 
         /// Why the source gave no more; nil when it was containerd that took no more.
         var cause: (any Error)? { progress.withLock { $0.isRefused ? nil : $0.failure } }
@@ -217,7 +223,7 @@ struct ContentStore: Sendable {
         func take(_ bytes: [UInt8]) -> Int64 {
             progress.withLock { progress in
                 defer { progress.offset += Int64(bytes.count) }
-                progress.hash.update(data: bytes)
+                if !isChecked { progress.hash.update(data: bytes) }
                 return progress.offset
             }
         }
@@ -237,6 +243,7 @@ struct ContentStore: Sendable {
         }
 
         func check(_ descriptor: Descriptor) throws(ImageError) {
+            if isChecked { return }
             let (offset, digest) = progress.withLock { ($0.offset, Digest.text($0.hash.finalize())) }
             guard offset == descriptor.size, digest == descriptor.digest else {
                 throw ImageError(

@@ -65,7 +65,7 @@ final class ImageOrigin: Sendable {
             } catch let error as ImageError { leave(source, error) }
         }
         do {
-            try await content.write(layer, labels: [:]) { [registry, reference] sink in
+            try await content.write(layer, labels: [:], isChecked: true) { [registry, reference] sink in
                 let end = Mutex<Int64>(0)
                 try await registry.blob(layer, of: reference) { bytes throws(ImageError) in
                     do { try await sink(bytes) } catch let error as ImageError { throw error } catch {
