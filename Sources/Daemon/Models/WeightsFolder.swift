@@ -111,6 +111,14 @@ struct WeightsFolder: Sendable {
         }
     }
 
+    /// Has these bytes go to the disk from now on, and does not wait for it: the sync at the end finds little to do.
+    func beginSync(of file: Open, _ range: Range<Int64>) async throws {
+        try await Self.threads.run { () throws(Problem) in
+            // Advice: where it is not taken, the sync does all.
+            _ = posix_fadvise(file.descriptor, off_t(range.lowerBound), off_t(range.count), POSIX_FADV_DONTNEED)
+        }
+    }
+
     /// One file shares the blocks of another until either is written to: that takes neither time nor room.
     /// - Returns: false where the file system has no such thing, or another one has the source.
     func clone(_ source: Open, to file: Open) async throws -> Bool {

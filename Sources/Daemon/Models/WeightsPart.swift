@@ -64,6 +64,7 @@ final class WeightsPart: Sendable {
 
     /// All bytes before `end` are there.
     func follow(to end: Int64) async throws {
+        let start = count
         while count < end {
             try Task.checkCancellation()
             let bytes = try await folder.read(content, at: count)
@@ -71,6 +72,7 @@ final class WeightsPart: Sendable {
             guard own > 0 else { throw Problem(.conflict, "`\(file.path)` was cut by somebody else while it came") }
             digest.withLock { $0.add(own == bytes.count ? bytes : Array(bytes[..<own])) }
         }
+        if start < end { try await folder.beginSync(of: content, start..<end) }
     }
 
     /// Takes away what lies beyond the first gap.
