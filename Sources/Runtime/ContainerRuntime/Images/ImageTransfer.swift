@@ -264,13 +264,16 @@ extension ImageStore {
         }
         var delete = Containerd_Services_Leases_V1_DeleteRequest()
         delete.id = lease
+        // In a task of its own, as a cancelled one makes no call. A lease that stays expires.
+        let release: @Sendable () async -> Void = { [client, delete] in
+            await Task { _ = try? await client.unary.leases.delete(delete) }.value
+        }
         do {
             let value = try await ContainerdClient.$lease.withValue(lease) { try await body() }
-            // The image is complete; a lease that stays expires.
-            _ = try? await client.unary.leases.delete(delete)
+            await release()
             return value
         } catch {
-            _ = try? await client.unary.leases.delete(delete)
+            await release()
             throw error
         }
     }
