@@ -46,10 +46,10 @@ integration: ## Run the tests against real containerd, registry and namespaces (
 	@scripts/setup test
 	@scripts/test rooms integration clusters
 
-soak: ## Run for hours what `make test` runs a share of: SEEDS=10000 simulated clusters, ROUNDS=50 faults of real ones, JOBS=200 in each
+soak: ## Run for hours what `make test` runs a share of: SEEDS=10000 simulated clusters, ROUNDS=50 faults of real ones, JOBS=200 in each, SCHEDULES=1000
 	@scripts/setup test
 	@scripts/simulate soak
-	@ROUNDS=$${ROUNDS:-50} JOBS=$${JOBS:-200} scripts/test integration clusters
+	@ROUNDS=$${ROUNDS:-50} JOBS=$${JOBS:-200} SCHEDULES=$${SCHEDULES:-1000} scripts/test integration clusters
 	@scripts/fuzz-api
 
 bench: ## Measure the promises of docs/explanation/performance.md (as root)
