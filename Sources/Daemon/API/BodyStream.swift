@@ -70,7 +70,8 @@ extension BodyStream {
             if let mayGoOn {
                 group.addTask {
                     while true {
-                        try await Task.sleep(for: limits.recheck)
+                        // Threads are woken once for all streams.
+                        try await Task.sleep(for: Beat(every: limits.recheck).left)
                         do { try await mayGoOn() } catch {
                             // That nobody can tell now is no refusal.
                             if (error as? Problem)?.code == .unauthenticated { throw error }

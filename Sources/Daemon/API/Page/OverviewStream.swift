@@ -91,20 +91,6 @@ struct OverviewStream: BodySource {
     }
 }
 
-/// Which interval it is, the same for all streams: so they ask the same question at the same time.
-private struct Beat {
-    var number: Int64
-    /// Until the next one has begun.
-    var left: Duration
-
-    init(every interval: Duration) {
-        let length: Int64 = max(1, Int64(interval / .milliseconds(1)))
-        let now: Int64 = Clock.monotonic()
-        number = now / length
-        left = .milliseconds(length - now % length + 1)
-    }
-}
-
 /// What one client knows.
 private struct Told {
     var position: EventPosition
