@@ -86,9 +86,6 @@ struct ContainerdTests {
         try await ContainerdFixture.run { fixture in
             let events = fixture.runtime.events()
             let spec = fixture.spec("exits", ["/bin/sh", "-c", "echo hello; exit 7"])
-            try await fixture.runtime.prepareFiles(
-                task: spec.task, image: fixture.image.reference, digest: fixture.image.digest)
-            #expect(try await fixture.runtime.tasksWithFiles() == [spec.task])
             let started = try await fixture.runtime.start(spec)
             #expect(started.pid > 0)
             var seen: Model.ExitStatus?

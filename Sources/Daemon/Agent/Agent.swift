@@ -12,8 +12,6 @@ struct Effects: Sendable {
     var networking: any Networking
     var volumes: any VolumeDriver
     var names: any NameService
-    /// Makes the files of a task from its image, which `Runtime.start` does otherwise; nil where that takes no time.
-    var prepareFiles: (@Sendable (_ task: TaskID, _ image: String, _ digest: String) async throws -> Void)?
 }
 
 /// Carries out actions on this node and reports what came of them.
@@ -247,13 +245,13 @@ final class Agent: Service {
             // Of a schedule: each run takes what the tag means then.
             request.service.imageDigest = try await effects.runtime.resolve(image: request.service.image).digest
         }
-        return try await start(request, isPinned: given.service.imageDigest != nil)
+        return try await start(request)
     }
 
-    /// - Parameter isPinned: another try has the same image.
-    private func start(_ request: StartRequest, isPinned: Bool) async throws -> StartedContainer {
+    private func start(_ request: StartRequest) async throws -> StartedContainer {
+        let digest = request.service.imageDigest ?? ""
         async let attachment = attach(request)
-        async let pulled: Void = pull(request, preparingFiles: isPinned && request.attempt == 0)
+        async let pulled: Void = effects.runtime.pull(image: request.service.image, digest: digest)
         let (mounts, unseeded) = try await mounts(for: request)
         let given = try await files.files(for: request)
         // Containers of earlier attempts use the files that the new one goes on with.
@@ -275,17 +273,6 @@ final class Agent: Service {
         let started = try await effects.runtime.start(container)
         for volume in unseeded { try await effects.volumes.markSeeded(volume) }
         return await listening(started, request)
-    }
-
-    /// - Parameter preparingFiles: they need no network, and are made while that is.
-    private func pull(_ request: StartRequest, preparingFiles: Bool) async throws {
-        let (image, digest) = (request.service.image, request.service.imageDigest ?? "")
-        try await effects.runtime.pull(image: image, digest: digest)
-        guard preparingFiles, let prepare = effects.prepareFiles else { return }
-        do { try await prepare(request.task, image, digest) } catch {
-            // The start tries it again, and has the words for what fails.
-            log.debug("files are not made ahead", metadata: ["task": "\(request.task)", "error": "\(error)"])
-        }
     }
 
     /// Nil for one that has no address in the cluster.

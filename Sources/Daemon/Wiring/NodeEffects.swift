@@ -46,8 +46,7 @@ struct NodeEffects: Sendable {
                         runtime: runtime,
                         networking: try KernelNetworking(
                             dataDirectory: configuration.dataDirectory, webPorts: configuration.webPorts),
-                        volumes: LocalVolumes(directory: configuration.dataDirectory + "/volumes"), names: names,
-                        prepareFiles: { try await runtime.prepareFiles(task: $0, image: $1, digest: $2) }),
+                        volumes: LocalVolumes(directory: configuration.dataDirectory + "/volumes"), names: names),
                     images: images,
                     startNameServer: { try await names.start() },
                     shutdown: {

@@ -46,15 +46,6 @@ extension ContainerdRuntime {
         }
     }
 
-    /// Makes the snapshot of a task ahead of its first container, which finds it. `removeFiles` takes it away.
-    /// - Parameter digest: of an image that was pulled, and that the container will have.
-    public func prepareFiles(task: TaskID, image reference: String, digest: String) async throws {
-        try await explaining("make the files of task `\(task)`") {
-            let image = try await images.unpacked(image: reference, digest: digest)
-            _ = try await prepareSnapshot(task, image: image)
-        }
-    }
-
     private func running(_ id: ContainerID) async throws -> StartedContainer? {
         guard let found = try await containers().first(where: { $0.id == id }), case .running(let pid) = found.state
         else { return nil }
