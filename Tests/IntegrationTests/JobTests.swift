@@ -96,8 +96,10 @@ extension BlackBox {
                 }
                 #expect(due["scheduled_at"].string?.hasSuffix(":00.000Z") == true)
 
-                let audit = try await daemon.json("audit", "ls").items.map { $0["what"].string ?? "" }
-                #expect(audit.contains("cancel") && audit.contains("trigger"), "\(audit)")
+                try await eventually("the record has the cancellation and the trigger") {
+                    let audit = try await daemon.json("audit", "ls").items.map { $0["what"].string ?? "" }
+                    return audit.contains("cancel") && audit.contains("trigger")
+                }
                 let timeline = try await daemon.json("timeline").items.filter { $0["actor"].string == nil }
                 #expect(timeline.contains { $0["what"].string == "failed" && $0["kind"].string == "job" })
             }
