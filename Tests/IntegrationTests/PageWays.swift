@@ -44,8 +44,24 @@ extension BlackBox.Page {
             try await shows("drawer", "keeps ending")
             try await browser.click("tab-releases")
             try await shows("drawer", "Failed, went back")
+            let current = try await browser.run("document.querySelector('.releases .current')?.innerText").string
+            #expect(current?.contains("Works") == true, "\(current ?? "none is current")")
             try await browser.click("tab-overview")
             try await shows("sentence", "All 3 replicas answer.")
+            try await shows("failure", "the one before runs again")
+            try await browser.click("failed-logs")
+            try await shows("log-lines", "database is not reachable")
+        }
+
+        /// What is done by the command line meanwhile.
+        func notice(_ image: String) async throws {
+            try await go("apps")
+            try await shows("apps-list", "web")
+            try await daemon.cli("job", "run", "errand", "--image", image, "--", "sh", "-c", "true").checked()
+            try await daemon.cli("app", "deploy", "later", "--image", image, "--replicas", "0").checked()
+            try await shows("apps-list", "later")
+            #expect(try await browser.text("apps-list")?.contains("errand") == false, "a job is no app")
+            try await daemon.cli("app", "delete", "later", "--yes").checked()
         }
 
         /// By hand, to a release of one's choice.

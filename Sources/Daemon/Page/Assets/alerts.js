@@ -51,7 +51,7 @@ const test = target => attempt(`notify/${target.name}`, async () => {
 });
 
 function told() {
-  const found = need('notify', () => get('/v1/notify'), { every: 30_000 });
+  const found = need('notify', () => get('/v1/notify'), { every: 30_000, isLive: true });
   return h('section', h('header.split', h('h2', 'Who is told'), button('Tell somebody', { icon: 'plus', 'data-test': 'add-notify', onclick: tellSomebody })), refused(found.error), !found.value && !found.error && waiting(),
     found.value && (found.value.items.length ? small(['Name', 'Takes', 'Hears of', 'At', 'Since', ''], found.value.items.map(target => ({ key: target.name, cells: [h('b', target.name), target.kind === 'slack' ? 'text' : 'JSON', (target.events ?? ['alerts']).join(', '), h('code', target.host), when(target.created_at),
       h('span.tools', button('Test', { kind: 'quiet', busy: `notify/${target.name}`, 'data-test': 'test-notify', onclick: () => test(target) }), button('Delete', { kind: 'quiet', onclick: () => askFirst({ title: `Tell ${target.name} no more?`, action: 'Delete', kind: 'danger', text: 'It hears of nothing from now on.', run: async () => { await ask('DELETE', at('notify', target.name)); renew('notify'); } }) }))] })), { label: 'Who is told' }) : h('p.dim', 'Nobody: alerts are seen here alone.')));
@@ -63,14 +63,14 @@ const turn = rule => attempt(`rule/${rule.name}`, async () => {
 }, rule.enabled ? `Nobody is told of \`${rule.name}\` any more.` : `\`${rule.name}\` is watched again.`);
 
 function rules() {
-  const found = need('alert-rules', () => get('/v1/alert-rules'), { every: 30_000 });
+  const found = need('alert-rules', () => get('/v1/alert-rules'), { every: 30_000, isLive: true });
   return h('section', h('h2', 'What is watched'), refused(found.error), !found.value && !found.error && waiting(),
     found.value && small(['Rule', 'An alert when', 'State', ''], found.value.items.map(rule => ({ key: rule.name, 'data-test': `rule-${rule.name}`, cells: [h('code', rule.name), h('span.wrap', rule.meaning), state(rule.enabled ? { tone: 'good', word: 'On' } : { tone: 'idle', word: 'Off' }),
       may('admin') && h('span.tools', button(rule.enabled ? 'Switch off' : 'Switch on', { kind: 'quiet', 'aria-label': `Switch ${rule.enabled ? 'off' : 'on'} ${rule.name}`, busy: `rule/${rule.name}`, 'data-test': `turn-${rule.name}`, onclick: () => turn(rule) }))] })), { label: 'What is watched' }));
 }
 
 export function alertPage() {
-  const found = need('alerts', () => get('/v1/alerts', { all: true }), { every: 10_000 }), items = found.value?.items ?? [], now = items.filter(alert => !alert.ended_at), over = items.filter(alert => alert.ended_at);
+  const found = need('alerts', () => get('/v1/alerts', { all: true }), { every: 10_000, isLive: true }), items = found.value?.items ?? [], now = items.filter(alert => !alert.ended_at), over = items.filter(alert => alert.ended_at);
   return [overviewTabs('alerts'), h('div.page', h('h1.unseen', 'Alerts'), refused(found.error), !found.value && !found.error && waiting(),
     found.value && h('section', h('h2', 'Needs a look'), now.length ? alertItems(now) : empty('Nothing: all is well.')), may('admin') && told(), mayAll('viewer') && rules(),
     over.length > 0 && h('section', h('h2', 'Over'), alertItems(over.slice(0, 100))))];

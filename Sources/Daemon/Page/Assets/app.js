@@ -10,7 +10,7 @@ import { logView } from './logs.js';
 import { attempt, button, choice, empty, facts, field, note, refused, small, tabs, tell, waiting, why } from './parts.js';
 import { replicaName, replicaView } from './replica.js';
 import { shellOf, shellView } from './shell.js';
-import { changeList, changes, editor, formOf, merged, specWith } from './spec.js';
+import { changeList, changes, editor, formOf, merged, sharing, specWith } from './spec.js';
 import { isRead, keep, may, need, one, tasks } from './state.js';
 import { answering, appState, bytes, deed, deedTone, dot, hostText, needsLook, percent, plural, prose, sessions, shortImage, state, taskState, when } from './words.js';
 
@@ -53,8 +53,8 @@ export function appView(namespace, name, tab = 'overview', more) {
   const bodies = { overview: () => overview(app, mine), logs: () => logs(app, mine, more), timeline: () => history(app), releases: () => releases(app),
     files: () => appFiles(app, more, volume => appLink(app, 'files', volume)), shell: () => shellView(app, mine, more), settings: () => settings(app), replica: () => replicaView(mine, more) };
   const task = tab === 'replica' && mine.find(other => other.id === more);
-  const here = bodies[tab] ? tab : 'overview';
   const canAct = may('operator') && app.status !== 'deleting';
+  const here = bodies[tab] && (may('operator') || !['shell', 'settings'].includes(tab)) ? tab : 'overview';
   return {
     title: name, label: `App ${name}`,
     head: [state(appState(app)), namespace !== 'default' && h('span.dim', namespace)],
@@ -69,10 +69,13 @@ export function appView(namespace, name, tab = 'overview', more) {
 }
 
 const targets = new Map();
+const targetKey = (app, service) => `${app.namespace}/${app.name}/${service.name}`;
+// What was not sent is not meant any more.
+addEventListener('hashchange', () => targets.clear());
 
 /** How many replicas there should be; sent only when it is wanted. */
 function replicas(app, service) {
-  const key = `${app.namespace}/${app.name}/${service.name}`, now = service.replicas.desired;
+  const key = targetKey(app, service), now = service.replicas.desired;
   const wanted = targets.get(key) ?? now;
   const set = value => { targets.set(key, Math.max(0, Math.min(1000, value))); draw(); };
   if (!may('operator') || service.spec.mode === 'global' || app.stopped) return h('span.dim', answering(service.replicas));
@@ -86,19 +89,32 @@ function replicas(app, service) {
 const wake = app => h('div.tools', app.services.filter(service => service.reason && !service.replicas.desired && !service.stopped).map(service => button(app.services.length > 1 ? `Wake ${service.name}` : 'Wake it now', {
   key: service.name, icon: 'play', kind: 'primary', busy: `scale/${app.namespace}/${app.name}`, 'data-test': 'wake', onclick: () => scale(app, service.name, 1) })));
 
+const wentBack = app => app.rollout?.state === 'rolled_back';
+
+/** How the last release ended, if badly, and the way to its last words. */
+function failure(app) {
+  const { rollout } = app;
+  if (!['failed', 'rolled_back'].includes(rollout?.state) || !rollout.reason) return null;
+  const { message, hint, code } = rollout.reason, isSaid = message === app.reason?.message;
+  return note('bad', h('p', { 'data-test': 'failure' }, h('b', `Release ${rollout.release} ${code === 'stopped' ? 'was taken back' : 'failed'}${wentBack(app) ? '; the one before runs again' : ''}.`)),
+    !isSaid && h('p', prose(message)),
+    rollout.failed_task ? h('p', h('a', { href: appLink(app, 'logs', rollout.failed_task), 'data-test': 'failed-logs' }, 'What it wrote')) : !isSaid && hint && h('p.dim', prose(hint)));
+}
+
 function overview(app, mine) {
-  const used = usage(app), { rollout } = app, isBad = needsLook(app);
+  const used = usage(app), isBad = needsLook(app);
   const reasons = isBad || app.status === 'deploying' ? need(`why/${app.namespace}/${app.name}`, () => get(at('why/app', app), { namespace: app.namespace }), { every: 5000 }).value : null;
   const isMany = app.services.length > 1;
   return h('div.pad',
     h('p.lead', { role: 'status', 'data-test': 'sentence' }, app.stopped ? 'It was stopped, and waits to be started.' : app.asleep ? 'It sleeps until somebody asks for it.' : `${answering(app.replicas)}.`),
     progress(app),
     app.reason && why(app.reason, appState(app).tone), app.asleep && may('operator') && wake(app), (app.warnings ?? []).map(reason => why(reason)),
-    rollout && ['failed', 'rolled_back'].includes(rollout.state) && rollout.reason && rollout.reason.message !== app.reason?.message && why(rollout.reason, 'bad'),
+    failure(app),
     reasons?.items.filter(item => item.reason && item.reason.message !== app.reason?.message).slice(0, 4).map(item => note('warn', h('p', h('b', item.about), ': ', prose(item.reason.message)), item.reason.hint && h('p.dim', prose(item.reason.hint)))),
     app.services.map(service => h('section', { key: service.name },
       h('header.split', h('h3', isMany ? service.name : 'Replicas', isMany && h('small.mono', shortImage(service.image))), replicas(app, service)),
       service.reason && isMany && why(service.reason),
+      targets.get(targetKey(app, service)) > service.replicas.desired && sharing(service.spec.mounts ?? [], targets.get(targetKey(app, service))),
       !mine.some(task => task.service === service.name) ? h('p.dim', 'None now.') : small(['#', 'State', 'Node', 'CPU', 'Memory', 'Restarts', 'Since', ''], mine.filter(task => task.service === service.name).map(task => {
         const now = used.get(task.id);
         return { key: task.id, cells: [h('a', { href: appLink(app, 'replica', task.id), title: task.id, 'data-test': 'replica' }, task.replica ?? task.id.slice(0, 6)), [state(taskState(task)), task.reason && !task.ready && h('small', prose(task.reason.message))],
@@ -110,7 +126,7 @@ function overview(app, mine) {
     autoscaling(app),
     h('section', h('h3', 'Use'), appCharts(app)),
     h('section', h('header.split', h('h3', 'About'), may('operator') && button('Rename', { kind: 'quiet', 'data-test': 'rename', onclick: () => rename(app) })), facts([
-      ['Image', h('code', app.image)], ['Release', `${app.release}, `, when(app.updated_at)],
+      ['Image', h('code', app.image)], ['Release', wentBack(app) ? `the one before ${app.release}, ` : `${app.release}, `, when(app.updated_at)],
       app.ports.length > 0 && ['Published', app.ports.map(port => h('div', `${port.host_address ? `${hostText(port.host_address)}:` : ''}${port.host_port ?? 'not yet'} → ${isMany ? `${port.service}:` : ''}${port.container_port}/${port.protocol}`))],
       app.vip && ['In the cluster', h('code', app.vip)], ['Namespace', app.namespace], ['Made', when(app.created_at)],
     ])));
@@ -132,12 +148,15 @@ function history(app) {
 function releases(app) {
   const found = need(`releases/${app.namespace}/${app.name}`, () => get(at('apps', app, 'releases'), { namespace: app.namespace, consistency: 'local' }), { stamp: `${app.version}${app.rollout?.state}` });
   const words = { running: ['busy', 'Under way'], succeeded: ['good', 'Works'], failed: ['bad', 'Failed'], rolled_back: ['warn', 'Failed, went back'], superseded: ['idle', 'Replaced'] };
-  return h('div.pad', refused(found.error), !found.value && !found.error && waiting(), h('ol.releases', (found.value?.items ?? []).map(release => {
+  const items = found.value?.items ?? [];
+  // The newest is called current also when the app has gone back from it.
+  const current = items[0]?.state === 'rolled_back' ? items.find(release => release.state === 'succeeded') : items.find(release => release.current);
+  return h('div.pad', refused(found.error), !found.value && !found.error && waiting(), h('ol.releases', items.map(release => {
     const taken = release.state === 'rolled_back' && release.reason?.code === 'stopped';
     const [tone, word] = taken ? ['idle', 'Taken back'] : words[release.state] ?? ['idle', ''];
-    return h('li', { key: release.release, class: release.current ? 'current' : '', 'data-test': `release-${release.release}` },
-      h('header', h('b', `Release ${release.release}`), word && state({ tone, word }), release.current && h('span.tag', 'current'), when(release.created_at),
-        may('operator') && !release.current && button('Go back to this', { icon: 'undo', kind: 'quiet', 'data-test': 'rollback', onclick: () => rollback(app, release.release) })),
+    return h('li', { key: release.release, class: release === current ? 'current' : '', 'data-test': `release-${release.release}` },
+      h('header', h('b', `Release ${release.release}`), word && state({ tone, word }), release === current && h('span.tag', 'current'), when(release.created_at),
+        may('operator') && !release.current && release !== current && button('Go back to this', { icon: 'undo', kind: 'quiet', 'data-test': 'rollback', onclick: () => rollback(app, release.release) })),
       h('p.mono.dim', shortImage(release.image)),
       release.rollback_to && h('p', `Release ${release.rollback_to} again`),
       release.changes?.length > 0 && h('ul', release.changes.map(change => h('li', prose(change)))),

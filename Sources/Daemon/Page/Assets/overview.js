@@ -4,21 +4,30 @@ import { alertItems, isOpenAlert, overviewTabs, subject } from './alerts.js';
 import { timeline } from './app.js';
 import { appLink, deploy } from './apps.js';
 import { h } from './dom.js';
+import { jobLink } from './jobs.js';
 import { allLogs } from './logs.js';
 import { load, nodeLink } from './nodes.js';
 import { button, empty, note, waiting } from './parts.js';
-import { all, isRead, known, may, tasks } from './state.js';
-import { appState, count, dot, needsLook, nodeState, plural, prose, taskState, when } from './words.js';
+import { all, isRead, keyOf, known, may, one, tasks } from './state.js';
+import { appState, count, dot, needsLook, nodeState, plural, prose, taskState } from './words.js';
 
 const names = list => {
   const first = list.slice(0, 3).map((item, index) => [index > 0 && (index === list.length - 1 ? ' and ' : ', '), item]);
   return [first, list.length > 3 && ` and ${list.length - 3} more`];
 };
 
+/** Also those with an open alert: one that keeps ending is well between its ends. */
+function troubled() {
+  const alerted = new Set((known.alerts ?? []).filter(alert => alert.kind === 'app' && isOpenAlert(alert)).map(keyOf));
+  return all('app').filter(app => needsLook(app) || alerted.has(keyOf(app)));
+}
+
 function sentence() {
-  const apps = all('app'), nodes = all('node'), bad = apps.filter(needsLook), down = nodes.filter(node => nodeState(node).tone === 'bad');
+  const apps = all('app'), nodes = all('node'), bad = troubled(), down = nodes.filter(node => nodeState(node).tone === 'bad');
   const { state, since } = known.link;
-  if (state === 'waiting' && Date.now() - since > 2000) return ['warn', ['This node does not answer: what is shown is as it was ', when(new Date(since).toISOString()), '.']];
+  if (state === 'waiting' && Date.now() - since > 2000) return ['warn', [`This node does not answer: what is shown is as it was at ${new Date(since).toLocaleTimeString()}.`,
+    // Its daemon listens there only since that command.
+    location.protocol === 'http:' && prose(' If it has started again, `hivemind ui` opens this page anew.')]];
   const removed = !known.cluster?.leader && known.status?.conditions?.some(text => text.startsWith('the cluster removed this node'));
   if (removed) return ['bad', 'The cluster has removed this node: open the page of another one.'];
   if (known.cluster && known.cluster.leader === null) return ['bad', 'The cluster has no leader: what runs goes on, and nothing can be changed until most of its voters are back.'];
@@ -34,7 +43,7 @@ function sentence() {
 const tile = (href, name, value, text, tone) => h('a.tile', { key: name, href, 'data-test': `tile-${name.toLowerCase()}` }, h('span', name), h('b', count(value)), h('small', tone && h('i.dot', { class: tone, 'aria-hidden': 'true' }), text));
 
 function tiles() {
-  const apps = all('app'), nodes = all('node'), jobs = all('job'), look = apps.filter(needsLook).length;
+  const apps = all('app'), nodes = all('node'), jobs = all('job'), look = troubled().length;
   const wanted = apps.reduce((sum, app) => sum + (app.stopped ? 0 : app.replicas.desired), 0), ready = apps.reduce((sum, app) => sum + (app.stopped ? 0 : app.replicas.ready), 0);
   const away = nodes.filter(node => nodeState(node).tone !== 'good').length, running = jobs.filter(job => job.state === 'running').length, day = Date.now() - 86_400_000;
   const failed = jobs.filter(job => job.state === 'failed' && new Date(job.ended_at) > day).length;
@@ -51,16 +60,17 @@ function alerts() {
 }
 
 const SHOWN = 160;
+const ownerLink = ({ app, namespace }) => (one('job', `${namespace}/${app}`) ? jobLink({ namespace, id: app }) : appLink({ namespace, name: app }));
 
 function map() {
   const nodes = [...all('node')].sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
   return h('section', { 'aria-label': 'What runs where' }, h('h2', 'What runs where'), h('div.map', { 'data-test': 'map' }, nodes.slice(0, 60).map(node => {
     const here = tasks().on.get(node.name) ?? [], state = nodeState(node), use = load(node);
-    const troubled = here.length > SHOWN ? here.filter(task => taskState(task).tone !== 'good') : [];
-    const shown = here.length > SHOWN ? [...troubled, ...here.filter(task => taskState(task).tone === 'good')].slice(0, SHOWN) : here;
+    const ill = here.length > SHOWN ? here.filter(task => taskState(task).tone !== 'good') : [];
+    const shown = here.length > SHOWN ? [...ill, ...here.filter(task => taskState(task).tone === 'good')].slice(0, SHOWN) : here;
     return h('article', { key: node.name, class: state.tone }, h('header', dot(state.tone), h('a', { href: nodeLink(node) }, node.name), state.tone !== 'good' && h('small', state.word), node.leader && nodes.length > 1 && h('span.tag', 'leads')),
       h('div.loads', h('span', 'CPU'), use.cpu, h('span', 'Memory'), use.memory),
-      h('div.cells', { 'aria-hidden': 'true' }, shown.map((task, at) => h('a', { key: task.id, href: appLink({ name: task.app, namespace: task.namespace }), tabindex: '-1',
+      h('div.cells', { 'aria-hidden': 'true' }, shown.map((task, at) => h('a', { key: task.id, href: ownerLink(task), tabindex: '-1',
         class: `${taskState(task).tone}${at && shown.length < 60 && shown[at - 1].app !== task.app ? ' next' : ''}`, title: `${task.app}${task.service === task.app ? '' : `/${task.service}`}.${task.replica ?? ''}: ${taskState(task).word}` }))),
       h('small.dim', here.length ? plural(here.length, 'replica') : 'Nothing runs here', here.length > SHOWN && `, ${SHOWN} shown`));
   })), nodes.length > 60 && h('a', { href: '#/nodes' }, `All ${nodes.length} nodes`));

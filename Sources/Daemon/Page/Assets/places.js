@@ -115,7 +115,7 @@ const tidy = () => attempt('tidy', async () => {
     } });
 });
 
-export const images = () => need('images', () => get('/v1/images'), { every: 20_000 });
+export const images = () => need('images', () => get('/v1/images'), { every: 20_000, isLive: true });
 
 export function imageList() {
   if (!mayAll('viewer')) return modelList();

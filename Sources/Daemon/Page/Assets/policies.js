@@ -42,7 +42,7 @@ export const matrix = () => need('policies/matrix', () => get('/v1/network-matri
 
 /** A part of the page of the network. */
 export function policies() {
-  const rules = need('policies/rules', () => get('/v1/network-policies'), { every: 15_000 }), limits = need('policies/limits', () => get('/v1/egress-policies'), { every: 15_000 }), found = matrix();
+  const rules = need('policies/rules', () => get('/v1/network-policies'), { every: 15_000, isLive: true }), limits = need('policies/limits', () => get('/v1/egress-policies'), { every: 15_000, isLive: true }), found = matrix();
   const { closed_namespaces: closed = [], items = [] } = found.value ?? {}, canAct = may('operator'), spaces = [...new Set([...closed, ...items.map(item => item.namespace)])].sort();
   return h('section', { 'data-test': 'policies' }, h('header.split', h('h2', 'Who may call whom'), canAct && button('New rule', { icon: 'plus', 'data-test': 'new-policy', onclick: add })), refused(rules.error ?? found.error), !found.value && !found.error && waiting(),
     rules.value?.items.length > 0 && small(['Rule', 'Who is called', 'Who may', ''], rules.value.items.map(policy => ({ key: `${policy.namespace}/${policy.name}`, cells: [[h('b', policy.name), policy.namespace !== 'default' && h('small', policy.namespace)], h('code', policy.to),

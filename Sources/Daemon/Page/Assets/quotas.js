@@ -31,7 +31,7 @@ const change = quota => open({
 });
 
 export function quotas() {
-  const found = need('quotas', () => get('/v1/quotas'), { every: 15_000 });
+  const found = need('quotas', () => get('/v1/quotas'), { every: 15_000, isLive: true });
   return [h('header.split', h('p.dim', 'A namespace takes no more than its quota says.'), may('admin') && button('New quota', { icon: 'plus', kind: 'primary', 'data-test': 'new-quota', onclick: () => change() })),
     refused(found.error), !found.value && !found.error && waiting(), found.value && (found.value.items.length ? small(['Namespace', ...parts.map(([, label]) => label.split(',')[0]), ''], found.value.items.map(quota => ({ key: quota.namespace, cells: [h('b', quota.namespace),
       ...parts.map(([name, , , say]) => { const limit = quota.limits?.[name]; return h('span', { class: limit !== undefined && quota.used[name] >= limit ? 'short-of' : '' }, `${say(quota.used[name])}${limit === undefined ? '' : ` of ${say(limit)}`}`); }),

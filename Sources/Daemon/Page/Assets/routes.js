@@ -13,7 +13,7 @@ export const networkTabs = here => tabs([['network', 'Network', '#/network'], ['
 export const nameOf = route => (route.path === '/' ? route.domain : route.domain + route.path) + (route.match ? `#${route.match}` : '');
 export const routeLink = route => `#/routes/${encodeURIComponent(route.namespace)}/${encodeURIComponent(nameOf(route))}`;
 const idOf = route => `${route.namespace}/${nameOf(route)}`;
-export const read = () => need('routes', () => get('/v1/routes'), { every: 10_000 });
+export const read = () => need('routes', () => get('/v1/routes'), { every: 10_000, isLive: true });
 const none = [];
 
 export const routeState = route => ({ ready: { tone: 'good', word: 'Ready' }, waiting: { tone: 'busy', word: 'Waits' }, failing: { tone: 'bad', word: 'Failing' } }[route.state] ?? { tone: 'idle', word: route.state });

@@ -12,7 +12,7 @@ export const dataTabs = here => tabs([['volumes', 'Volumes', '#/volumes'], ['sec
 
 const none = [];
 export const link = (kind, object) => `#/${kind}/${encodeURIComponent(object.namespace)}/${encodeURIComponent(object.name)}`;
-export const read = kind => need(kind, () => get(`/v1/${kind}`), { every: 15_000 });
+export const read = kind => need(kind, () => get(`/v1/${kind}`), { every: 15_000, isLive: true });
 const apps = (names, namespace) => (names.length ? names.map((name, index) => [index > 0 && ', ', h('a', { key: name, href: appLink({ name, namespace }) }, name)]) : h('span.dim', 'nobody'));
 const nameColumn = kind => ({ id: 'name', name: 'Name', width: 'minmax(140px, 2fr)', narrow: 'minmax(0, 1fr)', by: item => item.name, cell: item => [h('a', { href: link(kind, item) }, item.name), item.namespace !== 'default' && h('small', item.namespace)] });
 

@@ -25,7 +25,7 @@ const newToken = () => open({
 });
 
 function tokens() {
-  const found = need('tokens', () => get('/v1/tokens', { consistency: 'local' }), { every: 30_000 });
+  const found = need('tokens', () => get('/v1/tokens', { consistency: 'local' }), { every: 30_000, isLive: true });
   return [h('header.split', h('p.dim', 'A token opens this page and the API, with one role, until its end.'), button('New token', { icon: 'plus', kind: 'primary', 'data-test': 'new-token-button', onclick: newToken })),
     refused(found.error), !found.value && !found.error && waiting(), found.value && (found.value.items.length ? small(['Whose', 'Role', 'Namespace', 'Made', 'Ends', ''], found.value.items.map(token => ({ key: token.id, cells: [
       [h('b', token.name || 'nobody named'), h('small.mono', token.id)], token.role, token.namespace ?? 'all', when(token.created_at), when(token.expires_at),
@@ -35,7 +35,7 @@ function tokens() {
 
 /** What lets machines in, beside what lets people in. */
 function joinTokens() {
-  const found = need('join-tokens', () => get('/v1/cluster/tokens', { consistency: 'local' }), { every: 30_000 });
+  const found = need('join-tokens', () => get('/v1/cluster/tokens', { consistency: 'local' }), { every: 30_000, isLive: true });
   return h('section', { 'data-test': 'join-tokens' }, h('header.split', h('h2', 'For new nodes'), button('Add a node', { icon: 'plus', onclick: addNode })), refused(found.error), found.value && (found.value.items.length ? small(['Token', 'Lets in', 'Machines left', 'Made', 'Ends', ''], found.value.items.map(token => ({ key: token.id, cells: [
     h('code', token.id), { voter: 'voters', observer: 'observers' }[token.role] ?? 'any node', token.uses_left ?? 'any number', when(token.created_at), when(token.expires_at),
     button('Revoke', { kind: 'quiet', 'data-test': 'revoke-join', onclick: () => askFirst({ title: `Revoke ${token.id}?`, action: 'Revoke', kind: 'danger', text: 'No machine joins with it any more. Nodes that did stay.',

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // What a service is, as a form; what a change of it changes; and two changes at once, made one.
 import { draw, h, hides } from './dom.js';
-import { button, check, choice, field, input } from './parts.js';
-import { hostText } from './words.js';
+import { button, check, choice, field, input, note } from './parts.js';
+import { hostText, prose } from './words.js';
 
 let number = 0;
 const id = () => (number += 1);
@@ -171,7 +171,15 @@ const ports = form => h('fieldset', h('legend', 'Ports'),
     rowTools(form.ports, row, 'this port'))),
   button('Publish a port', { icon: 'plus', kind: 'quiet', 'data-test': 'add-port', onclick: () => { form.ports.push({ id: id(), host: '', container: '', protocol: 'tcp', port: {} }); draw(); } }));
 
-const volumes = form => h('fieldset', h('legend', 'Volumes'),
+/** A warning where several replicas write the same files. */
+export function sharing(mounts, replicas) {
+  const shared = mounts.filter(({ source, type, read_only: isRead }) => source && !isRead && type !== 'tmpfs' && !source.includes(':/') && !source.includes('{replica}'));
+  return replicas > 1 && shared.length > 0 && note('warn', h('p', { 'data-test': 'sharing' }, prose(`${replicas} replicas write ${shared.map(mount => `\`${mount.source}\``).join(', ')} at the same time: databases lose data that way.`)),
+    h('p.dim', prose('Safe are one replica, or a volume for each: `data-{replica}`.')));
+}
+
+const volumes = (form, isGlobal) => h('fieldset', h('legend', 'Volumes'),
+  !isGlobal && sharing(form.mounts.map(row => ({ ...row.mount, source: row.source.trim() })), Number(form.replicas)),
   form.mounts.filter(row => row.mount.type !== 'tmpfs').map(row => h('div.pair', { key: row.id },
     cell(row, 'source', 'Name', { class: 'mono', 'data-test': 'volume-name', title: 'Made when it is not there; a path of the node begins with /' }), cell(row, 'target', 'Path in the container', { class: 'mono', 'data-test': 'volume-path' }), rowTools(form.mounts, row, row.source || 'this volume'))),
   button('Keep data in a volume', { icon: 'plus', kind: 'quiet', 'data-test': 'add-volume', onclick: () => { form.mounts.push({ id: id(), source: '', target: '', mount: {} }); draw(); } }));
@@ -183,7 +191,7 @@ export const editor = (form, { isNew, isGlobal, isJob } = {}) => [
     !isGlobal && field(isJob ? 'Copies' : 'Replicas', input(form, 'replicas', { inputmode: 'numeric', 'data-test': 'replicas', class: 'short' }))),
   !isNew && check(form, 'again', 'Ask the registry for this tag again'),
   isJob && field('Command', input(form, 'command', { placeholder: "sh -c 'echo hello'", class: 'mono' }), 'Empty runs what the image says.'),
-  !isJob && ports(form), variables(form), !isJob && volumes(form),
+  !isJob && ports(form), variables(form), !isJob && volumes(form, isGlobal),
   h('details', h('summary', 'Limits', !isJob && (isGlobal ? ' and command' : ', command and releases')),
     h('div.fields', field('Memory, MiB', input(form, 'memory', { inputmode: 'decimal', placeholder: 'no limit', 'data-test': 'memory' })), field('CPU, cores', input(form, 'cpu', { inputmode: 'decimal', placeholder: 'no limit' }))),
     !isJob && field('Command', input(form, 'command', { class: 'mono' }), 'Empty runs what the image says.'),

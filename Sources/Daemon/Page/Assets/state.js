@@ -102,7 +102,8 @@ async function refreshApps() {
   if (isAsking || !dirty.size) return;
   isAsking = true;
   await new Promise(done => setTimeout(done, 300));
-  const keys = [...dirty];
+  // A new app comes by an event of its own; tasks of jobs have none.
+  const keys = [...dirty].filter(key => one('app', key));
   dirty.clear();
   const areMany = keys.length > Math.max(6, shelves.app.items.size / 20);
   let pause = areMany ? 1500 : 0;
@@ -137,8 +138,8 @@ function takeOverview(name, value) {
     const key = keyOf(value);
     dirty.delete(key);
     if (!value.object) forget('app', key);
-    // The answer to a change made here may have come first.
-    else if (!(one('app', key)?.version > value.object.version)) keep('app', value.object);
+    // Only one that is known, as a job is told here, too. The answer to a change made here may have come first.
+    else if (one('app', key)?.version <= value.object.version) keep('app', value.object);
   } else if (name === 'nodes') fill('node', value);
   else if (['status', 'cluster', 'alerts', 'timeline', 'use'].includes(name)) known[name] = value;
   drawSoon();
@@ -283,18 +284,19 @@ addEventListener('pageshow', event => { if (event.persisted) onSight(); });
 
 const needs = new Map();
 /**
- * Something that is asked for when it is first drawn, and again when `stamp` changes or `every` milliseconds have passed. The last
- * answer stays until the next one is there.
+ * Something that is asked for when it is first drawn, and again when `stamp` changes or `every` milliseconds have passed; with `isLive`
+ * also after every change of the cluster, once a second at most. The last answer stays until the next one is there.
  */
-export function need(key, ask, { stamp = 0, every = 0 } = {}) {
+export function need(key, ask, { stamp = 0, every = 0, isLive = false } = {}) {
   let entry = needs.get(key);
   if (!entry) needs.set(key, entry = { value: undefined, error: undefined, stamp: undefined, at: 0, isBusy: false });
   const now = Date.now();
   entry.usedAt = now;
-  const isOld = every && now - entry.at > every;
+  const isOld = (every && now - entry.at > every) || (isLive && entry.position !== position && now - entry.at > 1000);
   if (!entry.isBusy && (entry.stamp !== stamp || isOld)) {
     entry.isBusy = true;
     entry.stamp = stamp;
+    entry.position = position;
     ask().then(value => {
       entry.value = value;
       entry.error = undefined;
