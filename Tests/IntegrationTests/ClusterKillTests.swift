@@ -62,6 +62,7 @@ extension Clusters {
                     }
                     try await cluster.start(victims)
                     try await load.waitProgress(10)
+                    try await jobs.judgeIfMany()
                 }
                 try await jobs.judge()
                 try await jobs.judgeSchedules()

@@ -46,6 +46,10 @@ struct JobRequests {
             made[round, default: []].formUnion(ids)
         }
         count += Self.perRound
+    }
+
+    /// While all members run: of fixed ones none ever counts as down, so jobs wait for theirs.
+    mutating func judgeIfMany() async throws {
         if made.values.reduce(0, { $0 + $1.count }) >= Self.openMax { try await judge() }
     }
 
