@@ -102,7 +102,7 @@ async function refreshApps() {
   if (isAsking || !dirty.size) return;
   isAsking = true;
   await new Promise(done => setTimeout(done, 300));
-  // A new app comes by an event of its own; tasks of jobs have none.
+  // A new app comes by an event of its own; jobs are none.
   const keys = [...dirty].filter(key => one('app', key));
   dirty.clear();
   const areMany = keys.length > Math.max(6, shelves.app.items.size / 20);
@@ -145,8 +145,13 @@ function takeOverview(name, value) {
   drawSoon();
 }
 
+/** A job that runs has events as an app of its id, too. Its own come first, but not always with the job. */
+const jobsHeardOf = new Set();
+
 function take(event) {
-  const { kind, name, namespace, object, change } = event;
+  const { kind, name, namespace, object, change } = event, own = `${namespace}/${name}`;
+  if (kind === 'job') jobsHeardOf[change === 'deleted' ? 'delete' : 'add'](own);
+  if (kind === 'app' && (jobsHeardOf.has(own) || one('job', own))) return;
   if (kind === 'cluster') known.cluster = object ?? known.cluster;
   if (kind === 'task' && object) dirty.add(`${object.namespace}/${object.app}`);
   if (kind === 'service') dirty.add(`${namespace}/${name.split('/')[0]}`);
