@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Glibc
 import Model
+import Synchronization
 import TestSupport
 import Testing
 
@@ -25,6 +26,23 @@ import Testing
         #expect(ProxyKeeping.changes(among: asked, from: nil, to: before) == asked.sorted())
         let commands = ProxyKeeping.commands(resting: (1...250).map { IPv4Address(value: $0) })
         #expect(commands.map { $0.split(separator: ";").count } == [100, 100, 50])
+    }
+
+    @Test func `a proxy that does not answer is told again`() async throws {
+        let lines = Lines()
+        let rest = ProxyRest(pause: .milliseconds(1)) { line in
+            lines.all.withLock { all in
+                all.append(line)
+                return all.count > 2
+            }
+        }
+        await rest.follow([Self.service(0, 7)])
+        try await eventually("it has taken the line") { lines.all.withLock { $0.count } == 3 }
+        #expect(lines.all.withLock { Set($0) } == Set(ProxyKeeping.commands(resting: [Self.addresses[0]])))
+    }
+
+    private final class Lines: Sendable {
+        let all = Mutex<[String]>([])
     }
 
     @Test func `a connection that belongs to one client or one replica is not kept`() throws {

@@ -6,11 +6,26 @@ internal import Synchronization
 ///
 /// Apart from `WebProxy`, which may be waiting for seconds that a configuration is taken up: rules do not wait for that.
 final class ProxyRest: Sendable {
-    private let socket: ProxySocket
+    private let ask: @Sendable (String) -> Bool
+    private let pause: Duration
     /// `addresses` is nil until the routes are known: a proxy that another daemon has left may keep connections to any.
     private let known = Mutex<(addresses: Set<IPv4Address>?, services: [BalancedService]?)>((nil, nil))
 
-    init(dataDirectory: String) { socket = ProxySocket(path: "\(dataDirectory)/web/\(ProxyConfiguration.socket)") }
+    /// What the proxy has not taken, and how often it is still offered. Not empty while a task does that.
+    private let untold = Mutex<[IPv4Address: Int]>([:])
+
+    convenience init(dataDirectory: String) {
+        let socket = ProxySocket(path: "\(dataDirectory)/web/\(ProxyConfiguration.socket)")
+        self.init(pause: .seconds(1)) { socket.ask($0) != nil }
+    }
+
+    /// - Parameters:
+    ///   - pause: before the proxy is told again.
+    ///   - ask: gives it a line and says whether it answered; blocks.
+    init(pause: Duration, ask: @escaping @Sendable (String) -> Bool) {
+        self.pause = pause
+        self.ask = ask
+    }
 
     /// - Parameter isInForce: false before the proxy has them: it may have those of before as well.
     func know(_ targets: [WebTarget], isInForce: Bool) {
@@ -18,7 +33,7 @@ final class ProxyRest: Sendable {
         known.withLock { $0.addresses = isInForce ? addresses : $0.addresses?.union(addresses) }
     }
 
-    /// Once the kernel has these. Where no proxy answers, none sends requests.
+    /// Once the kernel has these. A proxy that is too busy to answer is told again, for as long as the rest would have lasted.
     func follow(_ services: [BalancedService]) async {
         let (addresses, before) = known.withLock { known in
             defer { known.services = services }
@@ -26,8 +41,31 @@ final class ProxyRest: Sendable {
         }
         guard addresses?.isEmpty != true else { return }
         let changed = ProxyKeeping.changes(among: addresses ?? Set(services.map(\.vip)), from: before, to: services)
-        guard !changed.isEmpty else { return }
-        let commands = ProxyKeeping.commands(resting: changed)
-        _ = try? await NetworkThread.runAside { [socket] in commands.allSatisfy { socket.ask($0) != nil } }
+        guard !changed.isEmpty, await !tell(changed) else { return }
+        let isFirst = untold.withLock { untold in
+            defer { for address in changed { untold[address] = ProxyKeeping.restSeconds } }
+            return untold.isEmpty
+        }
+        if isFirst { Task { await tellAgain() } }
+    }
+
+    private func tell(_ addresses: [IPv4Address]) async -> Bool {
+        let commands = ProxyKeeping.commands(resting: addresses)
+        return (try? await NetworkThread.runAside { [ask] in commands.allSatisfy(ask) }) ?? false
+    }
+
+    private func tellAgain() async {
+        var isOver = false
+        while !isOver {
+            // Nobody cancels it.
+            try? await Task.sleep(for: pause)
+            let addresses = untold.withLock { $0.keys.sorted() }
+            let isTold = await tell(addresses)
+            isOver = untold.withLock { untold in
+                for address in addresses { untold[address] = isTold ? 0 : untold[address, default: 0] - 1 }
+                untold = untold.filter { $0.value > 0 }
+                return untold.isEmpty
+            }
+        }
     }
 }
