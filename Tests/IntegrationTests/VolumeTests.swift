@@ -180,6 +180,11 @@ extension BlackBox {
             try await daemon.delete("chat")
             try await daemon.cli("model", "rm", "tiny-0-1b", "--yes").checked()
             #expect(try await Shell.run(["test", "-e", path]).status == 1, "\(path) is still there")
+            let past = try await daemon.node.run(
+                "curl", "-sSN", "--max-time", "2", "--unix-socket", daemon.socket,
+                "http://node/v1/events?kind=job&after=0")
+            let told = past.stdout.matches(of: /"type":"job\.([a-z]+)"/).map { String($0.1) }
+            #expect(told == ["started", "completed", "failed", "started", "completed", "deleted"], "\(past)")
             try await hub.stop()
         }
 

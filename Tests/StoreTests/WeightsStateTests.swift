@@ -58,6 +58,31 @@ import Testing
         #expect(try Self.phases(fixture) == [.ready, .copying, .ready])
     }
 
+    @Test func `an installation starts and ends as a job does`() throws {
+        let fixture = try Self.fixture()
+        try fixture.apply(Self.put("v-1", "v-2"))
+        _ = try Self.record(fixture, "v-1", .failed, Self.lost)
+        try fixture.apply(Self.put("v-1", "v-2"))
+        _ = try Self.record(fixture, "v-1", .ready)
+        _ = try Self.record(fixture, "v-2", .ready)
+        try fixture.apply(Self.remove())
+        try fixture.apply(Self.put("w"))
+        try fixture.apply(Self.remove(unfinished: true))
+        guard case .events(let all, _) = try fixture.state.events(after: 0, limit: 1000) else {
+            Issue.record("the events are gone")
+            return
+        }
+        let events = all.filter { $0.kind == .job }
+        let steps = try fixture.state.read { try $0.jobSteps(of: events) }
+        #expect(events.allSatisfy { $0.name == "m.install" })
+        #expect(events.map { steps[$0] } == [.running, .failed, .running, .completed, nil, .running, .cancelled])
+        let first = try #require(events.first)
+        #expect(try fixture.state.read { try $0.version(of: first) } == events.last?.version, "it has changed since")
+        let ends = try fixture.state.read { try $0.jobEnds(after: JobEndPlace(index: 0, sub: 0), limit: 10) }
+        #expect(ends.map(\.state) == [.failed, .completed, .cancelled])
+        #expect(ends.first?.detail == Self.lost.message)
+    }
+
     @Test func `what failed is asked for once more, and another revision is another model`() throws {
         let fixture = try Self.fixture()
         try fixture.apply(Self.put("v-1", "v-2", token: "AA=="))

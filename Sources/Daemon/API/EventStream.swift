@@ -167,6 +167,7 @@ private struct ToldProgress {
         guard job.state.isEnded else { return nil }
         let known = jobs.removeValue(forKey: ObjectKey(namespace: job.namespace, name: job.id))
         let last = JobProgress(job)
+        guard last.percent != nil || last.text != nil else { return nil }
         // Every job that has completed is at 100 %, also one that never said how far it was.
         let hasSpoken = known != nil || last.text != nil || (job.state != .completed && last.percent != nil)
         return hasSpoken && last != known ? EventView(progressOf: job, index: end.index - 1) : nil

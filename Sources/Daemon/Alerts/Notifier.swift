@@ -185,13 +185,14 @@ extension JobEndView {
         let id = end.key.name
         var hints: [String] = []
         if let hint = end.job?.reason?.hint { hints.append(hint) }
-        if end.state == .failed, end.job?.startedAt != nil {
+        let model = InstallationJob.model(of: id)
+        if end.state == .failed, model != nil || end.job?.startedAt != nil {
             let scope = end.key.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(end.key.namespace)"
             hints.append("hivemind job logs \(id)\(scope)")
         }
         let hint: String? = hints.isEmpty ? nil : hints.joined(separator: "; ")
         self.init(
-            id: id, name: end.job?.name ?? String(id[..<(id.lastIndex(of: "-") ?? id.endIndex)]),
+            id: id, name: end.job?.name ?? model ?? String(id[..<(id.lastIndex(of: "-") ?? id.endIndex)]),
             namespace: end.key.namespace, state: end.state, exitCode: end.job?.exitCode,
             message: end.job?.reason?.message ?? end.detail, hint: hint, cron: end.job?.cron,
             scheduledAt: end.job?.scheduledAt, startedAt: end.job?.startedAt, endedAt: end.job?.endedAt ?? end.at)

@@ -82,7 +82,14 @@ extension NodeBackend {
                 object = .volume(view)
             case .config: object = .config(try await config(key))
             case .cluster: object = .cluster(try await cluster())
-            case .job: object = .job(try await job(key))
+            case .job:
+                if let model = InstallationJob.model(of: key.name) {
+                    let model = ObjectKey(namespace: key.namespace, name: model)
+                    guard let view = try await storedWeights(model) else { return nil }
+                    object = .job(Installations.job(view, index: event.version))
+                } else {
+                    object = .job(try await job(key))
+                }
             case .cron: object = .cron(try await cron(key))
             }
         } catch let problem as Problem where problem.code == .notFound {

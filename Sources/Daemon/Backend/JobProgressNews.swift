@@ -8,9 +8,13 @@ extension NodeBackend {
         let news = await jobProgress.current().filter { key, progress in
             (namespace == nil || key.namespace == namespace) && known[key] != progress
         }
-        guard !news.isEmpty else { return [] }
+        let installations = try await runningInstallations().filter { job in
+            (namespace == nil || job.namespace == namespace)
+                && known[ObjectKey(namespace: job.namespace, name: job.id)] != JobProgress(job)
+        }
+        guard !news.isEmpty else { return installations }
         return try await state.read { view in
-            var jobs: [JobView] = []
+            var jobs = installations
             for (key, progress) in news.sorted(by: { $0.key < $1.key }) {
                 // It may have ended since.
                 guard let row = try view.job(key), row.state == .running else { continue }

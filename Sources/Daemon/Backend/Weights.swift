@@ -20,19 +20,43 @@ extension NodeBackend {
 
     func weights(_ key: ObjectKey) async throws -> WeightsView {
         guard let row = try await state.read({ try $0.weights(key) }),
-            let view = try await weightsViews([row], asksAll: true).first
+            let view = try await weightsViews([row], asking: { _ in true }).first
         else { throw Problem(.notFound, "no model `\(key)`", hint: "`hivemind model ls` shows what there is") }
         return view
     }
 
-    /// - Parameter asksAll: also nodes that have all files, which may be checking them.
-    private func weightsViews(_ rows: [WeightsRow], asksAll: Bool = false) async throws -> [WeightsView] {
+    /// As the state has it, without how far its nodes are.
+    func storedWeights(_ key: ObjectKey) async throws -> WeightsView? {
+        guard let row = try await state.read({ try $0.weights(key) }) else { return nil }
+        return try await weightsViews([row], asking: { _ in false }).first
+    }
+
+    /// Those under way, as jobs. Every stream of events asks every second: nodes are asked once for all of them.
+    func runningInstallations() async throws -> [JobView] {
+        let (keys, index) = try await state.read { view -> (Set<ObjectKey>, UInt64) in
+            let busy = try view.weightsVolumes().filter { !$0.phase.isOver }
+            return (
+                Set(busy.map { ObjectKey(namespace: $0.key.namespace, name: $0.weights) }), try view.meta().appliedIndex
+            )
+        }
+        guard !keys.isEmpty else { return [] }
+        return try await sharedReads.installations.answer(to: keys) { [self] in
+            let rows = try await state.read { view in try keys.sorted().compactMap { try view.weights($0) } }
+            return try await weightsViews(rows).map { Installations.job($0, index: index) }
+                .filter { $0.state == .running }
+        }
+    }
+
+    /// - Parameter asking: of which volumes nodes are asked what they do; those that have all files may be checking them.
+    private func weightsViews(
+        _ rows: [WeightsRow], asking: @Sendable (WeightsVolumeRow) -> Bool = { !$0.phase.isOver }
+    ) async throws -> [WeightsView] {
         guard !rows.isEmpty else { return [] }
         let (nodes, volumes, needs) = try await state.read { view in
             (try view.nodes(), try view.volumes(), Needs(try view.keptSpecs()))
         }
         let users = Dictionary(volumes.map { ($0.key, $0.users) }, uniquingKeysWith: { first, _ in first })
-        let busy = rows.flatMap(\.volumes).filter { asksAll || !$0.phase.isOver }.compactMap(\.node)
+        let busy = rows.flatMap(\.volumes).filter(asking).compactMap(\.node)
         var work: [ObjectKey: WeightsWorkView] = [:]
         for (_, answer) in await weightsAnswers(of: nodes.filter { busy.contains($0.id) }) {
             for item in answer.work { work[item.volume] = item }

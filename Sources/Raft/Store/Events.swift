@@ -110,6 +110,13 @@ extension StateView {
             return try version(
                 "SELECT version FROM configs WHERE namespace = ? AND name = ?", [event.namespace, event.name])
         case .cluster: return try meta().configuration.index
+        case .job where InstallationJob.model(of: event.name) != nil:
+            // It has no row: its last event stands for one.
+            return try version(
+                """
+                SELECT version FROM events WHERE log_index >= ? AND kind = 'job' AND namespace = ? AND name = ?
+                ORDER BY log_index DESC LIMIT 1
+                """, [Int64(bitPattern: event.index), event.namespace, event.name])
         case .job:
             return try version(
                 "SELECT version FROM jobs WHERE namespace = ? AND id = ?", [event.namespace, event.name])

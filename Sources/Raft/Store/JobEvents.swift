@@ -18,7 +18,11 @@ extension StateView {
     /// the timeline does not keep any more.
     public func jobSteps(of events: [StateEvent]) throws -> [StateEvent: JobState] {
         var steps: [StateEvent: JobState] = [:]
-        for event in events where event.kind == .job && event.change != .deleted {
+        for event in events where event.kind == .job {
+            // An installation waits in no queue, and is gone once it is cancelled.
+            let isInstallation = InstallationJob.model(of: event.name) != nil
+            if isInstallation, event.change == .created { steps[event] = .running }
+            guard steps[event] == nil, isInstallation || event.change != .deleted else { continue }
             // A job may have changed again since: what came of the same entry stays as it was.
             let place: StatementArguments = [Int64(bitPattern: event.index), event.namespace, event.name]
             let end = try db.row(

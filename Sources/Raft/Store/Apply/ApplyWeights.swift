@@ -12,6 +12,10 @@ extension Applier {
     func putWeights(_ change: PutWeights) throws -> Applied.Outcome {
         let level = try StateMachine.level(db)
         guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
+        return try notingInstallation(of: change.weights) { try put(change) }
+    }
+
+    private func put(_ change: PutWeights) throws -> Applied.Outcome {
         let (key, view) = (change.weights, StateView(db: db))
         if let known = try view.weights(key) { return try retry(known, change) }
         guard try db.rows("SELECT name FROM weights").count < Self.weightsMax else {
@@ -99,8 +103,11 @@ extension Applier {
             guard let volume = volumes.first(where: { $0.key.name == name }), volume.version == version else {
                 return .done(.unchanged)
             }
-            return try record(volume, phase, reason, among: volumes)
-        case .remove(let unfinished): return try remove(change.weights, volumes, unfinished: unfinished)
+            return try notingInstallation(of: change.weights) { try record(volume, phase, reason, among: volumes) }
+        case .remove(let unfinished):
+            return try notingInstallation(of: change.weights) {
+                try remove(change.weights, volumes, unfinished: unfinished)
+            }
         }
     }
 
@@ -194,9 +201,11 @@ extension Applier {
                 "SELECT weights FROM weights_volumes WHERE namespace = ? AND volume = ?", arguments)
         else { return }
         let key = ObjectKey(namespace: volume.namespace, name: row.text("weights"))
-        try db.run("DELETE FROM weights_volumes WHERE namespace = ? AND volume = ?", arguments)
-        guard try !StateView(db: db).weightsVolumes(of: key).isEmpty else { return try forgetWeights(key) }
-        try settleWeights(key)
+        try notingInstallation(of: key) {
+            try db.run("DELETE FROM weights_volumes WHERE namespace = ? AND volume = ?", arguments)
+            guard try !StateView(db: db).weightsVolumes(of: key).isEmpty else { return try forgetWeights(key) }
+            try settleWeights(key)
+        }
     }
 
     /// The volumes of a node that was removed get no more files.
@@ -206,8 +215,10 @@ extension Applier {
             let reason = Reason(
                 .nodeLost, "the node of volume `\(volume.key)` was removed from the cluster",
                 hint: "delete it, and install the model again: hivemind volume delete \(volume.key.name)")
-            try set(volume.key, .failed, reason)
-            try settleWeights(key)
+            try notingInstallation(of: key) {
+                try set(volume.key, .failed, reason)
+                try settleWeights(key)
+            }
         }
     }
 }
