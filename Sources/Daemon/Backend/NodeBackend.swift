@@ -31,6 +31,7 @@ final class NodeBackend: Backend {
     let pageListener: PageListener
     let composeDesk: ComposeDesk
     let jobProgress: JobProgressBoard
+    let installationBoard = InstallationBoard()
     let readModel: ServedModelReader
     let sessions = OpenSessions()
     let modelCalls = OpenAICalls()

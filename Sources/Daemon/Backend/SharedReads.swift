@@ -30,8 +30,6 @@ struct SharedReads: Sendable {
     let events = SharedAnswers<At<Events>, EventPage>(countMax: 16)
     let objects = SharedAnswers<At<EventView>, EventView.Object?>(countMax: 256)
     let apps = SharedAnswers<At<App>, AppView?>(countMax: 64)
-    /// By the models that are under way.
-    let installations = SharedAnswers<Set<ObjectKey>, [JobView]>(countMax: 16, kept: .milliseconds(500))
     /// By the applied index.
     let counts = SharedAnswers<UInt64, Counts>(countMax: 64, kept: .seconds(60))
 }

@@ -31,7 +31,7 @@ extension NodeBackend {
         return try await weightsViews([row], asking: { _ in false }).first
     }
 
-    /// Those under way, as jobs. Every stream of events asks every second: nodes are asked once for all of them.
+    /// Those under way, as jobs, as far as their nodes have said.
     func runningInstallations() async throws -> [JobView] {
         let (keys, index) = try await state.read { view -> (Set<ObjectKey>, UInt64) in
             let busy = try view.weightsVolumes().filter { !$0.phase.isOver }
@@ -40,11 +40,12 @@ extension NodeBackend {
             )
         }
         guard !keys.isEmpty else { return [] }
-        return try await sharedReads.installations.answer(to: keys) { [self] in
+        let seen = await installationBoard.current { [self] in
             let rows = try await state.read { view in try keys.sorted().compactMap { try view.weights($0) } }
             return try await weightsViews(rows).map { Installations.job($0, index: index) }
-                .filter { $0.state == .running }
         }
+        // One may have ended since.
+        return seen.filter { $0.state == .running && keys.contains(ObjectKey(namespace: $0.namespace, name: $0.name)) }
     }
 
     /// - Parameter asking: of which volumes nodes are asked what they do; those that have all files may be checking them.
