@@ -185,8 +185,26 @@ import Testing
         #expect(try next(after: 0, of: 24 * hour) == nil)
         #expect(try next(after: 15 * hour, of: 24 * hour) == nil)
         #expect(try next(after: 17 * hour, of: 24 * hour) == ask)
-        #expect(try next(after: hour / 2 + 60_000, of: hour / 4 * 3) == nil, "a try an hour is enough")
+        #expect(try next(after: hour / 2 + 60_000, of: hour / 4 * 3) == ask, "it does not live for an hour")
         #expect(try next(after: 24 * hour, of: 24 * hour) == .sign(domain: "a.example.com"), "it has ended")
+    }
+
+    @Test func `a certificate that lives for minutes is renewed before it ends, without a storm`() throws {
+        let start = Timestamp(milliseconds: 1_800_000_000_000)
+        let ask = CertificatePlan.Step.ask(domain: "a.example.com", acme)
+        // Its beginning is dated back by an hour, so that it is ending as it comes.
+        var row = WebCertificateRow(
+            name: "a.example.com", source: .acme, sealed: "AA==", startsAt: start + -3_600_000,
+            endsAt: start + 600_000, triedAt: start)
+        #expect(try Self.next("a.example.com", row, acme, now: start + 299_000) == nil)
+        #expect(try Self.next("a.example.com", row, acme, now: start + 300_000) == ask)
+        row.faults = 1
+        row.triedAt = start + 300_000
+        #expect(try Self.next("a.example.com", row, acme, now: start + 449_000) == nil)
+        #expect(try Self.next("a.example.com", row, acme, now: start + 450_000) == ask)
+        row.faults = 0
+        row.triedAt = start + 580_000
+        #expect(try Self.next("a.example.com", row, acme, now: start + 599_000) == nil)
     }
 
     @Test func `an authority that refuses the account is asked for no domain, and none before it wants to be`() throws {

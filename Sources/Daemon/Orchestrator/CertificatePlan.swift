@@ -32,8 +32,10 @@ public struct CertificatePlan: Hashable, Sendable {
     static let accountMilliseconds: Int64 = 5_000
     /// After so many failures in a row.
     static let pauses: [Int64] = [0, 60_000, 300_000, 1_800_000, 7_200_000, 43_200_000]
-    /// Between two tries to renew one that still holds, however short its life is.
+    /// Between two tries to renew one that still holds, unless it would end meanwhile.
     static let renewalMilliseconds: Int64 = 3_600_000
+    /// Between two such tries, however short its life is.
+    static let renewalMillisecondsMin: Int64 = 30_000
     /// Of one whose beginning nobody wrote down.
     private static let usualMilliseconds = 90 * dayMilliseconds
     private static let alertMilliseconds = 14 * dayMilliseconds
@@ -107,7 +109,10 @@ public struct CertificatePlan: Hashable, Sendable {
     private static func isDue(_ row: WebCertificateRow, now: Timestamp) -> Bool {
         guard let end = row.endsAt, mayTry(row, now: now) else { return false }
         guard row.source == .acme, row.triedAt.milliseconds > 0 else { return true }
-        return isEnding(row, end, now: now) && now - row.triedAt >= renewalMilliseconds
+        // Of what was left at the last try, not of its life: authorities date the beginning back.
+        let half: Int64 = (end - row.triedAt) / 2
+        let rest: Int64 = min(renewalMilliseconds, max(renewalMillisecondsMin, half))
+        return isEnding(row, end, now: now) && now - row.triedAt >= rest
     }
 
     private static func mayTry(_ row: WebCertificateRow, now: Timestamp) -> Bool {
