@@ -54,6 +54,22 @@ import Testing
         #expect(plan.next(rule, Resources(), replicas: 99, use: busy, isSettled: true, now: now) == 10)
     }
 
+    @Test(arguments: [1, 2, 99])
+    func `during a release it neither sleeps nor is brought into its limits`(replicas: Int) {
+        var sleepy = AutoscaleRequest(min: 0, max: 1, cpuPercent: 70)
+        sleepy.idleMilliseconds = 60_000
+        let use = [AutoscalePlan.Use(cpuPercent: 1, memoryBytes: 0)]
+        for given in [rule, sleepy] {
+            var plan = AutoscalePlan()
+            for second in stride(from: 0, through: 600, by: 10) {
+                let number: Int? = plan.next(
+                    given, Resources(), replicas: replicas, use: use, requestsPerSecond: 0, isSettled: true,
+                    isReleasing: true, now: Timestamp(milliseconds: Int64(second) * 1000))
+                #expect(number == nil, "after \(second) s")
+            }
+        }
+    }
+
     /// What a service of four with this use of one processor each wants, while not all of them answer.
     private func grown(_ use: [Double], mayGrow: Bool = true) -> Int? {
         var plan = AutoscalePlan(), last: Int?

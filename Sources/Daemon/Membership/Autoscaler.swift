@@ -37,6 +37,8 @@ struct Autoscaler: Service {
         var isCounted: Bool
         var isSettled: Bool
         var mayGrow: Bool
+        /// Also while the release is paused, or rests as a canary.
+        var isReleasing: Bool
         /// So many replicas the quota of its namespace has room for.
         var most: Int
     }
@@ -88,7 +90,8 @@ struct Autoscaler: Service {
             let wanted = memory.plans[key, default: AutoscalePlan()].next(
                 row.rule, service.spec.resources, replicas: service.replicas, use: use,
                 requestsPerSecond: subject.isCounted ? requests.map { $0[key] ?? 0 } : nil, queue: queue,
-                isSettled: subject.isSettled, mayGrow: subject.mayGrow, now: Clock.now())
+                isSettled: subject.isSettled, mayGrow: subject.mayGrow, isReleasing: subject.isReleasing,
+                now: Clock.now())
             let number = wanted.map { min($0, subject.most) }
             if let wanted, wanted > subject.most {
                 if memory.held.insert(key).inserted { tell(subject, wanted) }
@@ -124,12 +127,12 @@ struct Autoscaler: Service {
         }
     }
 
-    /// What the commands say, all at the same time: one that hangs holds up the others for its time alone. During a release nobody
-    /// is asked.
+    /// What the commands say, all at the same time: one that hangs holds up the others for its time alone. During a release only
+    /// those that may wake a service are asked.
     private func queues(_ subjects: [Subject]) async -> [Key: QueueAnswer.Reading] {
         await withTaskGroup(of: (Key, QueueAnswer.Reading).self) { group in
             let reader = QueueReader(backend: backend)
-            for subject in subjects where subject.isSettled || subject.mayGrow {
+            for subject in subjects where subject.isSettled || subject.mayGrow || subject.service.replicas == 0 {
                 let row = subject.row
                 guard let command = row.rule.command else { continue }
                 group.addTask {
@@ -233,7 +236,7 @@ struct Autoscaler: Service {
             let ready = tasks.filter(\.status.ready)
             let health = ready.count == tasks.count ? [:] : try view.health(app: row.app)
             let working = AutoscalePlan.working(tasks, health: health, now: now)
-            let isReleasing = picture.rollout?.state == .running && picture.guide?.rest == nil
+            let isReleasing: Bool = picture.rollout?.state == .running
             return Subject(
                 row: row, service: service, commandTask: picture.place(forCommandOf: row.rule, row.service),
                 working: Set(working.map(\.id)),
@@ -241,7 +244,7 @@ struct Autoscaler: Service {
                 isCounted: try row.rule.min > 0 || row.rule.isWokenByCommand(row.service)
                     || WebPlan.hasRoute(to: service, view),
                 isSettled: !isReleasing && ready.count == service.replicas && working.count == ready.count,
-                mayGrow: !isReleasing && !working.isEmpty,
+                mayGrow: !isReleasing && !working.isEmpty, isReleasing: isReleasing,
                 most: try quotas[row.app.namespace].map { quota in
                     quota.tasksMost(
                         of: row.service, app: row.app.name, upTo: row.rule.max, in: try view.use(of: row.app.namespace))

@@ -38,12 +38,19 @@ public struct AutoscalePlan: Sendable {
     ///   - isSettled: no release is on its way, and all replicas answer.
     ///   - mayGrow: no release is on its way, and some replicas work. More may come though others do not answer, as one that is
     ///     overloaded: those that `use` lacks count as if they used nothing, so that none comes for what has just begun.
+    ///   - isReleasing: a release is on its way, paused, or rests as a canary. The number stays, also outside the rule's
+    ///     limits: with fewer replicas a canary may have none.
     /// - Returns: the new number; nil: it stays. 0: it may sleep, unless somebody is still connected.
     public mutating func next(
         _ rule: AutoscaleRequest, _ resources: Resources, replicas: Int, use: [Use], requestsPerSecond: Double? = nil,
-        queue: Double? = nil, isSettled: Bool, mayGrow: Bool = false, now: Timestamp
+        queue: Double? = nil, isSettled: Bool, mayGrow: Bool = false, isReleasing: Bool = false, now: Timestamp
     ) -> Int? {
         if replicas == 0 { return rule.command != nil && (queue ?? 0) > 0 ? 1 : nil }
+        if isReleasing {
+            quietSince = nil
+            wishes = []
+            return nil
+        }
         // Whether it sleeps is another question than how many it takes to work.
         let least = max(rule.min, 1)
         let inside = min(max(replicas, least), rule.max)
