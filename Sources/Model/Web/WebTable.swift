@@ -54,6 +54,8 @@ public struct WebTarget: Hashable, Sendable {
     public var maySleep = false
     /// It has the network of its nodes, and the route for itself: there is no address of it while it sleeps.
     public var isOnNodes = false
+    /// A service of it keeps each client with one replica. The proxy has to see to that: the kernel knows only the proxy's address.
+    public var isBySource = false
     /// Lines `name:hash`; nil: nobody is asked who he is.
     public var users: SecretBytes?
 
