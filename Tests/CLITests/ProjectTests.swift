@@ -163,6 +163,19 @@ import Testing
         #expect(plan.findings.filter { $0.verdict == .changed }.map(\.key) == ["deploy.update_config.order"])
     }
 
+    @Test func `a key of the way back that is ignored is named itself`() throws {
+        let text = """
+            name: shop
+            services:
+              web:
+                image: nginx
+                deploy: {rollback_config: {max_failure_ratio: 0.1}}
+            """
+        let (plan, _) = try plan(text)
+        let keys: [String] = plan.findings.filter { $0.verdict == .ignored }.map(\.key)
+        #expect(keys == ["deploy.rollback_config.max_failure_ratio"])
+    }
+
     @Test func `to other nodes small files travel, and what is not a file becomes a volume`() throws {
         let text = """
             name: site

@@ -26,9 +26,9 @@ enum UpdateMapping {
             }
         }
         if isWayBack {
-            if given.failureAction != nil || given.failureRatioMax != nil {
-                remarks.append((.ignored, "failure_action", "an app that cannot go back stays as it is"))
-            }
+            let why: String = "an app that cannot go back stays as it is"
+            if given.failureAction != nil { remarks.append((.ignored, "failure_action", why)) }
+            if given.failureRatioMax != nil { remarks.append((.ignored, "max_failure_ratio", why)) }
             return (rules.isEmpty ? nil : rules, remarks)
         }
         if let text = given.failureAction {
