@@ -163,6 +163,25 @@ import Testing
         #expect(lines.contains { $0.contains("PostgreSQL may be open to everybody") }, "\(result)")
     }
 
+    @Test func `a database at an unusual port, a port of few nodes and a login are shown as such`() async throws {
+        var app = Sample.app(of: ServiceSpec(name: "db", image: "postgres:16"))
+        app.ports = [PortView(hostPort: 6000, containerPort: 6000, protocol: .tcp, mode: .host, service: "db")]
+        var spec = WebRouteSpec(app: app.name)
+        spec.users = "staff"
+        let route = WebRouteView(
+            address: try WebAddress("shop.example.com"), namespace: app.namespace, spec: spec,
+            url: "https://shop.example.com", state: .ready, reason: nil, certificateSource: nil, certificateEndsAt: nil,
+            createdAt: FakeTerminal.now, version: 1)
+        let daemon = FakeDaemon().on("GET /v1/apps", .ok(Sample.list(app)))
+            .on("GET /v1/routes", .ok(Sample.list(route)))
+        let result = await hivemind("network", "exposure", daemon: daemon)
+        #expect(result.out.contains("PostgreSQL is open to everybody"), "\(result)")
+        #expect(result.out.contains("a node with a replica"), "\(result)")
+        #expect(result.out.contains("the users of secret `staff`"), "\(result)")
+        let json = await hivemind("network", "exposure", "-o", "json", daemon: daemon)
+        #expect(json.out.contains("\"index\"") && json.out.contains("\"host\""), "\(json)")
+    }
+
     @Test func `a port that a policy keeps to some clients names it, and warns of nobody`() async throws {
         var app = Sample.app()
         app.ports = [PortView(hostPort: 5432, containerPort: 5432, protocol: .tcp, service: "db")]

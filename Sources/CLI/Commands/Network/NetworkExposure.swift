@@ -40,6 +40,8 @@ struct NetworkExposure: AsyncParsableCommand {
         var clients: [String]?
         /// What refuses others.
         var refusedBy: [String]?
+        /// With `host` it is open only on nodes with a replica.
+        var mode: PortMode?
     }
 
     /// A domain that leads to an app.
@@ -50,6 +52,8 @@ struct NetworkExposure: AsyncParsableCommand {
         var leadsTo: String
         /// Clients that are let in; nil: all.
         var clients: [String]?
+        /// The secret with those who may log in; nil: nobody has to.
+        var users: String?
     }
 
     /// A service with the network of its node: what it listens at is open there, and no policy guards it.
@@ -64,6 +68,7 @@ struct NetworkExposure: AsyncParsableCommand {
         var items: [Entry]
         var domains: [Domain]
         var hostServices: [HostService]
+        var index: UInt64
     }
 
     /// Programs that trust whoever reaches them, or hold what others want, by their usual ports.
@@ -73,7 +78,7 @@ struct NetworkExposure: AsyncParsableCommand {
         11211: "memcached", 27017: "MongoDB",
     ]
 
-    /// The same by the names of their images, for those that publish nothing.
+    /// The same by the names of their images, whatever ports they listen at.
     private static let guardedImages: [String: String] = [
         "mssql": "SQL Server", "etcd": "etcd", "mysql": "MySQL", "mariadb": "MariaDB", "postgres": "PostgreSQL",
         "postgresql": "PostgreSQL", "rabbitmq": "RabbitMQ", "couchdb": "CouchDB", "redis": "Redis", "valkey": "Valkey",
@@ -100,7 +105,7 @@ struct NetworkExposure: AsyncParsableCommand {
             ]
         }
         for domain in domains {
-            let clients: String = domain.clients?.joined(separator: ", ") ?? "everybody who reaches a node"
+            let clients: String = Self.reach(ofDomain: domain)
             rows.append([
                 Cell("web"), Cell(domain.url), Cell(domain.app), Cell(domain.leadsTo), Cell(clients), Cell(""),
             ])
@@ -111,7 +116,7 @@ struct NetworkExposure: AsyncParsableCommand {
                 Cell("everybody who reaches its node"), Cell(service.warning, service.warning == nil ? .plain : .bad),
             ])
         }
-        let report = Report(items: entries, domains: domains, hostServices: hostServices)
+        let report = Report(items: entries, domains: domains, hostServices: hostServices, index: apps.value.index)
         let shown = rows
         try output.show(json: Array(try JSON.encode(report)), names: entries.map { "\($0.hostPort)" }) {
             shown.isEmpty
@@ -139,7 +144,7 @@ struct NetworkExposure: AsyncParsableCommand {
                 domains.append(
                     Domain(
                         namespace: route.namespace, app: name, url: route.url, leadsTo: RouteText.goal(route),
-                        clients: route.spec.allow?.map(\.description)))
+                        clients: route.spec.allow?.map(\.description), users: route.spec.users))
             }
         }
         return domains
@@ -149,9 +154,7 @@ struct NetworkExposure: AsyncParsableCommand {
         guard app.status != .stopped else { return [] }
         var found: [HostService] = []
         for service in app.services where service.spec.options?.network == .host {
-            // registry:5000/team/postgres:16@sha256:… is postgres.
-            let last: Substring = service.spec.image.prefix { $0 != "@" }.split(separator: "/").last ?? ""
-            let program: String? = guardedImages[String(last.prefix { $0 != ":" })]
+            let program: String? = Self.guardedProgram(inImage: service.spec.image)
             let warning: String? = program.map {
                 "\($0) may be open to everybody: deploy it without --network host, or let it listen at 127.0.0.1"
             }
@@ -159,6 +162,12 @@ struct NetworkExposure: AsyncParsableCommand {
                 HostService(namespace: app.namespace, app: app.name, service: service.name, warning: warning))
         }
         return found
+    }
+
+    private static func guardedProgram(inImage image: String) -> String? {
+        // registry:5000/team/postgres:16@sha256:… is postgres.
+        let last: Substring = image.prefix { $0 != "@" }.split(separator: "/").last ?? ""
+        return guardedImages[String(last.prefix { $0 != ":" })]
     }
 
     /// Services whose published ports are not for everybody.
@@ -189,24 +198,35 @@ struct NetworkExposure: AsyncParsableCommand {
 
     private static func reach(of entry: Entry) -> String {
         if entry.reach == .nodes { return "the nodes alone" }
-        guard let clients = entry.clients else { return "everybody who reaches a node" }
+        let place: String = entry.mode == PortMode.host ? "a node with a replica" : "a node"
+        guard let clients = entry.clients else { return "everybody who reaches \(place)" }
         let who = clients.isEmpty ? "the nodes alone" : clients.joined(separator: ", ")
-        return "\(who), by \((entry.refusedBy ?? []).joined(separator: ", "))"
+        let limit: String = entry.mode == PortMode.host ? ", at \(place)" : ""
+        return "\(who), by \((entry.refusedBy ?? []).joined(separator: ", "))\(limit)"
+    }
+
+    private static func reach(ofDomain domain: Domain) -> String {
+        let clients: String? = domain.clients?.joined(separator: ", ")
+        guard let users = domain.users else { return clients ?? "everybody who reaches a node" }
+        guard let clients else { return "the users of secret `\(users)`" }
+        return "the users of secret `\(users)`, from \(clients)"
     }
 
     static func entries(of app: AppView) -> [Entry] {
         guard app.status != .stopped else { return [] }
-        return app.ports.compactMap { port in
+        return app.ports.compactMap { (port: PortView) -> Entry? in
             guard let hostPort = port.hostPort else { return nil }
             let isLocal = port.hostAddress?.isLoopback ?? false
-            let program = isLocal ? nil : guarded[port.containerPort]
+            let image: String = app.services.first(where: { $0.name == port.service })?.spec.image ?? ""
+            let known: String? = guarded[port.containerPort] ?? Self.guardedProgram(inImage: image)
+            let program: String? = isLocal ? nil : known
             return Entry(
                 namespace: app.namespace, app: app.name, service: port.service, hostPort: hostPort,
                 containerPort: port.containerPort, protocol: port.protocol, address: port.hostAddress,
                 reach: isLocal ? .nodes : .everybody,
                 warning: program.map {
                     "\($0) is open to everybody: publish 127.0.0.1:\(hostPort):\(port.containerPort)"
-                })
+                }, mode: port.mode)
         }
     }
 }

@@ -13,16 +13,17 @@ const SHOWN = 200, WARNED = 20;
 const byPort = { 1433: 'SQL Server', 2375: 'Docker', 2379: 'etcd', 3306: 'MySQL', 5432: 'PostgreSQL', 5672: 'RabbitMQ', 5984: 'CouchDB', 6379: 'Redis', 8086: 'InfluxDB', 9042: 'Cassandra', 9092: 'Kafka', 9200: 'Elasticsearch', 11211: 'memcached', 27017: 'MongoDB' };
 const byImage = { __proto__: null, mssql: 'SQL Server', etcd: 'etcd', mysql: 'MySQL', mariadb: 'MariaDB', postgres: 'PostgreSQL', postgresql: 'PostgreSQL', rabbitmq: 'RabbitMQ', couchdb: 'CouchDB', redis: 'Redis', valkey: 'Valkey', influxdb: 'InfluxDB', cassandra: 'Cassandra', kafka: 'Kafka', elasticsearch: 'Elasticsearch', opensearch: 'OpenSearch', memcached: 'memcached', mongo: 'MongoDB', mongodb: 'MongoDB' };
 
+const programOf = service => service && byImage[service.spec.image.split('@')[0].split('/').at(-1).split(':')[0]];
 const isLocal = port => /^(127\.|::1$)/.test(port.host_address ?? '');
 const isEverybody = clients => !clients || clients.some(client => client.startsWith('0.0.0.0/0') || client.startsWith('::/0'));
 
 function portWarning({ app, port, clients }) {
-  const program = byPort[port.container_port];
+  const program = byPort[port.container_port] ?? programOf(app.services.find(service => service.name === port.service));
   return program && port.host_port && app.status !== 'stopped' && !isLocal(port) && isEverybody(clients) && `${program} is open to everybody: publish \`127.0.0.1:${port.host_port}:${port.container_port}\`.`;
 }
 
 function hostWarning({ service }) {
-  const program = byImage[service.spec.image.split('@')[0].split('/').at(-1).split(':')[0]];
+  const program = programOf(service);
   return program && `${program} may be open to everybody: deploy it without \`--network host\`, or let it listen at 127.0.0.1.`;
 }
 
