@@ -78,6 +78,24 @@ struct RolloutOutcome: Sendable {
         return true
     }
 
+    /// Of a canary that begins: answers are counted where a domain leads to an app, and nowhere else.
+    func tellUnjudgedCanary(_ view: AppView) async {
+        guard !output.format.isForPrograms else { return }
+        do {
+            let routes: Answer<ItemList<WebRouteView>> = try await client.get("/v1/routes")
+            for route in routes.value.items where route.namespace == view.namespace && route.spec.redirect == nil {
+                if route.spec.goals.contains(where: { $0.app == view.name }) { return }
+            }
+            output.note(
+                "note: no domain leads to `\(app)`: its canary is judged by whether it runs and is healthy, "
+                    + "not by errors and latency")
+        } catch {
+            // The change itself succeeded: this is only a note.
+            let text: String = (error as? CLIError)?.message ?? "\(error)"
+            output.note("whether the canary's answers are judged cannot be told: \(text)")
+        }
+    }
+
     /// What replicas that were scaled away leave behind.
     private func showKept(_ view: AppView) async {
         let services = CurrentApp.specs(of: view)

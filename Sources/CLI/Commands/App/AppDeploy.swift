@@ -108,6 +108,7 @@ struct AppDeploy: AsyncParsableCommand {
             throw await ImageProblem.deployError(error, app: name, client: client)
         }
         let outcome = RolloutOutcome(client: client, output: output, app: name, verb: "deploy")
+        if canary != nil, domain.isEmpty { await outcome.tellUnjudgedCanary(answer.value) }
         try await outcome.finish(answer, wait: wait, started: started)
         try await routes.ensure(client, output)
     }

@@ -71,6 +71,7 @@ struct AppUpdate: AsyncParsableCommand {
         }
         let answer = try await write(change, canary, to: name, client, terminal, timeout: try wait.deadline())
         let outcome = RolloutOutcome(client: client, output: output, app: name, verb: "update")
+        if canary != nil { await outcome.tellUnjudgedCanary(answer.value) }
         try await outcome.finish(answer, wait: wait, started: started)
     }
 
