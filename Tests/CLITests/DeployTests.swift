@@ -100,6 +100,38 @@ struct DeployTests {
             ])
     }
 
+    private static func route(_ domain: String, app: String, in namespace: String) throws -> WebRouteView {
+        WebRouteView(
+            address: try WebAddress(domain), namespace: namespace, spec: WebRouteSpec(app: app),
+            url: "https://\(domain)", state: .ready, reason: nil, certificateSource: nil, certificateEndsAt: nil,
+            createdAt: FakeTerminal.now, version: 1)
+    }
+
+    @Test(arguments: ["default", "b"])
+    func `a canary without a domain is said not to be judged by its answers`(namespace: String) async throws {
+        let route: WebRouteView = try Self.route("a.example.com", app: "web", in: namespace)
+        let daemon = Self.daemon(Sample.rollout(.succeeded, updated: 3)).on("GET /v1/routes", .ok(Sample.list(route)))
+        let result = await hivemind("app", "deploy", "web", "--image", "nginx", "--canary", "1", daemon: daemon)
+        let isSaid: Bool = result.err.contains("not by errors and latency")
+        #expect(result.status == 0, "\(result.err)")
+        #expect(isSaid == (namespace == "b"), "\(result.err)")
+    }
+
+    @Test(arguments: ["a.example.com", "a.example.com/api", "*.example.com"])
+    func `a domain of another namespace stops a deploy before it begins`(taken: String) async throws {
+        let route: WebRouteView = try Self.route(taken, app: "web", in: "b")
+        let identity = IdentityView(
+            kind: "socket", name: "root", token: nil, role: "admin", namespace: nil, expiresAt: nil, node: "alpha")
+        let daemon = FakeDaemon().on("GET /v1/routes", .ok(Sample.list(route))).on("GET /v1/whoami", .ok(identity))
+        let plain = await hivemind(
+            "app", "deploy", "web", "--image", "nginx", "--domain", "a.example.com", daemon: daemon)
+        let named = await hivemind(
+            "app", "deploy", "web", "--image", "nginx", "--domain", "a.example.com", "--namespace", "c", daemon: daemon)
+        #expect(plain.status == 7 && plain.err.contains("belongs to namespace `b`"), "\(plain.err)")
+        #expect(named.status == 7 && named.err.contains("belongs to namespace `b`"), "\(named.err)")
+        #expect(try daemon.written.isEmpty)
+    }
+
     @Test func `blue-green and the command before a release go to the daemon, and what is kept is said`() async throws {
         var rollout = Sample.rollout(.succeeded, updated: 3)
         rollout.keptUntil = FakeTerminal.now + 300_000

@@ -37,11 +37,44 @@ struct DeployedRoutes {
     }
 
     /// Before anything is deployed.
-    /// - Throws: `CLIError` of conflict for a domain that leads to another app.
+    /// - Throws: `CLIError` of conflict for a domain that leads to another app, or belongs to another namespace.
     func check(_ client: Client) async throws {
-        for (route, known) in try await pairs(client) {
-            if let known, known.spec.app != app { throw Self.conflict(route.address, known.spec.app) }
+        guard !routes.isEmpty else { return }
+        // Of all namespaces; a token that is bound to one is shown only that.
+        let everywhere: Client = Client(transport: client.transport, namespace: nil).silent
+        let there: Answer<ItemList<WebRouteView>> = try await everywhere.get("/v1/routes")
+        var namespace: String? = client.namespace
+        for route in routes {
+            let near: [WebRouteView] = Self.claims(on: route.address, among: there.value.items)
+            if near.isEmpty { continue }
+            if namespace == nil { namespace = try await Self.usualNamespace(client) }
+            if let other = near.first(where: { $0.namespace != namespace }) {
+                let more: String = other.domain == route.address.domain ? "" : ", which has `\(other.domain)`"
+                throw CLIError(
+                    .conflict,
+                    "domain `\(route.address.domain)` belongs to namespace `\(other.namespace)`\(more): nothing was changed",
+                    hint: "take its routes away there first: hivemind route ls --namespace \(other.namespace)")
+            }
+            if let known = near.first(where: { $0.address == route.address }), known.spec.app != app {
+                throw Self.conflict(route.address, known.spec.app)
+            }
         }
+    }
+
+    /// Routes that say whose a domain is, as the daemon has it: its own, else those that it shares a wildcard with.
+    private static func claims(on address: WebAddress, among known: [WebRouteView]) -> [WebRouteView] {
+        let same: [WebRouteView] = known.filter { $0.domain == address.domain }
+        if !same.isEmpty { return same }
+        let wildcard: String = address.wildcard
+        return known.filter { (other: WebRouteView) -> Bool in
+            address.isWildcard ? other.address.wildcard == wildcard : other.domain == wildcard
+        }
+    }
+
+    /// Where the daemon puts what names no namespace: a token may be bound to one.
+    private static func usualNamespace(_ client: Client) async throws -> String {
+        let identity: Answer<IdentityView> = try await client.get("/v1/whoami")
+        return identity.value.namespace ?? ObjectKey.defaultNamespace
     }
 
     /// Asks the daemon about routes that name no port, and whose services publish none: it knows what images say.
