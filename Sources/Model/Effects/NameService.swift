@@ -29,6 +29,8 @@ public struct NameTable: Hashable, Codable, Sendable {
     public var twins: IPv6Twins?
     /// Names that lead out of the cluster, sorted by namespace and name.
     public var externals: [ExternalName] = []
+    /// Addresses of which no other name server knows anything.
+    public var ranges: AddressRanges?
 
     public init(index: UInt64, services: [NamedService], clients: [NameClient]) {
         self.index = index
@@ -52,6 +54,8 @@ public struct NamedService: Hashable, Codable, Sendable {
     public var aliases: [String]
     /// Where its containers listen, as far as its spec says; sorted.
     public var ports: [HostPort]
+    /// By their numbers, also while they are not ready: those of a database get ready by finding one another.
+    public var replicas: [Int: IPv4Address] = [:]
 
     public init(
         app: ObjectKey, service: String, isAppDefault: Bool, vip: IPv4Address?, endpoints: [IPv4Address],

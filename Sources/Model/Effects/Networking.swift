@@ -277,7 +277,8 @@ public struct BalancingTable: Hashable, Codable, Sendable {
 /// A VIP reaches its endpoints on every port and protocol; a published port reaches one port of them.
 public struct BalancedService: Hashable, Codable, Sendable {
     public var vip: IPv4Address
-    /// In service, sorted. Empty: connections are refused at once, not left to time out.
+    /// In service, sorted; beside a canary in the order of their turns, of which one may have several.
+    /// Empty: connections are refused at once, not left to time out.
     public var endpoints: [IPv4Address]
     public var ports: [PublishedPort]
     /// Nil for one after the other.
