@@ -22,11 +22,16 @@ extension Table {
     /// Parameters are those of `find`.
     func findFurther(_ name: [UInt8], client: UInt32?, key: inout [UInt8]) -> Further {
         if name == Self.nameServer.wire { return .nameServer }
-        return findPorts(name, client: client, key: &key) ?? findReplica(name, key: &key) ?? .noSuchName
+        return findBelowService(name, client: client, key: &key) ?? .noSuchName
     }
 
-    /// The same for a bare name, which can mean nothing else. Nil when no service of ours is behind it.
-    func findPorts(_ name: [UInt8], client: UInt32?, key: inout [UInt8]) -> Further? {
+    /// The same for a bare name. Nil when nothing of ours is behind it.
+    func findBelowService(_ name: [UInt8], client: UInt32?, key: inout [UInt8]) -> Further? {
+        if let ports = findPorts(name, client: client, key: &key) { return ports }
+        return findReplica(name, client: client, key: &key)
+    }
+
+    private func findPorts(_ name: [UInt8], client: UInt32?, key: inout [UInt8]) -> Further? {
         guard let question = PortQuestion(name) else { return nil }
         func further(_ ports: [HostPort], _ records: Further) -> Further {
             ports.isEmpty ? .noSuchName : question.port == nil ? .noData : records
@@ -41,9 +46,18 @@ extension Table {
         }
     }
 
-    private func findReplica(_ name: [UInt8], key: inout [UInt8]) -> Further? {
-        guard let first = DNSName.split(name[...]), let address = Self.replicaAddress(first.label) else { return nil }
-        guard case .service(let addresses, _) = find(Array(first.rest), client: nil, key: &key) else { return nil }
+    /// `2.web` or `10-210-0-5.web`. Nil for one that is not there: `360.shop` may be somebody's domain.
+    private func findReplica(_ name: [UInt8], client: UInt32?, key: inout [UInt8]) -> Further? {
+        guard let first = DNSName.split(name[...]) else { return nil }
+        // Most names end here.
+        guard let digit = first.label.first, digit &- UInt8(ascii: "0") < 10 else { return nil }
+        guard case .service(let addresses, _) = find(Array(first.rest), client: client, key: &key) else { return nil }
+        let text = String(decoding: first.label, as: UTF8.self)
+        if let number = Int(text), String(number) == text {
+            guard let replica = addresses.service.replicas[number] else { return nil }
+            return .replica(replica.value)
+        }
+        guard let address = Self.replicaAddress(first.label) else { return nil }
         return addresses.endpoints.contains(address) ? .replica(address) : nil
     }
 
@@ -64,8 +78,6 @@ extension Table {
     }
 
     private static func replicaAddress(_ label: ArraySlice<UInt8>) -> UInt32? {
-        // Most names that do not exist end here.
-        guard let first = label.first, first &- UInt8(ascii: "0") < 10 else { return nil }
         let text = String(decoding: label.map { $0 == dash ? dot : $0 }, as: UTF8.self)
         return IPv4Address(text)?.value
     }

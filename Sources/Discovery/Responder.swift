@@ -80,20 +80,22 @@ final class Responder: Sendable {
             return isOurs ? .answer(Self.refusal(query, packet, DNSRcode.serverFailure, allocator)) : .forward(query)
         }
         var answer = Answer(query, packet, allocator, limit: Self.limit(query, overTCP: overTCP))
-        if query.type == DNSType.ptr {
-            switch table.findAddress(of: scratch.name) {
-            case .foreign: break
-            case .noSuchName:
-                answer.finishEmpty(DNSRcode.noSuchName, serial: table.serial)
-                return .answer(answer.buffer)
-            case .name(let name):
+        switch table.findAddress(of: scratch.name) {
+        case .foreign: break
+        case .noSuchName:
+            answer.finishEmpty(DNSRcode.noSuchName, serial: table.serial)
+            return .answer(answer.buffer)
+        case .name(let name):
+            if query.type == DNSType.ptr || query.type == DNSType.any {
                 answer.finishName(name)
-                return .answer(answer.buffer)
+            } else {
+                answer.finishEmpty(DNSRcode.noError, serial: table.serial)
             }
+            return .answer(answer.buffer)
         }
         switch table.find(scratch.name, client: client, key: &scratch.key) {
         case .foreign:
-            guard let further = table.findPorts(scratch.name, client: client, key: &scratch.key) else {
+            guard let further = table.findBelowService(scratch.name, client: client, key: &scratch.key) else {
                 return .forward(query)
             }
             answer.finishFurther(further, table)

@@ -12,14 +12,23 @@ extension Table {
         case foreign
     }
 
+    private static let arpa: [UInt8] = [4] + Array("arpa".utf8)
+
     /// - Parameter name: as for `find`.
     /// - Complexity: O(services + endpoints): asked too rarely for a map that each publication would make anew.
     func findAddress(of name: [UInt8]) -> ReverseAnswer {
+        // Every question comes by here, and taking a name apart allocates.
+        guard name.last == UInt8(ascii: "a"), name.suffix(Self.arpa.count).elementsEqual(Self.arpa) else {
+            return .foreign
+        }
         switch ReverseQuestion(name) {
         case nil: return .foreign
         // Some programs want to know first whom they ask.
         case .ipv4(AddressRanges.nameServer): return .name(Self.nameServer.wire)
-        case .ipv4(let address): return self.name(of: address).map(ReverseAnswer.name) ?? .foreign
+        case .ipv4(let address):
+            if let found = self.name(of: address) { return .name(found) }
+            guard let ranges else { return .foreign }
+            return ranges.containers.contains(address) || ranges.virtual.contains(address) ? .noSuchName : .foreign
         case .ipv6(let address):
             // All of these are the cluster's.
             guard let origin = twins?.origin(of: address) else { return .foreign }
@@ -29,9 +38,13 @@ extension Table {
 
     private func name(of address: IPv4Address) -> [UInt8]? {
         for service in services {
-            let isOwn = service.vip == address
-            guard isOwn || service.endpoints.contains(address) else { continue }
-            return Self.fullName(of: service, prefix: isOwn ? [] : ["tasks"])
+            if service.vip == address { return Self.fullName(of: service) }
+            if let replica = service.replicas.first(where: { $0.value == address }) {
+                return Self.fullName(of: service, prefix: [String(replica.key)])
+            }
+            guard service.endpoints.contains(address) else { continue }
+            guard let whole = Self.fullName(of: service) else { return nil }
+            return Self.replicaName(address.value, of: whole)
         }
         return app(at: address).map { $0 + Self.zone.wire }
     }

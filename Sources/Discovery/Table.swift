@@ -14,6 +14,7 @@ struct Table: Sendable {
     /// The SOA's serial.
     let serial: UInt32
     let twins: IPv6Twins?
+    let ranges: AddressRanges?
     /// As they were handed over, for names of addresses.
     let services: [NamedService]
     private let nodes: [[UInt8]: Node]
@@ -53,6 +54,7 @@ struct Table: Sendable {
     init(_ table: NameTable) {
         serial = UInt32(truncatingIfNeeded: table.index)
         twins = table.twins
+        ranges = table.ranges
         services = table.services
         var nodes: [[UInt8]: Node] = [:]
         var aliases: [[UInt8]: ServiceAddresses] = [:]

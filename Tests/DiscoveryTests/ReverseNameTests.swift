@@ -14,7 +14,7 @@ import Testing
 
     @Test(arguments: [
         ("1.0.211.10", "web.default.hive.internal."), ("2.0.211.10", "db.shop.default.hive.internal."),
-        ("10.0.210.10", "tasks.web.default.hive.internal."), ("41.0.210.10", "tasks.ring.shop.default.hive.internal."),
+        ("10.0.210.10", "10-210-0-10.web.default.hive.internal."), ("41.0.210.10", "10-210-0-41.ring.shop.default.hive.internal."),
         // Nothing of it answers yet.
         ("1.9.210.10", "web.prod.hive.internal."),
     ])
@@ -28,6 +28,44 @@ import Testing
             #expect(try names("\(question).in-addr.arpa") == nil, "\(question)")
         }
         #expect(try names("web.default.hive.internal") == [])
+    }
+
+    @Test func `an unused address of the cluster has no name, whatever is asked`() throws {
+        var table = sampleTable()
+        table.ranges = AddressRanges.standard
+        for type in [DNSType.ptr, DNSType.any, DNSType.a] {
+            for unused in ["99.0.210.10", "99.0.211.10"] {
+                let answer = try Asker(table).ask("\(unused).in-addr.arpa", type)
+                #expect(answer?.rcode == DNSRcode.noSuchName, "\(unused)")
+            }
+        }
+        #expect(try names("1.0.212.10.in-addr.arpa", table) == nil)
+    }
+
+    @Test func `the name of an address has one record and no other`() throws {
+        let all = try #require(try Asker().ask("1.0.211.10.in-addr.arpa", DNSType.any))
+        #expect(all.answers.count == 1)
+        let other = try #require(try Asker().ask("1.0.211.10.in-addr.arpa", DNSType.a))
+        #expect(other.rcode == DNSRcode.noError)
+        #expect(other.answers.isEmpty)
+        #expect(other.hasSOA)
+    }
+
+    @Test func `a replica is found by its number, and its address has that name`() throws {
+        var table = sampleTable()
+        table.services[0].replicas = [2: address("10.210.0.11")]
+        let asker = Asker(table)
+        for name in ["2.web.default.hive.internal", "2.web.web.default.hive.internal", "2.web", "2.web.default"] {
+            let answer = try asker.ask(name, from: "10.210.0.10")
+            #expect(answer?.addresses == ["10.210.0.11"], "\(name)")
+        }
+        for name in ["3.web.default.hive.internal", "02.web.default.hive.internal"] {
+            let answer = try asker.ask(name)
+            #expect(answer?.rcode == DNSRcode.noSuchName, "\(name)")
+        }
+        let foreign = try asker.bytes(question("360.web"), from: "10.210.0.10")
+        #expect(foreign == nil)
+        #expect(try names("11.0.210.10.in-addr.arpa", table) == ["2.web.default.hive.internal."])
     }
 
     @Test func `a twin has the name of its origin, and no other server is asked for one`() throws {

@@ -12,6 +12,7 @@ struct TableParts: Sendable {
     private var silent: [NodeID: NodeRow.Liveness] = [:]
     private var rules = Reachability.Rules()
     private var externals: [ExternalName] = []
+    private var ranges: AddressRanges?
 
     /// - Parameter node: the one the tables are for.
     init(node: NodeID) { self.node = node }
@@ -21,6 +22,7 @@ struct TableParts: Sendable {
         silent = try Self.silent(state)
         rules = try Reachability.Rules(state)
         externals = try Tables.externals(state)
+        ranges = try state.meta().ranges
         parts = [:]
         for app in try state.apps() { parts[app.key] = try part(state, app.key) }
     }
@@ -45,6 +47,12 @@ struct TableParts: Sendable {
             isChanged = rules != self.rules || externals != self.externals
             (self.rules, self.externals) = (rules, externals)
         }
+        // They change only while there are no apps.
+        if parts.isEmpty {
+            let current: AddressRanges = try state.meta().ranges
+            if current != ranges { isChanged = true }
+            ranges = current
+        }
         for key in touched {
             let new = try part(state, key), old = parts[key]
             if new?.names == old?.names, new?.balancing == old?.balancing, new?.members == old?.members { continue }
@@ -61,6 +69,7 @@ struct TableParts: Sendable {
             index: index, services: sorted.flatMap(\.names.services),
             clients: sorted.flatMap(\.names.clients).sorted { $0.address < $1.address })
         names.externals = externals
+        names.ranges = ranges
         let balancing = BalancingTable(
             index: index, services: sorted.flatMap(\.balancing.services).sorted { $0.vip < $1.vip },
             pinned: sorted.flatMap(\.balancing.pinned).sorted { ($0.port, $0.endpoint) < ($1.port, $1.endpoint) },

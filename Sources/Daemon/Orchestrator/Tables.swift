@@ -22,6 +22,7 @@ public enum Tables {
                 uniquingKeysWith: { first, _ in first }))
         tables.balancing.guards = Reachability.guards(members(services, tasks), try Reachability.Rules(state))
         tables.names.externals = try externals(state)
+        tables.names.ranges = try state.meta().ranges
         tables.names.clients = NameForwarding.permitted(tables.names.clients, tables.balancing)
         return tables
     }
@@ -68,6 +69,7 @@ public enum Tables {
             var app: ObjectKey
             var service: String
         }
+        let tasksOf: [ServiceKey: [TaskRow]] = Dictionary(grouping: tasks) { ServiceKey(app: $0.app, service: $0.service) }
         var endpoints: [ServiceKey: [IPv4Address]] = [:]
         var doubtful: [ServiceKey: [IPv4Address]] = [:]
         for task in tasks where isEndpoint(task) || ailing.contains(task.id) {
@@ -94,10 +96,12 @@ public enum Tables {
             let ready = (endpoints[key] ?? []).sorted()
             let siblings = perApp[service.app] ?? []
             let isDefault = service.name == service.app.name || (siblings.count == 1 && !service.removed)
-            let name = NamedService(
+            let own: [TaskRow] = tasksOf[key] ?? []
+            var name = NamedService(
                 app: service.app, service: service.name, isAppDefault: isDefault,
                 vip: service.spec.endpointMode == .vip ? service.vip : nil, endpoints: ready,
                 aliases: service.removed ? [] : service.spec.aliases ?? [], ports: listening(service.spec))
+            name.replicas = replicas(own, silent: silent)
             named.append(name)
             for former in aliases[service.app] ?? [] {
                 named += formerly(former, name, siblings: Set(siblings.map(\.name)))
@@ -127,6 +131,20 @@ public enum Tables {
                 index: index, services: balanced.sorted { $0.vip < $1.vip },
                 pinned: pinned.sorted { ($0.port, $0.endpoint) < ($1.port, $1.endpoint) })
         )
+    }
+
+    /// Who has each number among the tasks of one service. Of two, as during an update, the one that serves, then the newer.
+    private static func replicas(_ tasks: [TaskRow], silent: [NodeID: NodeRow.Liveness]) -> [Int: IPv4Address] {
+        var holders: [Int: TaskRow] = [:]
+        for task in tasks where task.goal == .run && !task.status.state.isTerminal && task.spec.isInCluster {
+            guard let number = task.replica, !task.isQuiet, silent[task.node] != NodeRow.Liveness.down else { continue }
+            if let other = holders[number] {
+                let isBetter: Bool = isEndpoint(task) == isEndpoint(other) ? task.sequence > other.sequence : isEndpoint(task)
+                if !isBetter { continue }
+            }
+            holders[number] = task
+        }
+        return holders.mapValues { (task: TaskRow) -> IPv4Address in task.address }
     }
 
     /// What is published of a service, and where its health is asked for. What its image declares the state does not tell.
