@@ -103,7 +103,8 @@ class OpenPage:
         cookie, proof = fields["set-cookie"].partition(";")[0], fields["location"].partition("#login=")[2]
         self.login = f"Cookie: {cookie}\r\nX-Hivemind-Page: {proof}\r\n"
         await self.get("/v1/whoami")
-        lists = [await self.get(f"/v1/{kind}") for kind in ["apps", "tasks", "nodes", "volumes", "jobs", "crons"]]
+        kinds = ["apps", "tasks", "nodes", "volumes", "jobs?installations=true", "crons"]
+        lists = [await self.get(f"/v1/{kind}") for kind in kinds]
         position = min(int(fields["hivemind-index"]) for fields in lists)
         self.stream = await self.connect()
         await self.send(self.stream, f"/v1/events?after={position}&overview=true")

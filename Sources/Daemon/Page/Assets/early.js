@@ -2,7 +2,7 @@
 // The first questions to the node, sent while the other modules are still on their way. It comes before them and needs none.
 
 /** Where the lists are that every view draws from. */
-export const lists = { app: '/v1/apps', task: '/v1/tasks', node: '/v1/nodes', volume: '/v1/volumes', job: '/v1/jobs', cron: '/v1/crons' };
+export const lists = { app: '/v1/apps', task: '/v1/tasks', node: '/v1/nodes', volume: '/v1/volumes', job: '/v1/jobs?installations=true', cron: '/v1/crons' };
 
 /**
  * Half of a login, sent with every question. The other half is a cookie, which a browser sends to all ports of a machine, and so to

@@ -13,6 +13,8 @@ export const jobLink = (job, ...rest) => `#/jobs/${[job.namespace, job.id, ...re
 export const cronLink = cron => `#/schedules/${encodeURIComponent(cron.namespace)}/${encodeURIComponent(cron.name)}`;
 const idOf = job => `${job.namespace}/${job.id}`;
 const isOver = job => !['queued', 'running'].includes(job.state);
+/** It is there as long as its model is. */
+const isInstallation = job => job.id.endsWith('.install');
 
 const post = (kind, object, verb, done) => attempt(`${verb}/${object.namespace}/${object.id ?? object.name}`, async () => {
   const answer = await ask('POST', at(kind, object.id ?? object.name, verb), { query: { namespace: object.namespace }, headers: once() });
@@ -20,8 +22,13 @@ const post = (kind, object, verb, done) => attempt(`${verb}/${object.namespace}/
   return answer;
 }, done);
 
-export const cancel = job => askFirst({ title: `Cancel ${job.id}?`, action: 'Cancel the job', kind: 'danger', text: 'What runs of it ends now. It can be tried again from the beginning.',
-  run: async () => { keep('job', await ask('POST', at('jobs', job.id, 'cancel'), { query: { namespace: job.namespace } })); tell(`\`${job.id}\` is cancelled.`); } });
+export const cancel = job => askFirst({ title: `Cancel ${job.id}?`, action: 'Cancel the job', kind: 'danger',
+  text: isInstallation(job) ? 'The model is removed, with what was fetched of it.' : 'What runs of it ends now. It can be tried again from the beginning.',
+  run: async () => {
+    const ended = await ask('POST', at('jobs', job.id, 'cancel'), { query: { namespace: job.namespace } });
+    if (isInstallation(job)) { forget('job', idOf(job)); location.hash = '#/jobs'; } else keep('job', ended);
+    tell(`\`${job.id}\` is cancelled.`);
+  } });
 const retry = async job => {
   const next = await post('jobs', job, 'retry');
   if (next) { location.hash = jobLink(next); tell(`\`${next.id}\` does it again.`); }
@@ -105,7 +112,7 @@ export function jobView(namespace, id) {
   return {
     title: job.id, label: `Job ${job.id}`, isFull: Boolean(job.started_at), head: state(jobState(job)),
     tools: may('operator') && (isOver(job) ? [button('Run again', { icon: 'restart', busy: `retry/${idOf(job)}`, 'data-test': 'retry', onclick: () => retry(job) }),
-      button('Delete', { icon: 'delete', bare: true, kind: 'quiet', onclick: () => askFirst({ title: `Delete ${job.id}?`, action: 'Delete', kind: 'danger', text: 'Its output goes, too.', run: async () => {
+      !isInstallation(job) && button('Delete', { icon: 'delete', bare: true, kind: 'quiet', onclick: () => askFirst({ title: `Delete ${job.id}?`, action: 'Delete', kind: 'danger', text: 'Its output goes, too.', run: async () => {
         await ask('DELETE', at('jobs', job.id), { query: { namespace } });
         forget('job', idOf(job));
         location.hash = '#/jobs';
@@ -115,7 +122,7 @@ export function jobView(namespace, id) {
     job.reason && why(job.reason, job.state === 'failed' ? 'bad' : 'idle'),
     facts([['Copies', `${copies(job)} done`, job.copies.running > 0 && `, ${job.copies.running} running`, job.copies.failed > 0 && `, ${plural(job.copies.failed, 'try', 'tries')} failed`],
       ['Took', took(job)], ['Made', when(job.created_at)], job.cron && ['Schedule', h('a', { href: cronLink({ namespace, name: job.cron }) }, job.cron)],
-      job.exit_code !== null && ['Exit code', job.exit_code], ['Image', h('code', shortImage(job.spec.service.image))], job.spec.service.command && ['Command', h('code', join(job.spec.service.command))]])),
+      job.exit_code !== null && ['Exit code', job.exit_code], isInstallation(job) ? ['Model', h('a', { href: '#/models' }, job.name)] : ['Image', h('code', shortImage(job.spec.service.image))], job.spec.service.command && ['Command', h('code', join(job.spec.service.command))]])),
     job.started_at && logView(job.id, { path: `/v1/apps/${encodeURIComponent(job.id)}/logs`, query: { namespace }, isOver: isOver(job) })),
   };
 }
