@@ -106,6 +106,36 @@ import Testing
         #expect(cut.status == 1 && cut.err.contains("was cut"), "\(cut)")
     }
 
+    @Test func `logs that are followed have their tail, their times and their JSON`() async {
+        func logs(_ flags: String...) async -> RunResult {
+            let texts: [String] = ["one", "two", "three"]
+            let lines: [AppLogLine] = texts.map { text in
+                AppLogLine(task: "t1", service: "work", at: FakeTerminal.now, stream: .stdout, text: text)
+            }
+            let daemon = FakeDaemon().on("GET /v1/apps/work-5/logs?", .lines(lines))
+                .on("GET /v1/jobs/work-5?", Self.job(.running), Self.job(.running), Self.job(.completed))
+            let words: [String] = ["job", "logs", "work-5", "-f"] + flags
+            return await hivemind(words, daemon: daemon)
+        }
+        let last = await logs("--tail", "1")
+        #expect(last.status == 0 && last.out == "three\n", "\(last)")
+        let none = await logs("--tail", "0")
+        #expect(none.status == 0 && none.out.isEmpty, "\(none)")
+        let timed = await logs("-t")
+        #expect(timed.out.hasPrefix("2026-"), "\(timed)")
+        let json = await logs("-o", "json")
+        #expect(json.out.hasPrefix("{") && json.out.split(separator: "\n").count == 3, "\(json)")
+    }
+
+    @Test func `progress is a bar where per cent are known`() throws {
+        var job = try JSON.decode(JobView.self, from: Data(Self.job(.running).body))
+        #expect(JobText.bar(job) == nil)
+        job.progressText = "loading"
+        #expect(JobText.bar(job) == "loading")
+        job.progress = 42
+        #expect(JobText.bar(job) == "████████░░░░░░░░░░░░ 42 % loading")
+    }
+
     @Test func `a daemon that stays away ends it after a minute`() async throws {
         let result = await hivemind("job", "wait", "work-5", daemon: daemon())
         #expect(result.status == Self.absence.exit.rawValue, "\(result)")

@@ -5,6 +5,7 @@ internal import Model
 enum JobText {
     /// `job result` has all.
     private static let resultsMax = 20
+    private static let barColumns = 20
 
     static func table(_ jobs: [JobView], now: Timestamp) -> Table {
         var table = Table(["ID", .wide("NAMESPACE"), "STATE", "AGE", "TOOK", "EXIT", "COPIES", "REASON"])
@@ -62,6 +63,16 @@ enum JobText {
         if copies.running > 0 { text += ", \(copies.running) running" }
         if copies.failed > 0 { text += ", \(copies.failed) failed" }
         return text
+    }
+
+    /// `████████░░░░░░░░░░░░ 42 % downloading`; the words alone where it says no per cent.
+    static func bar(_ job: JobView) -> String? {
+        guard let words = progress(job) else { return nil }
+        guard let percent = job.progress else { return words }
+        let full: Int = min(max(percent, 0), 100) * barColumns / 100
+        let done = String(repeating: "█", count: full)
+        let left = String(repeating: "░", count: barColumns - full)
+        return "\(done)\(left) \(words)"
     }
 
     /// `42 % downloading`

@@ -1,11 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
+internal import FoundationEssentials
 internal import Model
 
 /// Follows a job to its end: what it prints is shown, and its exit code becomes this command's.
 struct JobWatch: Sendable {
+    /// How `job logs` wants the lines. They are its result, and so for programs, too.
+    struct Logs: Sendable {
+        /// Of those that each copy has written before; nil for all.
+        var tail: Int?
+        var isTimed: Bool
+    }
+
     let client: Client
     let output: Output
+    var logs: Logs?
 
     /// The daemon may be away for so long, as when it starts again: the job goes on.
     private static let patience = Duration.seconds(60)
@@ -25,8 +34,11 @@ struct JobWatch: Sendable {
         let (terminal, begun) = (output.terminal, output.terminal.elapsed())
         let ended = try await terminal.untilInterrupted { () -> Answer<JobView>? in
             var lines = TaskLogFollow(client: client, app: id, query: [], terminal: terminal)
-            var printer = TaskLogPrinter(output: output, isTimed: false)
-            printer.hasNoticesAmongLines = false
+            var printer = TaskLogPrinter(output: output, isTimed: logs?.isTimed ?? false)
+            printer.hasNoticesAmongLines = logs != nil
+            let isForPrograms: Bool = output.format.isForPrograms
+            var tail: Int? = logs?.tail
+            var last: JobView?
             var isTold = false, hasLines = false, lostAt: Duration?
             let bar = ProgressLine(terminal)
             defer { bar.clear() }
@@ -38,7 +50,7 @@ struct JobWatch: Sendable {
                     let job: Answer<JobView>
                     if let made = known {
                         job = made
-                    } else if !output.format.isForPrograms, let view = bell?.ended {
+                    } else if !isForPrograms, let view = bell?.ended {
                         // Only programs are shown the daemon's own bytes.
                         job = Answer(value: view, body: [], status: 200, operation: nil)
                     } else {
@@ -46,18 +58,34 @@ struct JobWatch: Sendable {
                             "/v1/jobs/\(Client.escape(id))", [("consistency", lostAt == nil ? "local" : nil)])
                     }
                     known = nil
+                    last = job.value
                     // From the first line on, whichever copy writes it.
                     if job.value.copies.total > 1 { printer.isPrefixed = true }
-                    if job.value.startedAt != nil, !output.format.isForPrograms {
+                    if job.value.startedAt != nil, !isForPrograms || logs != nil {
+                        // Cut here: lines that the daemon left out would seem new at the next look.
+                        var past: JobTail? = tail.map { JobTail(count: $0) }
                         try await lines.catchUp(pause: { printer.flush() }) { line, json in
                             if line.notice == nil {
                                 bar.clear()
                                 hasLines = true
                             }
                             // Those are for the line below.
-                            if !line.text.hasPrefix("::progress ") { try printer.write(line, json) }
+                            guard isForPrograms || !line.text.hasPrefix("::progress ") else { return }
+                            if past != nil, line.notice == nil {
+                                past?.add(line, json: Array(json))
+                            } else {
+                                try printer.write(line, json)
+                            }
                         }
+                        let kept: [JobTail.Entry] = past?.entries ?? []
+                        for entry in kept {
+                            try entry.json.withUnsafeBytes { (json: UnsafeRawBufferPointer) throws -> Void in
+                                try printer.write(entry.line, json)
+                            }
+                        }
+                        printer.flush()
                     }
+                    tail = nil
                     lostAt = nil
                     if job.value.state.isEnded { return job }
                     if bell == nil {
@@ -65,11 +93,14 @@ struct JobWatch: Sendable {
                         new.listen(to: job.value, client)
                         bell = new
                     }
-                    if let progress = JobText.progress(job.value) { bar.show("\(id): \(progress)") }
+                    if let progress = JobText.bar(job.value) { bar.show("\(id): \(progress)") }
                     if !isTold, !hasLines, terminal.elapsed() - begun > .seconds(2), let reason = job.value.reason {
                         isTold = true
                         terminal.note("waiting: \(reason.message.printable)")
                     }
+                } catch let error as CLIError where error.exit == .notFound {
+                    guard let seen = last, InstallationJob.model(of: id) != nil else { throw error }
+                    return try Self.cancelled(seen)
                 } catch let error as CLIError where EventWatch.mayPass(error) {
                     bar.clear()
                     bell?.end()
@@ -95,6 +126,18 @@ struct JobWatch: Sendable {
                 .timeout, "job `\(id)` is not over yet", hint: "\(Output.program) job wait \(id)\(output.context)")
         }
         return job
+    }
+
+    /// An installation that is cancelled is gone with its model: no daemon tells of it any more.
+    private static func cancelled(_ installation: JobView) throws -> Answer<JobView> {
+        var job = installation
+        job.state = .cancelled
+        job.progress = nil
+        job.progressText = nil
+        job.copies.running = 0
+        job.reason = Reason(.stopped, "its model is removed")
+        let body: [UInt8] = Array(try JSON.encode(job))
+        return Answer(value: job, body: body, status: 200, operation: nil)
     }
 
     /// Begins a job for each name, all before the first is followed.

@@ -29,19 +29,30 @@ struct JobLogs: AsyncParsableCommand {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         let view: Answer<JobView> = try await client.get("/v1/jobs/\(Client.escape(name))")
-        if follow {
-            _ = try await JobWatch(client: client, output: output).follow(view.value.id, within: nil)
-            return
-        }
+        let tailQuery: String? = try tail?.query()
+        let logs = JobWatch.Logs(tail: tail?.lines, isTimed: timestamps)
+        let watch = JobWatch(client: client, output: output, logs: logs)
         if let model = InstallationJob.model(of: view.value.id) {
+            if follow, !view.value.state.isEnded {
+                // A program gets one document: how it ended.
+                if !output.format.isForPrograms { try await Self.showInstallation(of: model, client, output) }
+                let ended: Answer<JobView> = try await watch.follow(view.value.id, within: nil, from: view)
+                if ended.value.state == .cancelled {
+                    return output.terminal.note("job `\(view.value.id)` was cancelled")
+                }
+            }
             return try await Self.showInstallation(of: model, client, output)
+        }
+        if follow {
+            _ = try await watch.follow(view.value.id, within: nil)
+            return
         }
         guard view.value.startedAt != nil else {
             return output.note("job `\(view.value.id)` has not begun: \(view.value.reason?.message ?? "it is queued")")
         }
         var writer = TaskLogPrinter(output: output, isTimed: timestamps)
         try await client.logs(
-            app: view.value.id, [("tail", try tail?.query())], timeout: .seconds(600), pause: { writer.flush() }
+            app: view.value.id, [("tail", tailQuery)], timeout: .seconds(600), pause: { writer.flush() }
         ) { try writer.write($0, $1) }
     }
 
