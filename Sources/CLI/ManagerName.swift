@@ -74,12 +74,13 @@ enum ManagerName {
     /// - Parameter path: by which the program was called.
     static func isMeant(by path: String) -> Bool { path.split(separator: "/").last.map(String.init) == program }
 
-    static func read(_ arguments: [String]) -> Reading {
+    /// - Parameter isForHelp: the words name a verb, and nothing for it to work on.
+    static func read(_ arguments: [String], isForHelp: Bool = false) -> Reading {
         let (options, given) = parted(arguments)
         guard let first = given.first else { return options.isEmpty ? .text(help) : .command(arguments) }
         if given == ["help"] || ["-h", "--help"].contains(first) { return .text(help) }
         if first == "help" {
-            guard case .command(let words) = read(Array(given.dropFirst())) else { return .text(help) }
+            guard case .command(let words) = read(Array(given.dropFirst()), isForHelp: true) else { return .text(help) }
             return .command(["help"] + words)
         }
         if first == "backup", given.count > 1, foreignBackupVerbs.contains(given[1]) {
@@ -91,7 +92,12 @@ enum ManagerName {
         }
         let phrase = phrases.filter { given.starts(with: $0.theirs) }.max { $0.theirs.count < $1.theirs.count }
         guard let phrase else { return command(given, options) }
-        return read(Array(given.dropFirst(phrase.theirs.count)), of: phrase, options)
+        let rest: [String] = Array(given.dropFirst(phrase.theirs.count))
+        // `why` wants a name; how all models are says their status.
+        if phrase.ours == ["why"], !isForHelp, parted(rest).rest.isEmpty {
+            return read(rest, of: Phrase("runtime diagnose", "model status"), options)
+        }
+        return read(rest, of: phrase, options)
     }
 
     private static func read(_ rest: [String], of phrase: Phrase, _ options: [String]) -> Reading {
@@ -101,6 +107,12 @@ enum ManagerName {
         // What `backup run` makes has another form than what `backup create` writes.
         if ours == ["admin", "restore"], rest.contains(where: isSnapshot) {
             ours = ["cluster", "snapshot", "restore"]
+        }
+        // Without a revision, an id that has no owner would be the name of an installed model.
+        if phrase.theirs == ["hf", "describe"], let id = parted(rest).rest.first, !id.contains("/"),
+            !rest.contains(where: { $0.hasPrefix("--revision") })
+        {
+            options += ["--revision", "main"]
         }
         // What comes after `--` is somebody else's.
         let end = rest.firstIndex(of: "--") ?? rest.endIndex

@@ -28,7 +28,10 @@ import Testing
             ("jobs retry a", "job retry a"), ("runtime status", "model status"), ("runtime events", "events"),
             ("runtime logs chat -f", "logs chat -f"), ("runtime diagnose chat", "why chat"),
             ("hf search qwen", "model search qwen"), ("hf describe a/b", "model info a/b"),
-            ("hf cache refresh", "model refresh"),
+            ("hf cache refresh", "model refresh"), ("hf describe gpt2", "model info --revision main gpt2"),
+            ("hf describe gpt2 --revision v1", "model info gpt2 --revision v1"),
+            ("runtime diagnose", "model status"), ("runtime diagnose -o json", "model status -o json"),
+            ("help runtime diagnose", "help why"),
             ("secrets list", "secret list"), ("notify list", "notify list"),
             ("backup a.backup", "admin backup a.backup"),
             ("backup restore a.backup", "admin restore a.backup"),
@@ -129,6 +132,22 @@ import Testing
         daemon.on("GET /v1/weights/m", .ok(Self.model(.fetching)))
         let logs = await mllm("jobs logs m.install", daemon)
         #expect(logs.status == 0 && logs.out.hasPrefix("model-m on alpha: fetching"), "\(logs)")
+    }
+
+    @Test func `an installation that is gone while it is followed was cancelled`() async {
+        func run(_ line: String) async -> RunResult {
+            let running: APIReply = .ok(JobView(installing: Self.model(.fetching), index: 9))
+            let gone: APIReply = .problem(Problem(.notFound, "no model `m`"))
+            let daemon = FakeDaemon().on("GET /jobs/m.install?", running, running, gone)
+                .on("GET /v1/weights/m", .ok(Self.model(.fetching)))
+            return await mllm(line, daemon)
+        }
+        let watched = await run("jobs watch m.install")
+        #expect(watched.status == 1 && watched.err.contains("was cancelled"), "\(watched)")
+        let json = await run("jobs watch m.install -o json")
+        #expect(json.status == 1 && json.out.contains("cancelled"), "\(json)")
+        let logs = await run("jobs logs m.install --watch")
+        #expect(logs.out.hasPrefix("model-m on alpha: fetching") && logs.err.contains("was cancelled"), "\(logs)")
     }
 
     @Test func `an installation says which job it is`() async throws {

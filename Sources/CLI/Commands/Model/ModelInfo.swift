@@ -92,7 +92,7 @@ struct ModelInfo: AsyncParsableCommand {
             throw CLIError(
                 .notFound, error.message,
                 hint: "`hivemind model ls` shows what is installed, `model status` what is served; on a hub write "
-                    + "OWNER/NAME")
+                    + "OWNER/NAME, or add --revision main where it has no owner")
         }
         let view = found.value
         try output.show(json: found.body, names: [name]) { style in
