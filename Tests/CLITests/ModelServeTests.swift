@@ -118,6 +118,19 @@ import Testing
         }
     }
 
+    @Test func `a model without weights is not served`() async {
+        let installed = WeightsView(
+            name: "qwen", namespace: "default", model: "a/Q", endpoint: "https://hub.example", revision: "main",
+            commit: "c0", sizeBytes: 1, fileCount: 1,
+            files: [WeightsFile(path: "README.md", sizeBytes: 1, digest: nil)],
+            volumes: [WeightsVolumeView(volume: "model-qwen", node: "alpha", phase: .ready)], createdAt: Sample.start)
+        let daemon = DeployTests.daemon(Sample.rollout(.succeeded), isNew: true)
+            .on("GET /v1/volumes/model-qwen", .ok(Self.volume())).on("GET /v1/weights/qwen", .ok(installed))
+            .on("GET /v1/weights", .ok(ItemList(items: [installed], index: 5)))
+        let result = await model("apply", "-f", "a.yaml", daemon: daemon, files: ["a.yaml": Self.file])
+        #expect(result.status == 6 && result.err.contains("no weights that vLLM reads in README.md"), "\(result)")
+    }
+
     @Test func `a key that does not exist is named with its line and what was meant`() throws {
         let text = "name: web\nruntime: vllm\nweigths: qwen\nresources: {cpu: 2}\nreplicas: two\nenv: {A: 1.10}\n"
         let faults = try ModelServeFile(Array(text.utf8), file: "a.yaml").faults

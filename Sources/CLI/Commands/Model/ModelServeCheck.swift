@@ -12,6 +12,8 @@ struct ModelServeCheck: Sendable {
     let isSocket: Bool
     var files = LocalFiles.real
     private static let volumesMax = 32
+    /// Of the files that the runtimes we know take weights from.
+    private static let weightsEndings: [String] = [".safetensors", ".gguf", ".bin", ".pth", ".pt"]
 
     func report(of file: ModelServeFile) async throws -> Report {
         let model = file.definition
@@ -60,7 +62,7 @@ struct ModelServeCheck: Sendable {
                     hint: Self.advice(model, installed))
             ]
         }
-        if let gap = try await gap(in: found, installed, file: model.file) { return [gap] }
+        if let gap = try await gap(in: found, installed, for: model) { return [gap] }
         guard let first = found.first, let size = first.usedBytes else {
             return [Item("weights", .pass, "in \(names.count == 1 ? "volume `\(name)`" : "\(names.count) volumes")")]
         }
@@ -100,7 +102,9 @@ struct ModelServeCheck: Sendable {
     }
 
     /// What an installed model lacks, while it is on its way or for good.
-    private func gap(in found: [VolumeView], _ installed: [WeightsView], file: String?) async throws -> Item? {
+    private func gap(in found: [VolumeView], _ installed: [WeightsView], for served: ServedModelDefinition) async throws
+        -> Item?
+    {
         func isFound(_ volume: WeightsVolumeView, of model: WeightsView) -> Bool {
             found.contains { $0.name == volume.volume && $0.namespace == model.namespace }
         }
@@ -112,14 +116,30 @@ struct ModelServeCheck: Sendable {
                 "weights", .fail, "volume `\(volume.volume)` does not have all files of model `\(model.name)`",
                 hint: "hivemind model info \(model.name) says how far it is, or why not")
         }
-        guard let file else { return nil }
+        guard served.file != nil || served.runtime != ServedModelRuntime.custom else { return nil }
         let whole: Answer<WeightsView> = try await client.get("/v1/weights/\(Client.escape(model.name))")
         let paths = (whole.value.files ?? []).map(\.path)
-        guard !paths.isEmpty, !paths.contains(where: { $0 == file || $0.hasPrefix("\(file)/") }) else { return nil }
+        guard !paths.isEmpty else { return nil }
+        guard let file = served.file else { return Self.noWeights(among: paths, of: model.name, for: served) }
+        let named: [String] = paths.filter { $0 == file || $0.hasPrefix("\(file)/") }
+        guard named.isEmpty else { return Self.noWeights(among: named, of: model.name, for: served) }
         let likely = paths.filter { $0.hasSuffix(".gguf") }
         return Item(
             "weights", .fail, "model `\(model.name)` has no file `\(file)`",
             hint: "it has \((likely.isEmpty ? paths : likely).prefix(5).joined(separator: ", "))")
+    }
+
+    /// Names tell it. Whoever chose the image or the file may know better, and is only warned.
+    private static func noWeights(among paths: [String], of name: String, for served: ServedModelDefinition) -> Item? {
+        guard served.runtime != ServedModelRuntime.custom, let profile = served.profile else { return nil }
+        for ending in weightsEndings where paths.contains(where: { $0.hasSuffix(ending) }) { return nil }
+        let verdict: Verdict = served.image == nil && served.file == nil ? .fail : .warn
+        let some: String = paths.prefix(5).joined(separator: ", ")
+        let more: String = paths.count > 5 ? " and others" : ""
+        let endings: String = weightsEndings.joined(separator: ", ")
+        return Item(
+            "weights", verdict, "model `\(name)` has no weights that \(profile.title) reads in \(some)\(more)",
+            hint: "install files that end in one of \(endings); other formats want runtime: custom")
     }
 
     // MARK: - Image and node
