@@ -160,7 +160,7 @@ extension NodeBackend {
     }
 
     /// The task runs on with what it has opened; it is said where people look for it.
-    private static func item(_ held: HeldDevice, on node: String?) -> WhyView.Item {
+    static func item(_ held: HeldDevice, on node: String?) -> WhyView.Item {
         let node = node ?? held.node.raw
         return WhyView.Item(
             about: "task \(held.task)",

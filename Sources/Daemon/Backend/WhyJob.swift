@@ -55,9 +55,14 @@ extension NodeBackend {
     }
 
     private static func tries(of key: ObjectKey, _ state: StateView) throws -> [WhyView.Item] {
-        try state.tasks(app: key).compactMap { task in
+        var items: [WhyView.Item] = try state.tasks(app: key).compactMap { task -> WhyView.Item? in
             guard !task.hasEndedWell, let reason = task.status.reason else { return nil }
             return WhyView.Item(about: "task \(task.id)", reason: reason)
         }
+        for held in try state.goneDevices() where held.app == key {
+            let node: NodeRow? = try state.nodes().first(where: { $0.id == held.node })
+            items.append(Self.item(held, on: node?.name))
+        }
+        return items
     }
 }
