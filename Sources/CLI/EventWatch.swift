@@ -14,10 +14,12 @@ struct EventWatch: Sendable {
     static let silence = Duration.seconds(20)
 
     /// Ends only by cancellation.
+    /// - Parameter live: called once, when all that was has been handed over.
     /// - Throws: `CLIError` when the daemon refuses, or cannot be reached at first.
-    func follow(after start: String?, each: (EventView, [UInt8]) throws -> Void) async throws {
+    func follow(after start: String?, live: () -> Void, each: (EventView, [UInt8]) throws -> Void) async throws {
         var position = start
         var isFirst = true
+        var isLive = false
         var attempt = 0
         while true {
             do {
@@ -25,6 +27,10 @@ struct EventWatch: Sendable {
                     isFirst = false
                     attempt = 0
                     if frame.event == "compacted" { throw Self.lost(frame) }
+                    if frame.event == "live", !isLive {
+                        isLive = true
+                        live()
+                    }
                     if !frame.data.isEmpty {
                         let event: Answer<EventView> = try client.decode(APIReply(status: 200, body: frame.data))
                         try each(event.value, frame.data)

@@ -119,6 +119,20 @@ struct EventsTests {
         #expect(daemon.requests.allSatisfy { $0.timeout == nil && $0.silence == EventWatch.silence })
     }
 
+    @Test func `a job says what it did, and where live begins is said once`() async {
+        let event = EventView(
+            index: 41, sub: 0, kind: "job", namespace: "default", name: "m.install", change: .deleted, version: 41,
+            type: "job.cancelled")
+        let live: [UInt8] = Array("event: live\n\n".utf8)
+        let past: [UInt8] = Self.stream(("41", event)).body
+        let daemon = FakeDaemon().on("GET /v1/events?after=40", APIReply(status: 200, body: past + live))
+            .on("GET /v1/events?after=41", APIReply(status: 200, body: live), .problem(Self.gone))
+        let result = await hivemind("events", "--after", "40", daemon: daemon)
+        #expect(result.out == "41        cancelled  job    m.install\n", "\(result)")
+        let marks: [Substring] = result.err.split(separator: "\n").filter { $0.hasSuffix("it is live") }
+        #expect(marks.count == 1, "\(result)")
+    }
+
     @Test func `a daemon that cannot be reached at first is an error at once`() async {
         let daemon = FakeDaemon().fail(
             "GET /v1/events", CLIError(.connection, "the daemon does not run", hint: "start"))

@@ -68,7 +68,10 @@ struct EventsCommand: AsyncParsableCommand {
             try await Self.within(left, terminal) {
                 var choice = choice
                 var tasks: Set<String> = []
-                try await watch.follow(after: start) { event, bytes in
+                let live: () -> Void = {
+                    if start != nil { output.note("note: that is what was; from here on it is live") }
+                }
+                try await watch.follow(after: start, live: live) { event, bytes in
                     if let use, !use.concerns(event, tasks: &tasks) { return }
                     if choice.keeps(event) { try Self.show(event, bytes, output) }
                 }
@@ -129,16 +132,20 @@ struct EventsCommand: AsyncParsableCommand {
     }
 
     private static func line(_ event: EventView, _ output: Output) -> String {
+        // What a job does has words of its own.
+        let word: String = event.type.hasPrefix("job.") ? String(event.type.dropFirst(4)) : event.change.rawValue
         let paint: Paint =
-            switch event.change {
-            case .created: .good
-            case .updated: .plain
-            case .deleted: .bad
+            switch word {
+            case "created", "started", "completed": .good
+            case "deleted", "failed", "cancelled": .bad
+            default: .plain
             }
+        // A long word takes its room from the kind, so that names stay in their column.
+        let kind: String = event.kind.padded(to: 7 - max(0, word.count - 7))
         let index = "\(event.index)".padded(to: 8)
-        let change = paint.applied(to: event.change.rawValue.padded(to: 7), output.terminal.usesColor)
+        let change = paint.applied(to: word.padded(to: 7), output.terminal.usesColor)
         let name = event.namespace.map { $0 == "default" ? event.name : "\($0)/\(event.name)" } ?? event.name
-        var line = "\(index)  \(change)  \(event.kind.padded(to: 7))  \(name.printable)"
+        var line = "\(index)  \(change)  \(kind)  \(name.printable)"
         if let detail = detail(event, isWide: output.format == .wide) { line += "  \(detail.printable)" }
         return line
     }
