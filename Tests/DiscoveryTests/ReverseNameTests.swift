@@ -14,7 +14,8 @@ import Testing
 
     @Test(arguments: [
         ("1.0.211.10", "web.default.hive.internal."), ("2.0.211.10", "db.shop.default.hive.internal."),
-        ("10.0.210.10", "10-210-0-10.web.default.hive.internal."), ("41.0.210.10", "10-210-0-41.ring.shop.default.hive.internal."),
+        ("10.0.210.10", "10-210-0-10.web.default.hive.internal."),
+        ("41.0.210.10", "10-210-0-41.ring.shop.default.hive.internal."),
         // Nothing of it answers yet.
         ("1.9.210.10", "web.prod.hive.internal."),
     ])

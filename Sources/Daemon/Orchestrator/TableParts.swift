@@ -84,7 +84,8 @@ struct TableParts: Sendable {
         guard !services.isEmpty || !tasks.isEmpty else { return nil }
         let (names, balancing) = Tables.make(
             index: 0, node: node, services: services, tasks: tasks, ailing: try Tables.ailing(tasks, state),
-            ports: try state.ports(of: key), aliases: try state.aliases(of: key), silent: silent)
+            ports: try state.ports(of: key), aliases: try state.aliases(of: key), silent: silent,
+            canaries: try CanaryWeight.all(services, tasks, state))
         return (names, balancing, Tables.members(services, tasks))
     }
 

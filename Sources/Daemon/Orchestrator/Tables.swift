@@ -19,7 +19,8 @@ public enum Tables {
             ports: try state.ports(), aliases: try state.aliases(),
             silent: Dictionary(
                 try state.nodes().filter { $0.liveness != .ready }.map { ($0.id, $0.liveness) },
-                uniquingKeysWith: { first, _ in first }))
+                uniquingKeysWith: { first, _ in first }),
+            canaries: try CanaryWeight.all(services, tasks, state))
         tables.balancing.guards = Reachability.guards(members(services, tasks), try Reachability.Rules(state))
         tables.names.externals = try externals(state)
         tables.names.ranges = try state.meta().ranges
@@ -63,13 +64,15 @@ public enum Tables {
     public static func make(
         index: UInt64, node: NodeID? = nil, services: [ServiceRow], tasks: [TaskRow],
         ailing: Set<TaskID> = [], ports: [PortRow], aliases: [ObjectKey: [String]] = [:],
-        silent: [NodeID: NodeRow.Liveness] = [:]
+        silent: [NodeID: NodeRow.Liveness] = [:], canaries: [ObjectKey: [String: CanaryWeight]] = [:]
     ) -> (names: NameTable, balancing: BalancingTable) {
         struct ServiceKey: Hashable {
             var app: ObjectKey
             var service: String
         }
-        let tasksOf: [ServiceKey: [TaskRow]] = Dictionary(grouping: tasks) { ServiceKey(app: $0.app, service: $0.service) }
+        let tasksOf: [ServiceKey: [TaskRow]] = Dictionary(grouping: tasks) {
+            ServiceKey(app: $0.app, service: $0.service)
+        }
         var endpoints: [ServiceKey: [IPv4Address]] = [:]
         var doubtful: [ServiceKey: [IPv4Address]] = [:]
         for task in tasks where isEndpoint(task) || ailing.contains(task.id) {
@@ -107,9 +110,10 @@ public enum Tables {
                 named += formerly(former, name, siblings: Set(siblings.map(\.name)))
             }
             if let vip = service.vip {
+                let canary: CanaryWeight? = canaries[service.app]?[service.name]
                 balanced.append(
                     BalancedService(
-                        vip: vip, endpoints: ready,
+                        vip: vip, endpoints: canary?.slots(ready, of: own) ?? ready,
                         ports: (published[key] ?? []).map { service.spec.addressed($0.port) }.sorted(),
                         balance: service.spec.balance))
             }
@@ -139,7 +143,8 @@ public enum Tables {
         for task in tasks where task.goal == .run && !task.status.state.isTerminal && task.spec.isInCluster {
             guard let number = task.replica, !task.isQuiet, silent[task.node] != NodeRow.Liveness.down else { continue }
             if let other = holders[number] {
-                let isBetter: Bool = isEndpoint(task) == isEndpoint(other) ? task.sequence > other.sequence : isEndpoint(task)
+                let isBetter: Bool =
+                    isEndpoint(task) == isEndpoint(other) ? task.sequence > other.sequence : isEndpoint(task)
                 if !isBetter { continue }
             }
             holders[number] = task
