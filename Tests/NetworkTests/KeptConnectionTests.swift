@@ -53,6 +53,7 @@ import Testing
         let changes: [(inout WebTarget) -> Void] = [
             { $0.spec.proxyProtocol = true }, { $0.spec.http2 = true }, { $0.spec.sticky = true },
             { $0.spec.balance = .leastConnections }, { $0.isOnNodes = true }, { $0.servers = [] },
+            { $0.isBySource = true },
         ]
         for change in changes {
             var target = plain

@@ -11,6 +11,21 @@ import Testing
             table: WebTable(targets: targets), directory: directory, httpPort: 80, httpsPort: nil, hasIPv6: false)
     }
 
+    @Test func `a service that balances by source is hashed by the proxy, and who stays keeps his number`() throws {
+        let all: [IPv4Address] = [IPv4Address(value: 5), IPv4Address(value: 6), IPv4Address(value: 7)]
+        var target = WebTarget(
+            address: try WebAddress("a.example"), spec: WebRouteSpec(app: "a"), servers: all, port: 80)
+        #expect(!Self.configuration([target]).text.contains("balance source"))
+        target.isBySource = true
+        let before: String = Self.configuration([target]).text
+        #expect(before.contains("    balance source\n    hash-type consistent\n"))
+        #expect(before.contains(" 0.0.0.7:80 weight 32 id 8\n"))
+        target.servers.removeFirst()
+        #expect(Self.configuration([target]).text.contains(" 0.0.0.7:80 weight 32 id 8\n"))
+        target.spec.balance = .leastConnections
+        #expect(!Self.configuration([target]).text.contains("balance source"))
+    }
+
     @Test func `what users write stays text`() throws {
         var spec = WebRouteSpec(app: "web")
         spec.headers = ["X-Team": "a'b \"c\" %[src] $HOME #\\"]

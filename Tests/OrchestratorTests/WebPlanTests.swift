@@ -48,6 +48,25 @@ import Testing
         #expect(!replicas.isEmpty && plan.routes.map(\.target.servers) == [replicas.sorted()])
     }
 
+    @Test func `a route to a service that balances by source goes to the replicas themselves`() throws {
+        var ground = try Self.ground([])
+        let key = ObjectKey(name: "cart")
+        var web = ServiceSpec(name: "web", image: "web:1")
+        web.replicas = 2
+        web.balance = BalanceMode.source
+        try ground.deploy(key, [web])
+        let address = try WebAddress("a.example")
+        try ground.apply(
+            .putWebRoute(PutWebRoute(address: address, namespace: "default", spec: WebRouteSpec(app: "cart"))))
+        _ = try ground.settle(key)
+        let replicas: [IPv4Address] = try ground.state.read { try $0.tasks(app: key) }.map(\.address).sorted()
+        let plan = try ground.state.read { try WebPlan.make($0, node: "n1") }
+        let target: WebTarget = try #require(plan.routes.first).target
+        #expect(replicas.count == 2)
+        #expect(target.servers == replicas)
+        #expect(target.isBySource)
+    }
+
     @Test func `what has the network of its nodes, or of another service, is asked there`() throws {
         var ground = try Self.ground([])
         let key = ObjectKey(name: "edge")

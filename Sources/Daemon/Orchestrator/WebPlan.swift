@@ -63,6 +63,7 @@ public struct WebPlan: Hashable, Sendable {
             }
             (target.servers, target.port) = (places[0].servers, places[0].port)
             target.maySleep = places.contains(where: \.maySleep)
+            target.isBySource = places.contains(where: \.isBySource)
             if row.spec.shares != nil { target.shares = shares(places) } else { target.isOnNodes = places[0].isOnNodes }
             target.isSecured =
                 row.spec.https == .only || (row.spec.https ?? .auto == .auto && isBelieved)
@@ -81,6 +82,7 @@ public struct WebPlan: Hashable, Sendable {
         var isAnswering = false
         var maySleep = false
         var isOnNodes = false
+        var isBySource = false
     }
 
     private static func place(
@@ -91,6 +93,7 @@ public struct WebPlan: Hashable, Sendable {
         guard let service = service(named: goal.service, of: goal.app, services) else { return place }
         place.port = port(goal.port, service) ?? place.port
         place.isOnNodes = service.spec.options?.network == .host
+        place.isBySource = goal.weight > 0 && isBySource(service, services)
         place.servers = try servers(of: service, services, spec, state)
         if spec.shares != nil, !place.servers.isEmpty {
             let home = home(of: service, services).name
@@ -121,6 +124,10 @@ public struct WebPlan: Hashable, Sendable {
         return services.first { $0.name == name && !$0.removed } ?? service
     }
 
+    private static func isBySource(_ service: ServiceRow, _ services: [ServiceRow]) -> Bool {
+        service.spec.balance == BalanceMode.source || home(of: service, services).spec.balance == BalanceMode.source
+    }
+
     /// The VIP that leads to a service, or its endpoints where the proxy chooses among them. What has the network of its nodes is at
     /// their addresses.
     private static func servers(
@@ -133,6 +140,12 @@ public struct WebPlan: Hashable, Sendable {
             let tasks = try state.tasks(app: service.app)
             let ready = tasks.filter { $0.service == home.name && Tables.isEndpoint($0) }.map(\.address).sorted()
             if !ready.isEmpty { return ready }
+        } else if isBySource(service, services) {
+            // As behind the VIP, no client is kept with a node that is silent.
+            let silent: Set<NodeID> = Set(try state.nodes().filter { $0.liveness != .ready }.map(\.id))
+            let tasks: [TaskRow] = try state.tasks(app: service.app).filter { !silent.contains($0.node) }
+            let ready: [TaskRow] = tasks.filter { $0.service == home.name && Tables.isEndpoint($0) }
+            if ready.count > 1 { return ready.map(\.address).sorted() }
         }
         return home.vip.map { [$0] } ?? []
     }

@@ -331,9 +331,14 @@ struct ProxyConfiguration: Hashable, Sendable {
         if spec.balance == .leastConnections, !ProxyDraw.hasRivals(target) { lines.append("    balance leastconn") }
         let isSticky = spec.sticky == true && servers.count > 1
         if isSticky { lines.append("\(Self.cookie) insert indirect nocache httponly") }
-        for server in servers {
+        let isBySource: Bool = ProxyAffinity.isUsed(by: target) && servers.count > 1
+        let numbers: [UInt32] = isBySource ? ProxyAffinity.numbers(of: servers) : []
+        if isBySource { lines += ProxyAffinity.lines }
+        for (index, server) in servers.enumerated() {
             var line = "    server \(server.name) \(server.address):\(server.port)"
             if let weight = server.weight { line += " weight \(weight)" }
+            if isBySource, server.weight == nil { line += " weight \(ProxyAffinity.weight)" }
+            if isBySource { line += " id \(numbers[index])" }
             if spec.http2 == true { line += " proto h2" }
             if spec.proxyProtocol == true { line += " send-proxy-v2" }
             if isSticky { line += " cookie \(String(StableHash.of("\(server.address)".utf8), radix: 16))" }
