@@ -26,6 +26,19 @@ import Testing
         #expect(!Self.configuration([target]).text.contains("balance source"))
     }
 
+    @Test func `a body of unknown length is waited for whatever the method is, but for gRPC`() throws {
+        var target = WebTarget(
+            address: try WebAddress("a.example"), spec: WebRouteSpec(app: "a"), servers: [], port: 80)
+        target.spec.bodyBytesMax = 10
+        let text: String = Self.configuration([target]).text
+        #expect(text.contains("wait-for-body time 10s at-least 11 "))
+        #expect(!text.contains("method POST"))
+        #expect(!text.contains("application/grpc"))
+        target.spec.http2 = true
+        target.spec.bodyBytesMax = Int64.max
+        #expect(Self.configuration([target]).text.contains("application/grpc"))
+    }
+
     @Test func `what users write stays text`() throws {
         var spec = WebRouteSpec(app: "web")
         spec.headers = ["X-Team": "a'b \"c\" %[src] $HOME #\\"]

@@ -253,7 +253,11 @@ extension RealNetwork {
                 #expect(try await ask(node, "small.example", "/", ["-d", "0123456789ab"]).contains("413 "))
                 #expect(try await ask(node, "small.example", "/", ["-d", "0123"]).contains("503 "))
                 let chunked = ["-H", "Transfer-Encoding: chunked", "-d", "0123456789ab"]
-                #expect(try await ask(node, "small.example", "/", chunked).contains("411 "))
+                #expect(try await ask(node, "small.example", "/", chunked).contains("413 "))
+                #expect(try await ask(node, "small.example", "/", chunked + ["-X", "DELETE"]).contains("413 "))
+                let little: [String] = ["-H", "Transfer-Encoding: chunked", "-d", "0123"]
+                #expect(try await ask(node, "small.example", "/", little).contains("503 "))
+                #expect(try await ask(node, "small.example", "/", ["-X", "POST"]).contains("503 "))
                 // By one process: what is asked two seconds apart is not at once.
                 #expect(try await ask(node, "few.example", "/?[1-12]").contains("429 Too Many Requests"))
                 func counted(_ domain: String, by daemon: KernelNetworking? = nil) async -> [Int64] {

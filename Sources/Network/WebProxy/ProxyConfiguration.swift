@@ -294,12 +294,7 @@ struct ProxyConfiguration: Hashable, Sendable {
             lines.append("    http-request redirect code 308 prefix \(Self.quoted(prefix))")
         }
         if let bytes = spec.bodyBytesMax {
-            lines += [
-                // Its size is known before it comes, or it does not come.
-                "    http-request return status 411 content-type text/plain string \"say how long it is\\n\" "
-                    + "if { method POST PUT PATCH } !{ req.hdr(content-length) -m found }",
-                "    http-request deny deny_status 413 if { req.hdr_val(content-length) gt \(bytes) }",
-            ]
+            lines += ProxyBodyLimit.lines(bytesMax: bytes, passesGRPC: spec.http2 == true)
         }
         for (header, value) in (spec.headers ?? [:]).sorted(by: { $0.key < $1.key }) {
             lines.append(
