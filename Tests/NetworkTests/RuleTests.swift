@@ -271,8 +271,20 @@ private let dns = PublishedPort(hostPort: 5300, containerPort: 53, protocol: .ud
     }
 
     @Test func `neighbouring services never share a counter, and few others do`() {
-        let groups = (2..<102).map { BalanceChain(.virtual, endpoints: 3, spreadBy: service($0, []).vip.value).group }
-        for group in UInt32(0)..<4 { #expect((15...35).contains(groups.count { $0 == group })) }
+        func count(_ keys: [UInt32], endpoints: Int) -> Int {
+            let chains: [BalanceChain] = keys.map { BalanceChain(.virtual, endpoints: endpoints, spreadBy: $0) }
+            return Set(chains).count
+        }
+        let vips: [UInt32] = (2..<102).map { (number: Int) -> UInt32 in service(number, []).vip.value }
+        #expect(count(vips, endpoints: 2) == 100)
+        let ports: [UInt32] = [80, 443, 3000, 4000, 5000, 8000, 8080, 8081, 8082, 8443, 8888, 9000, 9090]
+        #expect(count(ports, endpoints: 2) == ports.count)
+        #expect(count([8080, 8083], endpoints: 2) == 2)
+        // Every chain makes every change slower.
+        let many: [UInt32] = Array(UInt32(0)..<UInt32(10_000))
+        #expect(count(many, endpoints: 1) == 1)
+        #expect(count(many, endpoints: 3) == 131)
+        #expect(count(many, endpoints: 9) == 13)
         // Addresses of services, also of other ranges, and ports.
         for start in [address("10.211.0.0"), address("172.30.255.0"), address("192.168.0.0"), address("0.0.0.0")] {
             var last: UInt32?

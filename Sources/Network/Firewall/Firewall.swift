@@ -3,13 +3,15 @@ internal import Model
 
 /// The table `inet hivemind`, or its twin for IPv6: knows what it last put there and changes only what differs.
 final class Firewall {
-    /// Every command reads the list of chains: past this many, besides those of guards and limits, the spare ones are deleted.
+    /// Every command reads the list of chains: past this many, besides those known to be needed, the spare ones are deleted.
     private static let chainsMax = 256
 
     private struct Applied {
         var ruleset: Ruleset
         var state: RuleState
         var chains: Set<BalanceChain>
+        /// How many were in use when that was last found out, which takes all elements.
+        var chainsNeeded: Int
     }
 
     private let context: RuleContext
@@ -55,22 +57,25 @@ final class Firewall {
     private func change(_ applied: Applied, to state: RuleState) throws(NetworkError) {
         let (gone, come) = applied.state.difference(to: state)
         var (transactions, chains) = gone.changes(to: come, chains: applied.chains)
-        if chains.count > Self.chainsMax + state.guards.count + state.limits.count {
+        var chainsNeeded: Int = applied.chainsNeeded
+        if chains.count > Self.chainsMax + max(chainsNeeded, state.guards.count + state.limits.count) {
             let needed = state.chains
+            chainsNeeded = needed.count
             let spare = chains.subtracting(needed).sorted().map { "delete chain \(family.table) \($0)\n" }
             if !spare.isEmpty { transactions.append(spare.joined()) }
             chains.formIntersection(needed)
         }
         for transaction in transactions { try run(transaction) }
-        self.applied = Applied(ruleset: applied.ruleset, state: state, chains: chains)
+        self.applied = Applied(ruleset: applied.ruleset, state: state, chains: chains, chainsNeeded: chainsNeeded)
     }
 
     private func refill(_ ruleset: Ruleset, _ state: RuleState) throws(NetworkError) {
         applied = nil
         let there = Set(context.chains().compactMap(BalanceChain.init(name:)))
-        let (transactions, chains) = state.elements.refill(chains: there)
+        let elements = state.elements
+        let (transactions, chains) = elements.refill(chains: there)
         for transaction in transactions { try run(transaction) }
-        applied = Applied(ruleset: ruleset, state: state, chains: chains)
+        applied = Applied(ruleset: ruleset, state: state, chains: chains, chainsNeeded: elements.chains.count)
     }
 
     /// Makes one more attachment known to a table of an earlier run, whose services are not known yet.
@@ -129,6 +134,6 @@ final class Firewall {
         applied = nil
         let elements = state.elements
         try run(ruleset.replacement(elements))
-        applied = Applied(ruleset: ruleset, state: state, chains: elements.chains)
+        applied = Applied(ruleset: ruleset, state: state, chains: elements.chains, chainsNeeded: elements.chains.count)
     }
 }

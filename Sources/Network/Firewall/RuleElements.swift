@@ -228,7 +228,7 @@ struct RuleElements: Equatable, Sendable {
 }
 
 /// A chain shared by everything with the same number of endpoints: its rule chooses a slot and looks the endpoint up in a
-/// map. Of those that count connections there are four, so that few services share a counter. Or that of a guard, which
+/// map. Of those that count connections there are many, each made when it is needed. Or that of a guard, which
 /// looks up who calls, or of a limit, which looks up who is called.
 struct BalanceChain: Hashable, Comparable, Sendable, CustomStringConvertible {
     enum Kind: String, CaseIterable, Sendable {
@@ -242,13 +242,19 @@ struct BalanceChain: Hashable, Comparable, Sendable, CustomStringConvertible {
     let endpoints: Int
     let group: UInt32
 
-    /// Neighbours, which often belong to one app and are called in turn, never share a counter: a step of the key moves the
-    /// product by 0.62 of its range, and a group is a quarter of that.
+    /// Services that share a counter and are called in turn may each come to one replica for good. Addresses are given out from the
+    /// lowest, so the first 131 share none; a prime keeps round numbers of ports apart as well. There are no more, and fewer for large
+    /// services, because every command reads the list of chains: a thousand cost it 4 ms.
+    private static func groups(endpoints: Int) -> UInt32 {
+        if endpoints < 2 { return 1 }
+        return endpoints <= 8 ? 131 : 13
+    }
+
     /// - Parameter balance: of a service; with one endpoint there is nothing to choose.
     init(_ kind: Kind, endpoints: Int, spreadBy key: UInt32, balance: BalanceMode? = nil) {
         self.kind = endpoints > 1 ? kind.choosing(balance ?? .roundRobin) : kind
         self.endpoints = endpoints
-        group = self.kind == kind ? (key &* 2_654_435_769) >> 30 : 0
+        group = self.kind == kind ? key % Self.groups(endpoints: endpoints) : 0
     }
 
     init(guarding number: UInt32) { (kind, endpoints, group) = (.guarded, Int(number), 0) }
