@@ -322,6 +322,12 @@ import Testing
         #expect(try cron()?.lastJob == second.name)
         #expect(try job(first, fixture)?.state == (overlap == .replace ? .cancelled : .running))
         #expect(try job(second, fixture)?.waitsFor == (overlap == .wait ? 1 : 0))
+        guard overlap == .wait else { return }
+        let third = ObjectKey(name: "tick-\(try fixture.apply(trigger).version)")
+        try end(second, .cancelled, fixture)
+        #expect(try job(third, fixture)?.waitsFor == 1, "the first one still runs")
+        try end(first, .failed, fixture)
+        #expect(try job(third, fixture)?.waitsFor == 0)
     }
 
     @Test func `a name after which a job is to run stands for its newest job`() throws {

@@ -178,11 +178,29 @@ extension Applier {
                 change.state.rawValue, change.exitCode, change.reason?.code.rawValue, change.reason?.message,
                 change.reason?.hint, endedAt.milliseconds, version, key.namespace, key.name,
             ])
+        try handOnTurn(of: key)
         try db.run("DELETE FROM job_waits WHERE namespace = ? AND job = ?", [key.namespace, key.name])
         note(.job, key, .updated)
         try happened(.job, key, change.state.rawValue, detail: change.reason?.message)
         touched.jobs = true
         touched.apps.insert(key)
+    }
+
+    /// Each run of a schedule waits for the one before. One that ends while it waits leaves that to the one after it.
+    private func handOnTurn(of key: ObjectKey) throws {
+        let rows = try db.rows(
+            """
+            SELECT later.job, earlier.other FROM job_waits later
+            CROSS JOIN job_waits earlier ON earlier.namespace = later.namespace AND earlier.job = later.other
+            WHERE later.namespace = ? AND later.other = ? AND later.needs_success = 0 AND earlier.needs_success = 0
+            ORDER BY later.job, earlier.other
+            """, [key.namespace, key.name])
+        for row in rows {
+            let (later, earlier) = (row.text("job"), row.text("other"))
+            try db.run("INSERT INTO job_waits VALUES (?, ?, ?, 0)", [key.namespace, earlier, later])
+            try db.run(
+                "UPDATE jobs SET waits_for = waits_for + 1 WHERE namespace = ? AND id = ?", [key.namespace, later])
+        }
     }
 
     /// What waited for it goes on.
