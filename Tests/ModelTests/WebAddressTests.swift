@@ -16,7 +16,7 @@ import Testing
     @Test(arguments: [
         "", "/api", "shop.example.com:8080", "bücher.example", "a..b", "-a.example", "a.*.example", "a b.example",
         "a.example/../b", "a.example/x y", "a.example/x\"y", "a.example/x?y=1", "*", "a.example\nbackend",
-        String(repeating: "a", count: 64) + ".example",
+        String(repeating: "a", count: 64) + ".example", "authority", "Account/x",
     ])
     func `what no browser asks for is refused`(text: String) {
         #expect(throws: Problem.self) { try WebAddress(text) }

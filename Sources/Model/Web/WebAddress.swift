@@ -71,6 +71,8 @@ public struct WebAddress: Hashable, Sendable, CustomStringConvertible {
     /// Why a text is no domain, or nil.
     static func fault(inDomain domain: String) -> String? {
         if domain.isEmpty { return "is empty" }
+        // The keys of the cluster's own authority and of its account are kept under these names, among those of domains.
+        if ["authority", "account"].contains(domain) { return "is reserved: write it as \(domain).internal" }
         if domain.contains(":") { return "has a port: requests come on the ports of the nodes" }
         guard domain.utf8.allSatisfy({ $0 < 0x80 }) else {
             return "has letters that names of domains do not have: write it as browsers send it, `xn--…`"
