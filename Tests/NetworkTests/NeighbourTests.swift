@@ -289,7 +289,6 @@ extension RealNetwork {
                     #expect(try open.exchange("still there").server == "a", "\(command)")
                     #expect(try await networking.tend() == NetworkCare(), "\(command)")
                 }
-                // The other one: what is removed again and again is put back less and less often.
                 try node.ip("link del hmb")
                 let care = try await networking.tend()
                 #expect(care.restored == ["the link hmb of task b"], "\(care)")
@@ -336,6 +335,16 @@ extension RealNetwork {
                 _ = try await networking.program(BalancingTable(index: 2, services: []))
                 #expect(try await networking.tend().opened.count == 1)
                 #expect(!traffic.isOpen)
+                // Ports come and go with deploys, which is no fight.
+                let port = PublishedPort(hostPort: 8080, containerPort: 80, protocol: .tcp)
+                let service = BalancedService(
+                    vip: node.vip(2), endpoints: [traffic.a.address], ports: [port])
+                for index in UInt64(3)...UInt64(12) {
+                    let services: [BalancedService] = index % 2 == 1 ? [service] : []
+                    _ = try await networking.program(BalancingTable(index: index, services: services))
+                    let changed = try await networking.tend()
+                    #expect(changed.opened.count == 1 && changed.obstacles == [], "\(changed)")
+                }
                 let shown = try await firewall.output("ufw", "status")
                 #expect(shown.contains("# hivemind") && !shown.contains("published"), "\(shown)")
                 try await firewall.withdrawHere()

@@ -90,6 +90,24 @@ import Testing
         #expect(!FirewalldRules.isSame("public\n  target: default\n  interfaces: \n  services: http ssh\n", permanent))
     }
 
+    @Test(arguments: [(7, 500), (100, 3_000)] as [(Int, Int)])
+    func `what is undone a few times, or after a while, is repaired at once`(_ times: Int, _ milliseconds: Int) {
+        var pace = RepairPace()
+        var now = ContinuousClock.now
+        for _ in 0..<times {
+            #expect(pace.allows("table", at: now))
+            pace.count("table", at: now)
+            #expect(!pace.isFighting("table", at: now))
+            now += .milliseconds(milliseconds)
+        }
+    }
+
+    @Test func `different faults of the node are paced each by itself`() {
+        let setting = Damage(part: .node, missing: ["the setting net.ipv4.ip_forward=1"])
+        let route = Damage(part: .node, missing: ["the route to 10.211.0.0/16"])
+        #expect(setting.subject != route.subject)
+    }
+
     @Test func `repairs slow down where something keeps undoing them, and begin anew after a while`() {
         var pace = RepairPace()
         let start = ContinuousClock.now
@@ -101,7 +119,7 @@ import Testing
             }
             now += .milliseconds(500)
         }
-        #expect((12...20).contains(repairs) && pace.isFighting("route", at: now))
+        #expect((18...26).contains(repairs) && pace.isFighting("route", at: now))
         #expect(pace.allows("table", at: now))
         #expect(!pace.isFighting("route", at: now + .seconds(120)) && pace.allows("route", at: now + .seconds(120)))
     }

@@ -34,12 +34,13 @@ actor HostFirewall {
         _ situation: NeededTraffic.Situation, anew: Bool, closing: @Sendable (Bool) async throws -> Void
     ) async throws -> Report {
         if let refusal = worker.refusal { throw refusal }
-        if !anew, let last, last.situation == situation { return Report(reasons: last.reasons) }
+        if !anew, let last, last.situation == situation { return Report(reasons: last.reasons + fights()) }
         last = nil
         let needed = NeededTraffic.all(situation)
         var (filter, report, tried) = (try readRules(), Report(), Set<Keeper>())
         var blockades = Blockade.all(filter, needed)
         var faults: [Reason] = []
+        var isPutOff = false
         // One behind the other: Docker's rules may hide those of ufw.
         for _ in Keeper.allCases {
             let wanting = Set(blockades.compactMap { Keeper(of: $0.culprit.chain, in: filter) })
@@ -48,13 +49,18 @@ actor HostFirewall {
             guard !keepers.isEmpty else { break }
             for keeper in keepers.sorted(by: { $0.rawValue < $1.rawValue }) {
                 tried.insert(keeper)
-                guard pace.allows(keeper.rawValue, at: .now) else { continue }
+                // What the node wants anew, as for a port or another node, is no repair: it neither waits nor counts.
+                let isRepair: Bool = asked[keeper] == situation
+                if isRepair, !pace.allows(keeper.rawValue, at: .now) {
+                    isPutOff = true
+                    continue
+                }
                 do {
                     if keeper != .docker { try await closing(true) }
                     let steps = try ask(keeper, situation, filter)
                     asked[keeper] = situation
                     if !steps.isEmpty {
-                        pace.count(keeper.rawValue, at: .now)
+                        if isRepair { pace.count(keeper.rawValue, at: .now) }
                         report.done.append(
                             "\(keeper.rawValue) lets containers through: \(steps.joined(separator: "; "))")
                     }
@@ -70,15 +76,22 @@ actor HostFirewall {
             blockade.reason(situation, keeper: Keeper(of: blockade.culprit.chain, in: filter))
         }
         if !blockades.isEmpty { report.reasons += faults }
+        // What was not asked because of the pace is to be asked later.
+        if !isPutOff { last = (situation, report.reasons) }
+        report.reasons += fights()
+        return report
+    }
+
+    /// These end with time, also while no rule changes.
+    private func fights() -> [Reason] {
+        var reasons: [Reason] = []
         for keeper in Keeper.allCases where pace.isFighting(keeper.rawValue, at: .now) {
-            report.reasons.append(
+            reasons.append(
                 Reason(
                     .networkFailed, "something keeps removing what \(keeper.rawValue) lets through for containers",
                     hint: "see what changes the firewall; it is asked again less and less often"))
         }
-        // What was not asked because of the pace is to be asked later.
-        if tried.allSatisfy({ pace.allows($0.rawValue, at: .now) }) { last = (situation, report.reasons) }
-        return report
+        return reasons
     }
 
     /// Has every program forget what it was asked for.

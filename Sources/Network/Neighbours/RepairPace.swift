@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Repairs as often as it takes, and less and less often where something keeps undoing it. Pure.
+/// Repairs as often as it takes, and less and less often where something undoes it at once, again and again. Pure.
 struct RepairPace: Sendable {
     typealias Instant = ContinuousClock.Instant
 
@@ -9,11 +9,13 @@ struct RepairPace: Sendable {
         var last: Instant
     }
 
-    /// In a row, before it slows down.
-    static let freeRepairs = 5
+    /// In a row, before it slows down: more than somebody tries by hand.
+    static let freeRepairs = 10
     static let pauseMax = Duration.seconds(60)
-    /// Without a repair for so long, beyond the pause, a subject begins anew.
-    static let quiet = Duration.seconds(30)
+    /// A repair that held for so long was not undone at once: its subject begins anew.
+    static let held = Duration.seconds(2)
+    /// The same in a fight, beyond the pause. Longer, so that a look that comes late does not end it.
+    static let quiet = Duration.seconds(5)
 
     private var histories: [String: History] = [:]
 
@@ -23,8 +25,14 @@ struct RepairPace: Sendable {
         count < freeRepairs ? .zero : min(.seconds(1 << min(count - freeRepairs + 1, 6)), pauseMax)
     }
 
+    private static func isCurrent(_ history: History, at now: Instant) -> Bool {
+        let span: Duration = history.count < freeRepairs ? held : pause(history.count) + quiet
+        return now - history.last < span
+    }
+
     private func current(_ subject: String, at now: Instant) -> History? {
-        histories[subject].flatMap { now - $0.last < Self.pause($0.count) + Self.quiet ? $0 : nil }
+        guard let history = histories[subject], Self.isCurrent(history, at: now) else { return nil }
+        return history
     }
 
     func allows(_ subject: String, at now: Instant) -> Bool {
@@ -41,6 +49,6 @@ struct RepairPace: Sendable {
     mutating func count(_ subject: String, at now: Instant) {
         histories[subject] = History(count: (current(subject, at: now)?.count ?? 0) + 1, last: now)
         // Tasks come and go.
-        if histories.count > 1_000 { histories = histories.filter { now - $0.value.last < Self.quiet } }
+        if histories.count > 1_000 { histories = histories.filter { Self.isCurrent($0.value, at: now) } }
     }
 }

@@ -13,7 +13,10 @@ struct Damage: Hashable, Sendable {
     /// What is missing, for the log: "the route to 10.211.0.0/16".
     var missing: [String]
 
-    var subject: String {
+    /// What repairs are paced by: a fight about one route does not hold up the repair of another.
+    var subject: String { "\(place): \(missing.joined(separator: ", "))" }
+
+    private var place: String {
         switch part {
         case .node: "node"
         case .overlay: "overlay"
