@@ -34,6 +34,45 @@ import Testing
         #expect((proxy(variables, "https://\(host)/v2/") == nil) == isException)
     }
 
+    @Test(
+        arguments: [
+            ("10.211.0.7:5000", true), ("10.212.0.7:5000", false), ("registry.default.hive.internal:5000", true),
+            ("registry.default.hive.internal.", true), ("beehive.internal", false), ("192.0.2.7:5000", true),
+            ("192.0.2.70", false), ("[fd12:3456:789a::ad3:7]:5000", true), ("[fd12:3456:789b::ad3:7]", false),
+        ] as [(String, Bool)])
+    func `what belongs to the cluster is reached without`(_ host: String, _ isOwn: Bool) {
+        let proxies = HTTPProxies { $0 == "HTTP_PROXY" ? "http://proxy:1" : nil }
+        let own: [String] = ["hive.internal", "10.211.0.0/16", "fd12:3456:789a::/96", "192.0.2.7"]
+        let found: String? = proxies.proxy(for: "http://\(host)/v2/", standing: own)
+        #expect((found == nil) == isOwn)
+    }
+
+    @Test func `where a redirect leads decides anew about the proxy`() async throws {
+        let inside = try HTTPTestServer { request, connection in
+            if request.path == "/out" {
+                connection.answer(307, ["Location": "http://store.invalid/blob"], [])
+            } else {
+                connection.answer(200, [:], Array("inside \(request.headers["authorization"] ?? "-")".utf8))
+            }
+        }
+        defer { inside.stop() }
+        let target: String = inside.url + "/blob"
+        let proxy = try HTTPTestServer { request, connection in
+            if request.path == "http://registry.invalid/in" {
+                connection.answer(307, ["Location": target], [])
+            } else {
+                connection.answer(200, [:], Array("proxy \(request.headers["authorization"] ?? "-")".utf8))
+            }
+        }
+        defer { proxy.stop() }
+        let client = HTTPClient(proxies: HTTPProxies { $0 == "HTTP_PROXY" ? proxy.url : nil })
+        let cases: [(String, String)] = [("http://registry.invalid/in", "inside -"), (inside.url + "/out", "proxy -")]
+        for (url, expected) in cases {
+            let answer = try await client.send(HTTPRequest(url: url, headers: ["Authorization": "Bearer secret"]))
+            #expect(String(decoding: answer.body, as: UTF8.self) == expected)
+        }
+    }
+
     @Test func `what lies outside is asked through the proxy`() async throws {
         let server = try HTTPTestServer { request, connection in
             connection.answer(200, [:], Array("\(request.path)".utf8))

@@ -18,6 +18,14 @@ final class Exchange {
     private var easy: UnsafeMutableRawPointer?
     /// Of a libcurl that reads authorities from a file only.
     private var authorityFile: Int32 = -1
+    private let started = ContinuousClock.now
+    /// The one in use; nil for none.
+    private var proxy: String?
+    /// Where a redirect leads that needs another proxy, or none. libcurl keeps to one for all of a transfer, and knows
+    /// no ranges among the exceptions before 7.86: the transfer is begun anew there.
+    private var detour: String?
+    private var detours = 0
+    private static let redirectsMax = 10
 
     init(transfer: Transfer, settings: TransferSettings) {
         self.transfer = transfer
@@ -27,15 +35,29 @@ final class Exchange {
     func run(easy: UnsafeMutableRawPointer, multi: UnsafeMutableRawPointer) {
         guard transfer.attach(multi) else { return transfer.finish(.failure(.cancelled)) }
         self.easy = easy
+        var result: Result<Void, HTTPError> = attempt(request.url, easy: easy, multi: multi)
+        while let url = detour {
+            detour = nil
+            detours += 1
+            result = attempt(url, easy: easy, multi: multi)
+        }
+        transfer.finish(result)
+    }
+
+    private func attempt(
+        _ url: String, easy: UnsafeMutableRawPointer, multi: UnsafeMutableRawPointer
+    ) -> Result<Void, HTTPError> {
         hm_easy_reset(easy)
         defer {
             hm_easy_reset(easy)
             hm_slist_free(headerList)
+            headerList = nil
             if authorityFile >= 0 { close(authorityFile) }
+            authorityFile = -1
         }
         let result: Result<Void, HTTPError> = errorText.withUnsafeMutableBufferPointer { text in
             do throws(HTTPError) {
-                try configure(easy)
+                try configure(easy, url: url)
                 _ = hm_easy_set_pointer(easy, CURLOPT_ERRORBUFFER, text.baseAddress)
                 try check(hm_multi_add(multi, easy) == CURLM_OK, "libcurl takes no request")
                 defer { _ = hm_multi_remove(multi, easy) }
@@ -50,7 +72,7 @@ final class Exchange {
                 return .failure(error)
             }
         }
-        transfer.finish(result)
+        return result
     }
 
     private func loop(
@@ -86,18 +108,22 @@ final class Exchange {
 
     // MARK: Set-up
 
-    private func configure(_ easy: UnsafeMutableRawPointer) throws(HTTPError) {
-        try CurlErrors.checkURL(request.url)
+    private func configure(_ easy: UnsafeMutableRawPointer, url: String) throws(HTTPError) {
+        try CurlErrors.checkURL(url)
         func set(_ option: CURLoption, _ value: Int) { _ = hm_easy_set_long(easy, option, value) }
         func set(_ option: CURLoption, _ value: String) { _ = hm_easy_set_string(easy, option, value) }
-        set(CURLOPT_URL, request.url)
+        set(CURLOPT_URL, url)
         set(CURLOPT_NOSIGNAL, 1)
         try check(hm_easy_set_protocols(easy) == CURLE_OK, "libcurl cannot be kept to http and https")
         set(CURLOPT_USERAGENT, settings.userAgent)
         set(CURLOPT_SUPPRESS_CONNECT_HEADERS, 1)
         set(CURLOPT_BUFFERSIZE, 256 << 10)
         set(CURLOPT_CONNECTTIMEOUT_MS, request.limits.connect.milliseconds)
-        if let total = request.limits.total { set(CURLOPT_TIMEOUT_MS, total.milliseconds) }
+        if let total = request.limits.total {
+            let spent: Duration = ContinuousClock.now - started
+            let left: Int = detours == 0 ? total.milliseconds : max(1, (total - spent).milliseconds)
+            set(CURLOPT_TIMEOUT_MS, left)
+        }
         if request.unixSocket == nil {
             // What translates addresses on the way forgets silent connections, and a side that vanishes says nothing.
             set(CURLOPT_TCP_KEEPALIVE, 1)
@@ -105,7 +131,7 @@ final class Exchange {
             set(CURLOPT_TCP_KEEPINTVL, 15)
         }
         set(CURLOPT_FOLLOWLOCATION, request.followsRedirects ? 1 : 0)
-        set(CURLOPT_MAXREDIRS, 10)
+        set(CURLOPT_MAXREDIRS, Self.redirectsMax - detours)
         switch request.trust {
         case .system:
             if let bundle = settings.caBundle ?? Self.environment("SSL_CERT_FILE") { set(CURLOPT_CAINFO, bundle) }
@@ -117,15 +143,18 @@ final class Exchange {
             set(CURLOPT_SSL_VERIFYPEER, 0)
             set(CURLOPT_SSL_VERIFYHOST, 0)
         }
+        proxy = settings.proxies.proxy(for: url)
         if let socket = request.unixSocket {
             // The kernel's limit of a socket address; libcurl says only "bad argument".
             try check(!socket.isEmpty && socket.utf8.count < 108, "`\(socket)` is not a socket path of 1 to 107 bytes")
             set(CURLOPT_UNIX_SOCKET_PATH, socket)
             set(CURLOPT_PROXY, "")
-        } else if let proxy = settings.proxies.proxy(for: request.url) {
+        } else if let proxy {
             set(CURLOPT_PROXY, proxy)
-            // Where a redirect leads.
-            set(CURLOPT_NOPROXY, settings.proxies.exceptions)
+            // For the redirects that libcurl follows itself.
+            let exceptions: [String] = [settings.proxies.exceptions] + HTTPProxies.standingExceptions
+            let list: String = exceptions.filter { !$0.isEmpty }.joined(separator: ",")
+            set(CURLOPT_NOPROXY, list)
         } else {
             // Else libcurl would look for one itself.
             set(CURLOPT_PROXY, "")
@@ -137,9 +166,10 @@ final class Exchange {
         _ = hm_easy_set_pointer(easy, CURLOPT_WRITEDATA, me)
         _ = hm_easy_set_io(easy, CURLOPT_HEADERFUNCTION) { buffer, size, count, context in
             guard let buffer, let context else { return 0 }
-            Unmanaged<Exchange>.fromOpaque(context).takeUnretainedValue()
-                .header(UnsafeRawBufferPointer(start: buffer, count: size * count))
-            return size * count
+            let exchange = Unmanaged<Exchange>.fromOpaque(context).takeUnretainedValue()
+            exchange.header(UnsafeRawBufferPointer(start: buffer, count: size * count))
+            // Taking less than was given ends the transfer.
+            return exchange.detour == nil ? size * count : 0
         }
         _ = hm_easy_set_io(easy, CURLOPT_WRITEFUNCTION) { buffer, size, count, context in
             guard let buffer, let context else { return 0 }
@@ -161,6 +191,8 @@ final class Exchange {
         // No pause before an upload for a `100 Continue` that most servers never send.
         headerList = hm_slist_append(nil, "Expect:")
         for field in request.headers.fields {
+            // As libcurl has it for the redirects it follows: these are for the first host alone.
+            if detours > 0, ["authorization", "cookie", "host"].contains(field.name.lowercased()) { continue }
             let isClean = !field.name.isEmpty && (field.name + field.value).utf8.allSatisfy { $0 >= 32 && $0 != 127 }
             try check(isClean, "header `\(field.name)` contains a control character or has no name")
             let line = field.value.isEmpty ? "\(field.name);" : "\(field.name): \(field.value)"
@@ -212,12 +244,25 @@ final class Exchange {
             status = line.split(separator: " ").dropFirst().first.flatMap { Int($0) } ?? 0
         } else if line.isEmpty {
             let isRedirect = request.followsRedirects && [301, 302, 303, 307, 308].contains(status)
-            if status >= 200, !(isRedirect && headers["Location"] != nil) { deliverHead() }
+            if isRedirect, let location = headers["Location"] {
+                if needsDetour(location) { detour = location }
+            } else if status >= 200 {
+                deliverHead()
+            }
         } else if let colon = line.utf8.firstIndex(of: UInt8(ascii: ":")), headers.fields.count < 500 {
             headers.add(
                 String(line[..<colon]),
                 String(line[line.index(after: colon)...].drop { $0 == " " || $0 == "\t" }))
         }
+    }
+
+    /// Only for methods that every kind of redirect keeps. A location without a scheme stays with libcurl.
+    private func needsDetour(_ location: String) -> Bool {
+        guard request.unixSocket == nil, request.method == "GET" || request.method == "HEAD",
+            detours < Self.redirectsMax
+        else { return false }
+        do { try CurlErrors.checkURL(location) } catch { return false }
+        return settings.proxies.proxy(for: location) != proxy
     }
 
     private func deliverHead() {
