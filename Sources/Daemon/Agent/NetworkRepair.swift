@@ -10,10 +10,12 @@ final class NetworkRepair: Service {
     static let interval = Duration.milliseconds(500)
 
     private let networking: any Networking
+    private let names: any NameService
     private let log: Logger
     private let found = Mutex<[Reason]>([])
 
-    init(networking: any Networking, log: Logger) {
+    init(networking: any Networking, names: any NameService, log: Logger) {
+        self.names = names
         self.networking = networking
         self.log = log
     }
@@ -24,6 +26,8 @@ final class NetworkRepair: Service {
     func run() async throws {
         await cancelWhenGracefulShutdown { [self] in
             var fault: String?
+            var resolvers = HostResolvers()
+            var looksAtResolvers = true
             while !Task.isCancelled {
                 do {
                     take(try await networking.tend())
@@ -37,9 +41,20 @@ final class NetworkRepair: Service {
                     }
                     fault = text
                 }
+                // Every other time is soon enough.
+                if looksAtResolvers, let settings = await resolvers.change(names) { tell(settings) }
+                looksAtResolvers.toggle()
                 try? await Task.sleep(for: Self.interval)
             }
         }
+    }
+
+    private func tell(_ settings: HostResolvers.Settings) {
+        let servers: String = settings.servers.isEmpty ? "none" : settings.servers.joined(separator: ",")
+        let search: String = settings.searchDomains.isEmpty ? "none" : settings.searchDomains.joined(separator: ",")
+        log.notice(
+            "the host's resolv.conf has changed and is followed",
+            metadata: ["servers": "\(servers)", "search": "\(search)"])
     }
 
     private func take(_ care: NetworkCare) {

@@ -156,6 +156,7 @@ final class NodeFollower: Service {
             do {
                 let known = try await read()
                 let (nodes, goneNow, membership) = (known.nodes, known.removed, known.membership)
+                ProxyExceptions.keep(nodes: nodes)
                 // Before its first entry of a cluster a node knows only what it was told when it came.
                 if !known.isSucceeding, nodes.contains(where: { $0.id == own }) {
                     let now = Set(nodes.filter { $0.id != own }.compactMap { peer($0, formerly: known.formerCluster) })

@@ -50,10 +50,11 @@ struct Services {
     func run() async throws -> Bool {
         let addresses = try await AddressPlan(configuration, cluster, identity, state, log)
         let network = addresses.network(nameServerPort: nameServerPort)
+        ProxyExceptions.keep(network)
         let overlayFault = try await prepare(network)
 
         let files = ClusterFiles(dataDirectory: configuration.dataDirectory)
-        let networkRepair = NetworkRepair(networking: effects.networking, log: log)
+        let networkRepair = NetworkRepair(networking: effects.networking, names: effects.names, log: log)
         let history = MetricStore(dataDirectory: configuration.dataDirectory, log: log)
         let webObstacles = WebObstacles(ports: configuration.webPorts)
         let requests = RequestLog(dataDirectory: configuration.dataDirectory)

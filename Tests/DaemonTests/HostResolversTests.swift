@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+import Testing
+
+@testable import Daemon
+
+@Suite struct HostResolversTests {
+    @Test func `a change of the host's name servers or search domains is told once`() {
+        let first = HostResolvers.Settings(servers: ["192.0.2.1"], searchDomains: [])
+        let second = HostResolvers.Settings(servers: ["192.0.2.2"], searchDomains: [])
+        let third = HostResolvers.Settings(servers: ["192.0.2.2"], searchDomains: ["lan"])
+        var resolvers = HostResolvers()
+        var told: [HostResolvers.Settings] = []
+        for settings in [first, first, second, second, third, third] {
+            if let change = resolvers.change(to: settings) { told.append(change) }
+        }
+        #expect(told == [second, third])
+    }
+}
