@@ -18,12 +18,6 @@ fail() { # CODE MESSAGE HINT
 [ "$(id -u)" = 0 ] || fail 1 "only root can install and run a node" "run it with sudo"
 case $prefix in /*) ;; *) fail 1 "PREFIX \`$prefix\` is not an absolute path" "for example PREFIX=/usr/local" ;; esac
 [ -x bin/hivemind ] && [ -x lib/hivemind/check ] || fail 1 "the programs are not beside install.sh" "unpack the whole archive"
-if [ -n "${HIVEMIND_JOIN+set}" ]; then
-    case $HIVEMIND_JOIN in
-    hmj_*) ;;
-    *) fail 1 "HIVEMIND_JOIN is no join token" "make one on a node of the cluster: hivemind cluster token create" ;;
-    esac
-fi
 if command -v dpkg >/dev/null && dpkg -s hivemind >/dev/null 2>&1; then
     fail 1 "Hivemind is installed as a Debian package" "install the newer package, or remove it first: apt-get remove hivemind"
 fi

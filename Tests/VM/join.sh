@@ -14,11 +14,13 @@ status=0
 (cd hivemind-*/ && HIVEMIND_JOIN=nonsense ./install.sh) || status=$?
 [[ $status == 1 ]] || fail "a wrong token ended with $status"
 [[ ! -e /usr/local/bin/hivemind ]] || fail "something was installed with a wrong token"
+if HIVEMIND_JOIN=nonsense apt-get install -qy --no-install-recommends ./hivemind.deb </dev/null; then fail "apt took a wrong token"; fi
+[[ ! -e /usr/bin/hivemind ]] || fail "the package was unpacked with a wrong token"
 
 joined() {
     on_first node ls | has "$HOSTNAME.*ready"
     hivemind image import hello-1.0.tar
-    on_first app deploy web --image hivemind/hello:1.0 --constraint "node.name==$HOSTNAME"
+    on_first app deploy web --image hivemind/hello:1.0 --constraint "node.hostname==$HOSTNAME"
     [[ $(pids web | wc -w) == 1 ]]
     on_first app delete web --yes
 }
