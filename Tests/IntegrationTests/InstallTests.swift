@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Foundation
+import Model
 import TestSupport
 import Testing
 
@@ -80,6 +81,45 @@ extension BlackBox {
                 #expect(other.status == 2 && other.stderr.contains("this is Plan9, not Linux"), "\(other)")
                 let runtime = try await check("containerd", "containerd github.com/containerd/containerd v1.4.13 abc")
                 #expect(runtime.status == 3 && runtime.stderr.contains("containerd 1.4.13 is too old"), "\(runtime)")
+                let curl = try await check("ldconfig", "0 libs found in cache")
+                #expect(curl.status == 2 && curl.stderr.contains("libcurl.so.4 is not installed"), "\(curl)")
+
+                let made: JoinToken? = JoinToken(
+                    identity: [UInt8](repeating: 1, count: JoinToken.identityBytes),
+                    secret: [UInt8](repeating: 200, count: JoinToken.secretBytes),
+                    digest: [UInt8](repeating: 3, count: JoinToken.digestBytes), addresses: ["10.0.0.1:4484"])
+                let token: String = try #require(made).text
+                let wrong: [String] = ["", "nonsense", "hmj_0", String(token.dropLast(8))]
+                for text in wrong + [token, token.uppercased()] {
+                    let words: [String] = ["env", "HIVEMIND_JOIN=\(text)", "\(prefix)/lib/hivemind/check", "--system"]
+                    let joining = try await Shell.run(words)
+                    let isRefused: Bool = joining.status == 1
+                    #expect(isRefused == wrong.contains(text), "\(text): \(joining)")
+                }
+            }
+        }
+
+        @Test func `the data directory is found where it is set, and only one of ours is deleted`() async throws {
+            try await withTemporaryDirectory("remove") { directory in
+                // Read under another name, the script only defines its functions.
+                let script: String = """
+                    cd "$1"
+                    . "$2"
+                    mkdir -p etc/default etc/hivemind var/lock other ours
+                    echo 'data-dir: /by/file # a disk' >etc/hivemind/daemon.yaml
+                    hm_data_directory "$1"
+                    echo 'HIVEMIND_DATA_DIR="/by/variable"' >etc/default/hivemind
+                    hm_data_directory "$1"
+                    echo '{}' >other/node.json
+                    echo '{"cluster_id": "c", "member_id": 1}' >ours/node.json
+                    for name in var other ours; do hm_delete "$1/$name" >/dev/null 2>&1; done
+                    for name in var other ours; do [ ! -d $name ] || echo $name; done
+                    """
+                let words: [String] = [
+                    "sh", "-ec", script, "sh", directory.path, "\(Repository.root)/packaging/uninstall",
+                ]
+                let said = try await Shell.run(words).checked().stdout
+                #expect(said == "/by/file\n/by/variable\nvar\nother\n")
             }
         }
     }

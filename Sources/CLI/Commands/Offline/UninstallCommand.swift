@@ -29,7 +29,9 @@ struct UninstallCommand: ParsableCommand {
 
     func run() throws {
         let terminal = Terminal.current
-        let directory = try dataDir ?? DaemonCommand.parse([]).daemonConfiguration(terminal).dataDirectory
+        let variables: Data = FileManager.default.contents(atPath: "/etc/default/hivemind") ?? Data()
+        let directory: String =
+            try dataDir ?? Self.directory(terminal, serviceVariables: String(decoding: variables, as: UTF8.self))
         guard geteuid() == 0 else {
             throw CLIError(.permission, "only root can end containers and unmount", hint: "run it with sudo")
         }
@@ -58,6 +60,35 @@ struct UninstallCommand: ParsableCommand {
         var arguments: [UnsafeMutablePointer<CChar>?] = words.map { strdup($0) } + [nil]
         execv("/bin/sh", &arguments)
         throw CLIError(.general, "cannot run /bin/sh: \(String(cString: strerror(errno)))")
+    }
+
+    /// The data directory that the caller's variables name, else the one that the service is set to use.
+    /// - Parameter serviceVariables: the text of its `EnvironmentFile`, lines of `NAME=value` (systemd.exec(5)).
+    static func directory(_ terminal: Terminal, serviceVariables: String) throws -> String {
+        var seen: Terminal = terminal
+        if terminal.setting("HIVEMIND_DATA_DIR") == nil, terminal.setting("HIVEMIND_CONFIG") == nil {
+            var found: [String: String] = [:]
+            for line in serviceVariables.split(whereSeparator: { $0.isNewline }) {
+                guard let sign = line.firstIndex(of: "=") else { continue }
+                found[bare(line[..<sign])] = bare(line[line.index(after: sign)...])
+            }
+            // Where systemd starts it.
+            found["PWD"] = "/"
+            let variables: [String: String] = found
+            seen.environment = { (name: String) -> String? in variables[name] }
+        }
+        let settings = try DaemonSettings(file: nil, seen)
+        return settings.path(nil, "data-dir") ?? DaemonConfiguration.standardDataDirectory
+    }
+
+    /// Without the blanks and quotes around it.
+    private static func bare(_ text: Substring) -> String {
+        var rest: Substring = text.drop(while: { $0.isWhitespace })
+        while let last = rest.last, last.isWhitespace { rest = rest.dropLast() }
+        for quote in "\"'" where rest.count >= 2 && rest.first == quote && rest.last == quote {
+            return String(rest.dropFirst().dropLast())
+        }
+        return String(rest)
     }
 
     private static func parent(_ path: String) -> String {
