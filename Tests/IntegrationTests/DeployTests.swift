@@ -94,6 +94,7 @@ extension BlackBox {
                 #expect(try await daemon.waitEnd(within: .seconds(15)) != 0)
                 #expect(
                     daemon.logTail(2).contains("overlaps the route 10.210.77.0/24 dev uplink"), "\(daemon.logTail(4))")
+                #expect(daemon.logTail(2).contains("delete the apps"), "no flag helps while there are apps")
             }
         }
 

@@ -14,6 +14,8 @@ struct AddressPlan {
     let overlay: OverlayEnd?
     /// Nil unless containers are to have IPv6.
     let twins: IPv6Twins?
+    /// Nil while the configuration can still choose other ranges.
+    let fixed: FixedRanges?
 
     /// - Throws: `DaemonError` when the ranges of the configuration cannot be used.
     init(
@@ -29,6 +31,12 @@ struct AddressPlan {
         let present = isNew ? joined?.ranges ?? .standard : meta.ranges
         var wanted = configuration.ranges(insteadOf: present)
         let mayChange = cluster == nil && apps == 0 || isNew && joined == nil
+        fixed =
+            mayChange
+            ? nil
+            : FixedRanges(
+                isOfCluster: cluster != nil || joined != nil, areOthersWanted: wanted != present,
+                dataDirectory: configuration.dataDirectory)
         if wanted != present, !mayChange {
             log.warning(
                 "the address ranges stay as they are: they change only while a node is alone and has no apps",
@@ -52,6 +60,14 @@ struct AddressPlan {
             isEncrypted ? try ClusterFiles(dataDirectory: configuration.dataDirectory).ensureTrafficKey() : nil
         overlay = joined.flatMap { IPv4Address($0.advertise) }
             .map { OverlayEnd(address: $0, port: port, encryption: encryption) }
+    }
+
+    /// The network would refuse as well, but with the advice to choose other ranges.
+    /// - Throws: `DaemonError` when the host has a route into ranges that cannot change.
+    func checkFixedRanges(_ networking: any Networking) async throws {
+        guard let fixed else { return }
+        let conflicts: [Reason] = try await networking.conflicts(ranges)
+        if let conflict = conflicts.first { throw fixed.error(conflict) }
     }
 
     /// - Parameter nameServerPort: nil when there is no name server.

@@ -49,6 +49,7 @@ struct Services {
     /// - Returns: whether the node is to start again.
     func run() async throws -> Bool {
         let addresses = try await AddressPlan(configuration, cluster, identity, state, log)
+        try await addresses.checkFixedRanges(effects.networking)
         let network = addresses.network(nameServerPort: nameServerPort)
         ProxyExceptions.keep(network)
         let overlayFault = try await prepare(network)
