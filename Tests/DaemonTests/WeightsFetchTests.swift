@@ -346,8 +346,35 @@ import struct Store.WeightsSource
 
             let late = await #expect(throws: Problem.self) { try await fetch([30_000, 7_000], WeightsDesk()) }
             #expect(late?.code == .noSpace && hub.requests.count == 1)
+            #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path).isEmpty, "space is given back")
+
+            _ = try directory.subdirectory(".hivemind")
+            let part = ".hivemind/\(WeightsPart.name(of: Self.files[0]))"
+            try directory.write(String(decoding: Self.large.prefix(1_000), as: UTF8.self), to: part)
+            let resumed = await #expect(throws: Problem.self) { try await fetch([7_000], WeightsDesk()) }
+            #expect(resumed?.code == .noSpace && hub.requests.count == 1)
+            #expect(Self.bytes(directory, part)?.count == 1_000, "what is refused at once keeps what it had")
             try await fetch([30_000], WeightsDesk())
             #expect(Self.bytes(directory, "sub/model.bin") == Self.large)
+        }
+    }
+
+    @Test func `a copy that the disk has no room for any more gives its space back`() async throws {
+        try await withTemporaryDirectory("hub") { (own: TemporaryDirectory) async throws -> Void in
+            // The first file is whole when the disk fills.
+            try await WeightsFolder(path: own.path).markNew()
+            try own.write(String(decoding: Self.small, as: UTF8.self), to: "config.json")
+            let full = WeightsCopy(place: "volume `v` on node `n2`", isForeign: false) { _ in
+                throw Problem(.noSpace, "the disk is full")
+            }
+            let copies: [String: [WeightsCopy]] = ["sub/model.bin": [full]]
+            let fetch = WeightsFetch(
+                source: WeightsSource(model: "a/m", endpoint: "", revision: "main", commit: "c0ffee"),
+                token: nil, hub: .shared, folder: WeightsFolder(path: own.path), node: "n1", count: { _, _ in },
+                copies: copies, asksHub: false, room: { DiskRoom(freeBytes: 90_000, totalBytes: 100_000) })
+            let problem = await #expect(throws: Problem.self) { try await fetch.run(Self.files) }
+            let left: [String] = try FileManager.default.contentsOfDirectory(atPath: own.path)
+            #expect(problem?.code == .noSpace && left.isEmpty)
         }
     }
 

@@ -49,18 +49,25 @@ struct WeightsFetch: Sendable {
         let bytes = Mutex<Int64>(0)
     }
 
-    /// - Throws: `HubFault`, `DamagedCopy`, `Problem` for the disk. What came stays for another try, unless there is no use in one.
+    /// - Throws: `HubFault`, `DamagedCopy`, `Problem` for the disk. What came stays for another try, unless there is no use in one
+    ///   or the disk filled meanwhile.
     func run(_ files: [WeightsFile]) async throws {
         let present = try await folder.sizes(of: files)
         if present.isEmpty { try await folder.markNew() }
-        do { try await bring(files, present) } catch let fault as HubFault where fault.isFinal {
-            try await folder.giveUp(files)
-            throw fault
+        // Refused here, it has taken nothing: what an earlier try left stays.
+        let missing = try await lacking(files, present)
+        do { try await bring(missing) } catch {
+            let isFinal: Bool = (error as? HubFault)?.isFinal == true
+            let isFull: Bool = (error as? Problem)?.code == .noSpace
+            if isFinal || isFull { try await folder.giveUp(files) }
+            throw error
         }
         try await folder.removeParts()
     }
 
-    private func bring(_ files: [WeightsFile], _ present: [String: Int64]) async throws {
+    /// Those that are not there, or damaged.
+    /// - Throws: `noSpace` when they do not fit.
+    private func lacking(_ files: [WeightsFile], _ present: [String: Int64]) async throws -> [WeightsFile] {
         let steps = WeightsPlan.missing(files, present: present)
         var missing: [WeightsFile] = []
         for case .fetch(let file) in steps { missing.append(file) }
@@ -77,6 +84,10 @@ struct WeightsFetch: Sendable {
             missing.append(file)
             try await checkRoom(for: missing)
         }
+        return missing
+    }
+
+    private func bring(_ missing: [WeightsFile]) async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
             var rest = missing[...]
             for _ in 0..<Self.filesAtOnce {
