@@ -396,6 +396,25 @@ import struct Store.WeightsSource
         }
     }
 
+    @Test func `a pointer of Git LFS is not taken for the file`() async throws {
+        let oid = String(repeating: "7", count: 64)
+        let text = "version https://git-lfs.github.com/spec/v1\noid sha256:\(oid)\nsize 8000\n"
+        let file = WeightsFile(
+            path: "model.safetensors", sizeBytes: 129, digest: "git:fceaaa5d34309f0a8c6c5c45ab8de893c834fac4")
+        try await Self.withHub { request in
+            TestHub.Reply.file(Array(text.utf8), request)
+        } _: { hub, directory in
+            let fault = await #expect(throws: HubFault.self) {
+                try await Self.fetch([file], from: hub, into: directory)
+            }
+            #expect(fault?.isFinal == true && fault?.message.contains("LFS pointer") == true)
+            #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path).isEmpty)
+            try directory.write(text, to: file.path)
+            let isWhole: Bool = try await WeightsFolder(path: directory.path).isWhole(file) { _ in }
+            #expect(!isWhole)
+        }
+    }
+
     @Test func `a hub that asks for patience gets it, and one in trouble is tried a few times`() async throws {
         let count = Count()
         try await Self.withHub { request in

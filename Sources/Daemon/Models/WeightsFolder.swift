@@ -46,7 +46,7 @@ struct WeightsFolder: Sendable {
 
     /// Reads a file again.
     /// - Parameter count: told of bytes as they are read.
-    /// - Returns: false when it is gone or not what the hub has.
+    /// - Returns: false when it is gone, not what the hub has, or only a pointer to its content.
     func isWhole(_ file: WeightsFile, count: (Int) -> Void) async throws -> Bool {
         guard let found = try await content(of: file) else { return false }
         var digest = FileDigest(file)
@@ -57,7 +57,7 @@ struct WeightsFolder: Sendable {
             digest.add(bytes)
             count(bytes.count)
         }
-        return digest.isRight
+        return digest.isRight && !digest.isPointer
     }
 
     /// - Returns: nothing at the end.

@@ -84,5 +84,14 @@ final class WeightsPart: Sendable {
         digest.withLock { [file] in $0 = FileDigest(file) }
     }
 
-    func finish() async throws { try await folder.place(name, content, as: file) }
+    /// - Throws: `HubFault` for a pointer in the place of the file.
+    func finish() async throws {
+        let isPointer: Bool = digest.withLock { $0.isPointer }
+        guard !isPointer else {
+            throw HubFault(
+                kind: .wrong, message: "the hub has only a Git LFS pointer in the place of `\(file.path)`",
+                hint: "the model was put there without its large files: take another hub or revision, or --exclude it")
+        }
+        try await folder.place(name, content, as: file)
+    }
 }
