@@ -26,6 +26,8 @@ final class TestHub: Sendable {
         var body: [UInt8] = []
         /// The connection ends after so many bytes of it.
         var breaksAfter: Int?
+        /// Its length is not said beforehand.
+        var isChunked = false
 
         /// All of a file, or what was asked for of it.
         static func file(_ bytes: [UInt8], _ request: Request, breaksAfter: Int? = nil) -> Reply {
@@ -95,8 +97,16 @@ final class TestHub: Sendable {
     private static func send(_ reply: Reply, on connection: Int32) {
         var head = "HTTP/1.1 \(reply.status) X\r\nConnection: close\r\n"
         for (name, value) in reply.headers { head += "\(name): \(value)\r\n" }
-        if reply.headers["Content-Length"] == nil { head += "Content-Length: \(reply.body.count)\r\n" }
-        let bytes = Array("\(head)\r\n".utf8) + reply.body.prefix(reply.breaksAfter ?? reply.body.count)
+        var body: [UInt8] = reply.body
+        if reply.isChunked {
+            head += "Transfer-Encoding: chunked\r\n"
+            body = Array("\(String(reply.body.count, radix: 16))\r\n".utf8)
+            body.append(contentsOf: reply.body)
+            body.append(contentsOf: "\r\n0\r\n\r\n".utf8)
+        } else if reply.headers["Content-Length"] == nil {
+            head += "Content-Length: \(body.count)\r\n"
+        }
+        let bytes = Array("\(head)\r\n".utf8) + body.prefix(reply.breaksAfter ?? body.count)
         var done = 0
         while done < bytes.count {
             let count = bytes.withUnsafeBytes { all in

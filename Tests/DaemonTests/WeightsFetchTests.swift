@@ -415,6 +415,42 @@ import struct Store.WeightsSource
         }
     }
 
+    @Test(arguments: [416, 200, 206])
+    func `a file that is shorter at the hub is given up, also when no length is said`(resumed: Int) async throws {
+        let half: [UInt8] = Array(Self.large.prefix(4_000))
+        try await Self.withHub { request in
+            if request.offset == nil || resumed == 200 { return TestHub.Reply(body: half, isChunked: true) }
+            if resumed == 416 { return TestHub.Reply(status: 416) }
+            return TestHub.Reply(status: 206, headers: ["Content-Range": "bytes 0-3999/4000"], body: half)
+        } _: { hub, directory in
+            let fault = await #expect(throws: HubFault.self) {
+                try await Self.fetch([Self.files[0]], from: hub, into: directory)
+            }
+            #expect(fault?.isFinal == true && fault?.message.contains("has only 4000 of 8000 bytes") == true)
+            #expect(hub.requests.count == 2)
+            #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path).isEmpty)
+        }
+    }
+
+    @Test(arguments: [4_000, 8_000] as [Int64])
+    func `a hub that gives smaller parts than were asked for is asked for the next at once`(spanBytes: Int64)
+        async throws
+    {
+        try await Self.withHub { request in
+            let first: Int = request.offset ?? 0
+            let last: Int = first + 249
+            return TestHub.Reply(
+                status: 206, headers: ["Content-Range": "bytes \(first)-\(last)/8000"],
+                body: Array(Self.large[first...last]))
+        } _: { hub, directory in
+            let noted = Noted()
+            try await Self.fetch([Self.files[0]], from: hub, into: directory, spanBytes: spanBytes, noted)
+            let pauses: [Duration] = noted.pauses.withLock { $0 }
+            #expect(Self.bytes(directory, "sub/model.bin") == Self.large)
+            #expect(hub.requests.count == 32 && pauses.isEmpty)
+        }
+    }
+
     @Test func `a hub that asks for patience gets it, and one in trouble is tried a few times`() async throws {
         let count = Count()
         try await Self.withHub { request in

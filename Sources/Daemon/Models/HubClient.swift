@@ -175,23 +175,28 @@ struct HubFileHead: Hashable, Sendable {
     var status: Int
     var type: String?
     var length: Int64?
-    /// Of `Content-Range`.
+    /// Of `Content-Range`: the first and the last byte that come, and how many the file has.
     var start: Int64?
-
-    init(status: Int, type: String? = nil, length: Int64? = nil, start: Int64? = nil) {
-        self.status = status
-        self.type = type
-        self.length = length
-        self.start = start
-    }
+    var last: Int64?
+    var total: Int64?
 
     init(_ stream: HTTPStream) {
         status = stream.status
         type = stream.headers["Content-Type"]
         length = stream.headers["Content-Length"].flatMap { Int64($0) }
-        start = stream.headers["Content-Range"].flatMap { range in
-            Int64(range.drop { !$0.isNumber }.prefix { $0.isNumber })
-        }
+        // `bytes 0-99/1000`, or `bytes 0-99/*`.
+        let range: String = stream.headers["Content-Range"] ?? ""
+        let words: [Substring] = range.split(whereSeparator: { !$0.isNumber })
+        let numbers: [Int64?] = words.map { Int64($0) }
+        start = numbers.count > 0 ? numbers[0] : nil
+        last = numbers.count > 1 ? numbers[1] : nil
+        total = numbers.count > 2 ? numbers[2] : nil
+    }
+
+    /// Whether it announces a part with just these bytes. That may be less than was asked for (RFC 9110, 15.3.7).
+    func announces(_ bytes: Range<Int64>) -> Bool {
+        guard status == 206, !bytes.isEmpty, let start, let last else { return false }
+        return start == bytes.lowerBound && last == bytes.upperBound - 1
     }
 
     /// Pure.
@@ -204,6 +209,7 @@ struct HubFileHead: Hashable, Sendable {
                 kind: .wrong, message: "`\(host)` answers with a web page instead of the file `\(file.path)`",
                 hint: "a proxy or a page to log in at stands between; see whether this node reaches the hub")
         }
+        if status == 206, let total, total < file.sizeBytes { throw WeightsFetch.truncated(file, total) }
         if status == 206, let start, start != range.lowerBound {
             throw HubFault(
                 kind: .wrong, message: "`\(host)` gives another part of `\(file.path)` than was asked for",
@@ -211,6 +217,7 @@ struct HubFileHead: Hashable, Sendable {
         }
         let rest = status == 206 ? range.upperBound - range.lowerBound : file.sizeBytes
         guard let length, length != rest else { return }
+        if length > 0, length < rest, announces(range.lowerBound..<(range.lowerBound + length)) { return }
         throw HubFault(
             kind: .wrong,
             message: "`\(host)` gives \(length) bytes of `\(file.path)`, where the hub's list promises \(rest)",

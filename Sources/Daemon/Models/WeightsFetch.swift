@@ -176,8 +176,22 @@ struct WeightsFetch: Sendable {
         if try await receiveSpans(part) { return }
         // A hub that begins again each time gains nothing.
         var (tries, furthest) = (0, part.count)
+        // Where an answer came to its end too early. Once, that may be a connection that broke unnoticed.
+        var ended: Int64?
         while part.count < part.file.sizeBytes {
-            do { try await receiveMore(part) } catch let fault as HubFault where fault.isTransient {
+            do {
+                let before: Int64 = part.count
+                let head: HubFileHead = try await receiveMore(part)
+                guard part.count < part.file.sizeBytes else { return }
+                if head.status == 200, ended == part.count { throw Self.truncated(part.file, part.count) }
+                ended = part.count
+                guard before < part.count, head.announces(before..<part.count) else {
+                    throw Self.short(part.file, part.count)
+                }
+                if part.count > furthest { tries = 0 }
+                furthest = max(furthest, part.count)
+            } catch let fault as HubFault where fault.isTransient {
+                if fault.kind == .range, ended == part.count { throw Self.truncated(part.file, part.count) }
                 tries = part.count > furthest ? 1 : tries + 1
                 furthest = max(furthest, part.count)
                 guard tries < Self.triesMax, fault.retryAfterSeconds ?? 0 <= Self.patienceSeconds else { throw fault }
@@ -198,7 +212,8 @@ struct WeightsFetch: Sendable {
         .seconds(max(min(1 << min(max(tries, 1) - 1, 6), pauseSecondsMax), wish ?? 0))
     }
 
-    private func receiveMore(_ part: WeightsPart) async throws {
+    /// One answer of the hub, to its end. That need not be the end of the file.
+    private func receiveMore(_ part: WeightsPart) async throws -> HubFileHead {
         let file = part.file
         let stream = try await hub.open(file, of: source, at: part.count..<file.sizeBytes, token: token)
         if stream.status == 200, part.count > 0 {
@@ -218,7 +233,14 @@ struct WeightsFetch: Sendable {
                 try await look(after: Int64(bytes.count))
             }
         } catch { throw HubClient.fault(error, at: stream.url) }
-        if part.count < file.sizeBytes { throw Self.short(file, part.count) }
+        return HubFileHead(stream)
+    }
+
+    /// The file ends there at the hub: no other try brings more.
+    static func truncated(_ file: WeightsFile, _ count: Int64) -> HubFault {
+        HubFault(
+            kind: .wrong, message: "the hub has only \(count) of \(file.sizeBytes) bytes of `\(file.path)`",
+            hint: "the model is damaged there: take another hub or revision")
     }
 
     static func short(_ file: WeightsFile, _ count: Int64) -> HubFault {

@@ -92,7 +92,8 @@ extension WeightsFetch {
                     }
                 } catch { throw HubClient.fault(error, at: stream.url) }
                 guard at < span.upperBound else { return true }
-                throw Self.short(part.file, at)
+                guard HubFileHead(stream).announces(before..<at) else { throw Self.short(part.file, at) }
+                tries = 0
             } catch let fault as HubFault where fault.isTransient {
                 if fault.kind == .range { return false }
                 tries = at > before ? 1 : tries + 1
