@@ -550,6 +550,46 @@ import struct Store.WeightsSource
         }
     }
 
+    @Test func `a list of files is followed to its end or refused, and another host is not shown the token`()
+        async throws
+    {
+        let tree = "/api/models/a/m/tree/c0ffee"
+        let about = #"{"id": "a/m", "sha": "c0ffee", "siblings": [{"rfilename": "a"}, {"rfilename": "b"}]}"#
+        let first: [UInt8] = Array(#"[{"type": "file", "path": "a", "size": 1}]"#.utf8)
+        let second: [UInt8] = Array(#"[{"type": "file", "path": "b", "size": 1}]"#.utf8)
+        let other = try TestHub { _ in TestHub.Reply(body: second) }
+        defer { other.stop() }
+        let links: [(link: String, refusal: String?)] = [
+            ("<\(tree)?cursor=2>; rel=\"next\"", nil),
+            ("<?cursor=0>; rel=\"prev\", <?cursor=2>; rel=next", nil),
+            ("<\(other.url)/more>; rel=\"next\"", nil),
+            ("<?recursive=true>; rel=\"next\"", "pages"),
+            ("<urn:more>; rel=\"next\"", "cannot be used"),
+            ("<?cursor=0>; rel=\"prev\"", "lacks `b`"),
+        ]
+        for (link, refusal) in links {
+            try await Self.withHub { request in
+                if request.path == "\(tree)?cursor=2" { return TestHub.Reply(body: second) }
+                if request.path.hasPrefix(tree) { return TestHub.Reply(headers: ["Link": link], body: first) }
+                return TestHub.Reply(body: Array(about.utf8))
+            } _: { hub, _ in
+                let address = try HubAddress(hub.url)
+                if let refusal {
+                    let fault = await #expect(throws: HubFault.self) {
+                        try await HubClient.shared.model("a/m", revision: "main", at: address, token: Secret("t"))
+                    }
+                    #expect(fault?.message.contains(refusal) == true, "\(link)")
+                } else {
+                    let model = try await HubClient.shared.model(
+                        "a/m", revision: "main", at: address, token: Secret("t"))
+                    let paths: [String] = model.files.map { $0.path }
+                    #expect(paths == ["a", "b"], "\(link)")
+                }
+            }
+        }
+        #expect(other.requests.count == 1 && other.requests.first?.headers["authorization"] == nil)
+    }
+
     @Test(
         arguments: [
             (401, "GatedRepo", false, .denied, "HF_TOKEN"), (403, "GatedRepo", true, .denied, "ask for access"),

@@ -63,6 +63,12 @@ enum HubAnswers {
         return files.contains { $0.lfs?.size ?? $0.size == nil }
     }
 
+    /// Of the files that an answer about a model names, with or without sizes.
+    static func paths(_ body: [UInt8], from hub: HubAddress) throws(HubFault) -> [String] {
+        let files: [Model.File] = try read(Model.self, body, from: hub).siblings ?? []
+        return files.map { $0.rfilename }
+    }
+
     private struct Entry: Decodable {
         struct Large: Decodable {
             var oid: String?
@@ -78,7 +84,13 @@ enum HubAnswers {
 
     /// `GET /api/models/ID/tree/COMMIT?recursive=true`, one page of it.
     static func tree(_ body: [UInt8], from hub: HubAddress) throws(HubFault) -> [WeightsFile] {
-        try read([Entry].self, body, from: hub).compactMap { entry in
+        let entries: [Entry] = try read([Entry].self, body, from: hub)
+        if let entry = entries.first(where: { $0.type == "file" && $0.lfs?.size == nil && $0.size == nil }) {
+            throw HubFault(
+                kind: .wrong, message: "`\(hub.host)` does not say how large `\(entry.path)` is",
+                hint: "does it speak the API of Hugging Face?")
+        }
+        return entries.compactMap { (entry: Entry) -> WeightsFile? in
             guard entry.type == "file", let size = entry.lfs?.size ?? entry.size else { return nil }
             let large = Model.File.Large(sha256: entry.lfs?.oid, size: size)
             let file = Model.File(
@@ -87,12 +99,19 @@ enum HubAnswers {
         }
     }
 
-    /// Where a list goes on: `<https://…>; rel="next"`.
+    /// Where a list goes on: `<…>; rel="prev", <…>; rel="next"`. The address may be relative (RFC 8288).
     static func next(_ link: String?) -> String? {
-        guard let link, link.contains("rel=\"next\""), let start = link.firstIndex(of: "<"),
-            let end = link[start...].firstIndex(of: ">")
-        else { return nil }
-        return String(link[link.index(after: start)..<end])
+        guard let link else { return nil }
+        let entries: [Substring] = link.split(whereSeparator: { $0 == "<" })
+        for entry in entries {
+            guard let end = entry.firstIndex(of: ">") else { continue }
+            let parameters: [Substring] = entry[end...].split(whereSeparator: { $0 == ";" || $0 == "," })
+            for parameter in parameters {
+                let words: [Substring] = parameter.lowercased().split(whereSeparator: { " \t=\"".contains($0) })
+                if words.first == "rel", words.contains(where: { $0 == "next" }) { return String(entry[..<end]) }
+            }
+        }
+        return nil
     }
 
     /// `GET /api/models/ID/revision/R?blobs=true`

@@ -38,20 +38,38 @@ struct HubClient: Sendable {
         guard try HubAnswers.lacksSizes(body, from: hub) else { return try HubAnswers.model(body, of: question) }
         var model = try HubAnswers.model(body, hasSizes: false, of: question)
         model.files = try await files(of: question, at: model.commit, token)
+        let listed: Set<String> = Set(model.files.map { $0.path })
+        let named: [String] = try HubAnswers.paths(body, from: hub)
+        if let path = named.first(where: { !listed.contains($0) }) {
+            throw Self.incomplete(question, "it lacks `\(path)`")
+        }
         return model
     }
 
-    /// From the hub's list of files, page by page.
+    /// From the hub's list of files, page by page. A page on another host is asked for like a redirect: without the token.
     private func files(of question: HubQuestion, at commit: String, _ token: Secret?) async throws -> [WeightsFile] {
         var url = "\(question.hub)/api/models/\(question.model)/tree/\(commit)?recursive=true"
         var files: [WeightsFile] = []
         for _ in 0..<Self.pagesMax {
             let page = try await page(url, of: question, token)
             files += try HubAnswers.tree(page.body, from: question.hub)
-            guard let next = page.next, question.hub.isOrigin(of: next) else { break }
+            guard let link = page.next else { return files }
+            // A query alone keeps all of the path.
+            let path: String = String(page.url.prefix(while: { $0 != "?" }))
+            let found: String? = link.hasPrefix("?") ? path + link : HubAddress.next(link, from: page.url)
+            guard let next = found else {
+                throw Self.incomplete(question, "it goes on at an address that cannot be used")
+            }
             url = next
         }
-        return files
+        throw Self.incomplete(question, "it has more than \(Self.pagesMax) pages")
+    }
+
+    private static func incomplete(_ question: HubQuestion, _ why: String) -> HubFault {
+        HubFault(
+            kind: .wrong,
+            message: "`\(question.hub.host)` gives no whole list of the files of `\(question.model)`: \(why)",
+            hint: "HF_ENDPOINT or --endpoint names another hub")
     }
 
     private func answer(to question: HubQuestion, _ path: String, _ token: Secret?) async throws -> [UInt8] {
@@ -59,10 +77,10 @@ struct HubClient: Sendable {
     }
 
     /// Asks again while the fault may pass.
-    /// - Returns: also where a list goes on.
+    /// - Returns: also where a list goes on, and the address that answered.
     private func page(
         _ url: String, of question: HubQuestion, _ token: Secret?
-    ) async throws -> (body: [UInt8], next: String?) {
+    ) async throws -> (body: [UInt8], next: String?, url: String) {
         let end = ContinuousClock.now + answerLimit
         var tries = 0
         while true {
@@ -80,12 +98,13 @@ struct HubClient: Sendable {
 
     private func page(
         _ url: String, of question: HubQuestion, _ token: Secret?, within limit: Duration
-    ) async throws -> (body: [UInt8], next: String?) {
+    ) async throws -> (body: [UInt8], next: String?, url: String) {
         let stream = try await open(
             url, of: question, token, limits: HTTPLimits(total: limit, bodyBytesMax: Self.answerBytesMax))
         do {
             let body = try await stream.body.collect(bytesMax: Self.answerBytesMax)
-            return (body, HubAnswers.next(stream.headers["Link"]))
+            let links: String = stream.headers.all("Link").joined(separator: ", ")
+            return (body, HubAnswers.next(links), stream.url)
         } catch { throw Self.fault(error, at: stream.url) }
     }
 
