@@ -428,7 +428,8 @@ import struct Store.WeightsSource
             }
             #expect(fault?.isFinal == true && fault?.message.contains("has only 4000 of 8000 bytes") == true)
             #expect(hub.requests.count == 2)
-            #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path).isEmpty)
+            let left = try FileManager.default.contentsOfDirectory(atPath: directory.path)
+            #expect(left.isEmpty)
         }
     }
 
