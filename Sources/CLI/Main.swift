@@ -130,7 +130,18 @@ struct Hivemind: AsyncParsableCommand {
         return UsageError.renamed(words, root: Hivemind.self) ?? words
     }
 
+    /// The verb, read without the tree of all commands: making that is much of a short command's time. Nil for help and for what is wrong, whose
+    /// texts need the tree.
+    private static func parsedAlone(_ arguments: [String]) async -> (any ParsableCommand)? {
+        guard let found = UsageError.verb(arguments, root: Hivemind.self), !arguments.contains("--version"),
+            let verb = found.type as? any AsyncParsableCommand.Type,
+            let command = try? await verb.asyncParseAsRoot(Array(arguments.dropFirst(found.words)))
+        else { return nil }
+        return ObjectIdentifier(type(of: command)) == ObjectIdentifier(found.type) ? command : nil
+    }
+
     private static func parsed(_ arguments: [String]) async throws -> any ParsableCommand {
+        if let command = await parsedAlone(arguments) { return command }
         do { return try await asyncParseAsRoot(arguments) } catch {
             guard !exitCode(for: error).isSuccess, let words = DockerFlags.translated(arguments) else { throw error }
             // What is wrong with the words as they were written is what helps.

@@ -114,9 +114,16 @@ enum UsageError {
 
     /// How many words name the verb; nil where they name none.
     static func verbWords(_ arguments: [String], root: any ParsableCommand.Type) -> Int? {
+        verb(arguments, root: root)?.words
+    }
+
+    /// The verb, and how many words name it; nil where they name none.
+    static func verb(
+        _ arguments: [String], root: any ParsableCommand.Type
+    ) -> (type: any ParsableCommand.Type, words: Int)? {
         let (path, unknown) = walk(arguments, root)
         guard unknown == nil, let last = path.last, last.configuration.subcommands.isEmpty else { return nil }
-        return path.count - 1
+        return (last, path.count - 1)
     }
 
     /// The commands the arguments name, and the first word that should name one and does not.
