@@ -120,7 +120,8 @@ import Testing
             let world = try World(directory, "syslog://127.0.0.1:\(port)")
             try world.write(["1", "2"])
             try await world.run { try await eventually("the first lines") { world.now.sentLines == 2 } }
-            #expect(heard.texts == ["1", "2"])
+            // What is sent is heard a moment later.
+            try await eventually("they are heard") { heard.texts == ["1", "2"] }
             #expect(
                 heard.messages.withLock { $0.first }
                     == #"<30>1 2026-03-01T12:30:05.250Z a web one - "#
@@ -143,6 +144,7 @@ import Testing
                 try await eventually("nothing waits") { world.now.error == nil && world.now.lagMilliseconds == 0 }
                 return second
             }
+            try await eventually("the last one is heard") { heard.texts.last == "2000" }
             #expect(heard.texts == (1...2_000).map { "\($0)" })
             #expect(world.now.sentLines == 2_000)
             try await second.stop()
