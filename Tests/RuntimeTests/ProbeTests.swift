@@ -133,6 +133,12 @@ struct ProbeTests {
         }
     }
 
+    @Test func `an answer that comes piece by piece is open until it pauses`() {
+        #expect(Self.isOpen(sentAgo: 300, receivedAgo: 5000, answered: 900, received: 40) == true)
+        #expect(Self.isOpen(sentAgo: 2000, receivedAgo: 9000, answered: 900, received: 40) == false)
+        #expect(Self.isOpen(sentAgo: 300, receivedAgo: 320, answered: 900, received: 40) == false, "it was quick")
+    }
+
     @Test func `who has just connected is about to ask, who said nothing for a second is not`() {
         #expect(Self.isOpen(sentAgo: 20, receivedAgo: 20) == true)
         #expect(Self.isOpen(sentAgo: 1000, receivedAgo: 1000) == false)

@@ -4,7 +4,7 @@ internal import Glibc
 internal import Model
 
 /// What the servers of a network namespace were asked and have not answered, as the kernel's connections tell: the last bytes of
-/// such a connection came in, or an answer has not wholly left. Nothing of the program is touched.
+/// such a connection came in, or an answer has not wholly left or still comes piece by piece. Nothing of the program is touched.
 ///
 /// A new connection counts as asked, too: its request is on the way, and a server that ends resets what it has not
 /// taken yet.
@@ -32,6 +32,10 @@ final class OpenRequests: Sendable {
     private static let silentMillisecondsMax: UInt32 = 60_000
     /// Who has connected so long ago and said nothing keeps the connection for later, as browsers do.
     private static let newMillisecondsMax: UInt32 = 1000
+    /// What a server still sent so long after it was asked may be a piece of a stream.
+    private static let streamMillisecondsMin: UInt32 = 100
+    /// A stream that pauses for longer counts as over: nothing else tells it from a slow answer on a connection that is kept.
+    private static let streamPauseMillisecondsMax: UInt32 = 2000
     /// The kernel repeats its first answer after a second, and after two more: who is there has heard one of them.
     private static let repeatsMax: UInt8 = 1
 
@@ -114,8 +118,11 @@ final class OpenRequests: Sendable {
                 && (receivedAgo < sentAgo || receivedAgo == sentAgo && answered == 0 && unsent == 0)
             // Until something comes, the kernel counts from the connection's beginning.
             let isNew = state == .established && received == 0 && receivedAgo < newMillisecondsMax
+            let isStreaming =
+                received > 0 && answered > 0 && sentAgo < streamPauseMillisecondsMax
+                && receivedAgo >= sentAgo + streamMillisecondsMin
             // The end of a connection counts as a byte.
-            let isOpen = isClosing ? unsent > 1 : unread > 0 || unsent > 0 || isAsked || isNew
+            let isOpen = isClosing ? unsent > 1 : unread > 0 || unsent > 0 || isAsked || isNew || isStreaming
             return Connection(id: id, port: port, received: received, answered: answered, isOpen: isOpen)
         }
         return nil
