@@ -83,6 +83,18 @@ struct OpenAIAnswer: BodySource {
     var resumes: Bool { true }
 
     func produce(to writer: BodyStreamWriter, limits: RequestLimits) async throws {
-        for try await piece in body { try await writer.write(ByteBuffer(bytes: piece)) }
+        do {
+            for try await piece in body { try await writer.write(ByteBuffer(bytes: piece)) }
+        } catch let error as HTTPError where isEndless && error.code != .cancelled {
+            // Clients show an event of this form as the model's error, and a connection that breaks as the node's.
+            let details = OpenAIFailure.Details(
+                message: "the model broke off its answer: \(error.message)", type: "server_error", param: nil,
+                code: Problem.Code.runtimeUnavailable.rawValue)
+            var event = ByteBuffer(string: "\n\ndata: ")
+            event.writeBytes(try JSON.encode(OpenAIFailure(error: details)))
+            event.writeString("\n\n")
+            try await writer.write(event)
+            throw error
+        }
     }
 }

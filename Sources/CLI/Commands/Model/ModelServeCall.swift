@@ -58,6 +58,8 @@ struct ModelServeCall: AsyncParsableCommand {
         }
         let ended: Bool? = try await terminal.untilInterrupted {
             var answer = ModelServeAnswer(isSafe: terminal.isOutputTTY)
+            // Also before an error.
+            defer { if answer.isLineOpen { terminal.write([UInt8(ascii: "\n")]) } }
             do {
                 for try await line in client.transport.lines(request) {
                     let piece = try answer.take(line)
@@ -66,7 +68,6 @@ struct ModelServeCall: AsyncParsableCommand {
             } catch let refused as RefusedReply {
                 throw ModelServeAnswer.error(refused.reply.body, status: refused.reply.status)
             }
-            if answer.isLineOpen { terminal.write([UInt8(ascii: "\n")]) }
             return true
         }
         if ended == nil { throw CLIError(.interrupted, "the answer was broken off") }
