@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Foundation
 
 /// One broken rule, at a place an editor can jump to.
 struct Violation: Hashable, CustomStringConvertible {
@@ -27,7 +28,7 @@ struct SourceFile {
         let pattern =
             /^\s*(?:@\w+\s+)*(?:(?:public|package|internal|fileprivate|private)\s+)?import\s+(?:(?:struct|class|enum|protocol|func|var|let|typealias)\s+)?(\w+)/
         return text.lines.enumerated().compactMap { index, line in
-            line.firstMatch(of: pattern).map { (index + 1, String($0.1)) }
+            line.has("import") ? line.firstMatch(of: pattern).map { (index + 1, String($0.1)) } : nil
         }
     }
 }
@@ -42,12 +43,14 @@ struct Rule: Sendable {
     ///   - why: what to do instead.
     init(_ name: String, pattern: String, why: String, applies: @escaping @Sendable (String) -> Bool) {
         self.name = name
+        // Many times as fast as Swift's own expressions.
+        let expression = try? NSRegularExpression(pattern: pattern, options: .anchorsMatchLines)
         check = { file in
             guard applies(file.path) else { return [] }
-            guard let expression = try? Regex(pattern) else {
+            guard let expression else {
                 return [Violation(file: file.path, line: 1, message: "the rule `\(name)` is not a regular expression")]
             }
-            return file.text.lines(matching: expression.wordBoundaryKind(.simple)).map {
+            return file.text.lines(matching: expression).map {
                 Violation(file: file.path, line: $0, message: why)
             }
         }
@@ -217,7 +220,7 @@ enum Rules {
             }),
         // Looks at literals, which the patterns of other rules pass over.
         Rule("tables of the kernel are read whole") { file in
-            guard isOurs(file.path), file.raw.contains("\"/proc/") else { return [] }
+            guard isOurs(file.path), file.raw.has("\"/proc/") else { return [] }
             let read = #/(contentsOfFile|contents\(atPath):\s*"/proc/[^"]*(/mount|/s?maps"|/cgroup|/net/)/#
             return file.raw.split(separator: "\n", omittingEmptySubsequences: false).enumerated().compactMap {
                 index, line in
@@ -230,6 +233,7 @@ enum Rules {
         Rule("no notes to self") { file in
             guard isOurs(file.path) else { return [] }
             let marks = ["TO" + "DO", "FIX" + "ME"]
+            guard marks.contains(where: file.raw.has) else { return [] }
             return file.raw.split(separator: "\n", omittingEmptySubsequences: false).enumerated().compactMap {
                 index, line in
                 guard let comment = line.firstRange(of: "//"),
@@ -262,7 +266,8 @@ enum Rules {
         Rule("pure rooms name their generator") { file in
             guard isPure(file.path) else { return [] }
             // The argument list may go on over several lines: look at what follows up to the closing bracket.
-            let code = file.text.lines.joined(separator: "\n")
+            let code = file.text.code
+            guard code.has(".random") || code.has(".shuffle") else { return [] }
             let calls = code.matches(
                 of: /\.(random|randomElement|shuffled|shuffle)\s*\(([^()]*(?:\([^()]*\)[^()]*)*)\)/)
             return calls.filter { !$0.2.contains("using:") }.map { call in

@@ -1,23 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
+import Foundation
 
 /// The code of a Swift file with comments and the text of string literals blanked out, line by line.
 ///
 /// Code inside `\( … )` of a literal stays: it runs like any other. Line numbers and columns are kept.
 struct SourceText {
+    let code: String
     let lines: [String]
 
     init(_ text: String) {
-        var scanner = Scanner(text)
-        lines = scanner.scan().split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
+        var scanner = CodeScanner(text)
+        code = scanner.scan()
+        lines = code.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
     }
 
     /// Lines, counted from 1, on which `pattern` is found.
-    func lines(matching pattern: Regex<AnyRegexOutput>) -> [Int] {
-        lines.indices.filter { lines[$0].contains(pattern) }.map { $0 + 1 }
+    func lines(matching pattern: NSRegularExpression) -> [Int] {
+        func isFound(in text: String) -> Bool {
+            pattern.firstMatch(in: text, range: NSRange(location: 0, length: text.utf16.count)) != nil
+        }
+        guard isFound(in: code) else { return [] }
+        return lines.indices.filter { isFound(in: lines[$0]) }.map { $0 + 1 }
     }
 }
 
-private struct Scanner {
+extension String {
+    /// By bytes, which is quick enough for the whole tree.
+    func has(_ text: String) -> Bool { strstr(self, text) != nil }
+}
+
+private struct CodeScanner {
     private let input: [Character]
     private var position = 0
     private var output = ""
@@ -59,9 +71,9 @@ private struct Scanner {
     private mutating func code(until end: Character?) {
         var depth = 0
         while let next = at(0) {
-            if starts(with: "//") {
+            if next == "/", starts(with: "//") {
                 while let character = at(0), !character.isNewline { _ = character; blank() }
-            } else if starts(with: "/*") {
+            } else if next == "/", starts(with: "/*") {
                 blockComment()
             } else if next == "\"" || next == "#", let hashes = hashesBeforeQuote() {
                 literal(hashes: hashes)
