@@ -81,7 +81,8 @@ class Resolver:
 
 
 def until_right(resolvers, name, is_right, change):
-    """Milliseconds from the beginning of a change until the last of the name servers answers accordingly."""
+    """Milliseconds from the beginning of a change, or from the `time.monotonic()` that it returns, until the last of the name servers
+    answers accordingly."""
 
     def has_it(resolver):
         found = resolver.addresses(name)
@@ -90,7 +91,8 @@ def until_right(resolvers, name, is_right, change):
     if any(map(has_it, resolvers)):
         sys.exit(f"error: {name} is right before its change")
     began = time.monotonic()
-    change()
+    if isinstance(later := change(), float):
+        began = later
     for resolver in resolvers:
         eventually(f"{name} is right", lambda: has_it(resolver), pause=0.001)
     return (time.monotonic() - began) * 1000
@@ -156,16 +158,30 @@ def spread():
             def scale(replicas):
                 node.call("POST", "/v1/apps/web/scale", {"replicas": replicas})
 
+            def grow():
+                """The last moment at which the state was seen without the new replica being ready: its start is not the names' time."""
+                scale(4)
+                looks = [time.monotonic()]
+
+                def is_ready():
+                    asked = time.monotonic()
+                    if sum(task["ready"] for task in node.call("GET", "/v1/tasks?app=web")["items"]) == 4:
+                        return True
+                    looks.append(asked)
+
+                eventually("four replicas are ready", is_ready, pause=0.01)
+                return looks[-1]
+
             measure("an app is made", app, bool, lambda: put(node, app, [sleeper(app, 0)]))
             measure("an app is deleted", app, lambda found: not found, lambda: node.call("DELETE", f"/v1/apps/{app}"))
-            measure("a replica more, its start included", "tasks.web", lambda found: len(found) == 4, lambda: scale(4))
+            measure("a replica more is ready", "tasks.web", lambda found: len(found) == 4, grow)
             node.running("web", 4)
             measure("a replica less", "tasks.web", lambda found: len(found) == 3, lambda: scale(3))
             left = sorted(task["address"] for task in node.running("web", 3))
             if any(resolver.addresses(f"tasks.web.{ZONE}") != left for resolver in resolvers):
                 sys.exit(f"error: not every node names the replicas that are left, {left}")
         for what, values in times.items():
-            row(f"{what}: request -> names right on each of 5 nodes", "ms", values[1:], aim="< 200")
+            row(f"{what} -> names right on each of 5 nodes", "ms", values[1:], aim="< 200")
 
 
 def routes():

@@ -162,9 +162,11 @@ final class RequestLoad: @unchecked Sendable {
             while case let line = try connection.line(), !line.isEmpty {
                 if line.lowercased() == "connection: close" { isLast = true }
             }
+            // The rest of a proxy's refusal would be taken for the next answer.
+            guard status.hasSuffix("200 OK") else { return .lost(status) }
             _ = try connection.read(2)
             if !isLast { kept = connection }
-            return status.hasSuffix("200 OK") ? .answered : .lost(status)
+            return .answered
         } catch is SilentPeer {
             return .lost("no \(first == nil ? "answer" : "end of the answer") within \(patienceSeconds) s")
         } catch {
