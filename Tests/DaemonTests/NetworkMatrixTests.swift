@@ -41,6 +41,40 @@ import Testing
         #expect(absent == ["namespace:ops", "shop/apii", "web"])
     }
 
+    @Test func `the end that refuses a call is named, and not the one that allows it`() throws {
+        let state = try StateMachine(path: nil)
+        var changes: [Change] = [.raiseLevel(RaiseLevel(level: .newest))]
+        for name in ["api", "db", "web"] {
+            let app = AppSpec(key: ObjectKey(name: name), services: [ServiceSpec(name: name, image: "x:1")])
+            changes.append(.putApp(PutApp(spec: app)))
+        }
+        let door = try NetworkPolicySpec(to: "db:5432", from: ["api"])
+        changes.append(.putNetworkPolicy(PutNetworkPolicy(policy: ObjectKey(name: "door"), spec: door)))
+        for (caller, goal) in [("api", "web"), ("web", "db")] {
+            let spec = try EgressPolicySpec(from: caller, to: [goal])
+            changes.append(.changeEgress(.put(policy: ObjectKey(name: "\(caller)-out"), spec: spec)))
+        }
+        for (place, change) in changes.enumerated() {
+            let command = Command(at: Timestamp(milliseconds: Int64(place)), change: change)
+            _ = try state.apply([.init(index: UInt64(place) + 1, term: 1, command: command)])
+        }
+        func lines(_ name: String) throws -> [String] {
+            let items: [WhyView.Item] = try state.read { try NodeBackend.refusals(of: ObjectKey(name: name), $0) }
+            return items.map { "\($0.about): \($0.reason?.message ?? "")" }
+        }
+        let ofCallee: [String] = [
+            "calls to service db: policy `door` refuses all but `api/api`",
+            "calls by api/api to service db: policy `api-out` refuses them",
+            "calls by api/api to service db: policy `door` refuses all ports but 5432/tcp",
+        ]
+        #expect(try lines("db") == ofCallee)
+        let ofCaller: [String] = [
+            "calls by service web: policy `web-out` refuses all but those to `db/db`",
+            "calls by service web to db/db: policy `door` refuses them",
+        ]
+        #expect(try lines("web") == ofCaller)
+    }
+
     @Test func `policies and defaults that keep an app from calling others are named`() throws {
         let state = try StateMachine(path: nil)
         let keys = ["web", "db"].map { ObjectKey(name: $0) }

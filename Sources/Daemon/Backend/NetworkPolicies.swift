@@ -59,7 +59,8 @@ extension NodeBackend {
 
     /// What keeps callers from services of an app, and those from calling others, for `why`.
     static func refusals(of app: ObjectKey, _ state: StateView) throws -> [WhyView.Item] {
-        let reachability = try Reachability(state)
+        let ends = try PolicyEnds(state)
+        let reachability: Reachability = ends.inbound
         let items: [WhyView.Item] = reachability.members.filter { $0.app == app }.compactMap { member in
             guard let others = reachability.admissions(of: member) else { return nil }
             let names = others.prefix(5) + (others.count > 5 ? ["others"] : [])
@@ -72,7 +73,7 @@ extension NodeBackend {
                         + (names.isEmpty ? "other services" : "but \(names.joined(separator: ", "))"),
                     hint: "hivemind security network-policy matrix"))
         }
-        return items + limits(of: app, reachability)
+        return items + limits(of: app, ends.outbound) + ends.exceptions(of: app)
     }
 
     /// Callers that are no app, service, job or schedule now: perhaps they are yet to come, perhaps misspelt.

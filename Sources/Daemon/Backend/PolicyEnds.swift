@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Model
+internal import Orchestrator
+internal import Store
+
+/// The two ends of calls, each by its own rules alone, so that `why` blames none for what the other refuses.
+struct PolicyEnds {
+    /// Networks, and who is let in.
+    let inbound: Reachability
+    /// Whom services may call.
+    let outbound: Reachability
+
+    private typealias Call = (caller: Reachability.Member, callee: Reachability.Member)
+    private static let itemsMax = 10
+
+    init(_ state: StateView) throws {
+        let members: [Reachability.Member] = try state.services().filter { !$0.removed }.map { Reachability.Member($0) }
+        var entering: Reachability.Rules = try Reachability.Rules(state)
+        var leaving: Reachability.Rules = entering
+        entering.egressPolicies = []
+        entering.egressClosedNamespaces = []
+        leaving.policies = []
+        leaving.closedNamespaces = []
+        var unbound: [Reachability.Member] = members
+        for index in unbound.indices { unbound[index].networks = nil }
+        inbound = Reachability(members, entering)
+        outbound = Reachability(unbound, leaving)
+    }
+
+    /// Of calls that rules of an app allow: which the other end refuses, and which are bound to ports.
+    func exceptions(of app: ObjectKey) -> [WhyView.Item] {
+        var items: [WhyView.Item] = []
+        var said: Set<String> = []
+        for call in allowedCalls(of: app) where items.count < Self.itemsMax {
+            let about = "calls by \(Self.name(call.caller, app)) to \(Self.name(call.callee, app))"
+            // Networks are a matter of the other end.
+            var callee: Reachability.Member = call.callee
+            callee.networks = nil
+            let leaving: String? = Self.words(
+                outbound.passage(from: call.caller, to: callee), outbound.egressRefusals(of: call.caller),
+                in: call.caller.app.namespace, app)
+            let entering: String? = Self.words(
+                inbound.passage(from: call.caller, to: call.callee), inbound.refusals(of: call.callee),
+                in: call.callee.app.namespace, app)
+            for case let message? in [leaving, entering] where said.insert(about + message).inserted {
+                let reason = Reason(.networkFailed, message, hint: "hivemind security network-policy matrix")
+                items.append(WhyView.Item(about: about, reason: reason))
+            }
+        }
+        return items
+    }
+
+    /// Between members that have their networks.
+    private func allowedCalls(of app: ObjectKey) -> [Call] {
+        var byApp: [ObjectKey: [Reachability.Member]] = [:]
+        for member in inbound.members { byApp[member.app, default: []].append(member) }
+        var calls: [Call] = []
+        for member in byApp[app] ?? [] {
+            for entry in inbound.callers(of: member) ?? [] { calls.append((caller: entry.caller, callee: member)) }
+            for entry in outbound.goals(of: member) ?? [] {
+                for callee in byApp[entry.callee.app] ?? [] where callee.service == entry.callee.service {
+                    calls.append((caller: member, callee: callee))
+                }
+            }
+        }
+        return calls
+    }
+
+    /// Of another namespace its name alone: who asks may see no more of it.
+    private static func name(_ member: Reachability.Member, _ app: ObjectKey) -> String {
+        if member.app == app { return "service \(member.service)" }
+        if member.app.namespace == app.namespace { return "\(member.app)/\(member.service)" }
+        return "namespace \(member.app.namespace)"
+    }
+
+    /// Nil where nothing is refused.
+    private static func words(
+        _ passage: Reachability.Passage, _ rules: [String], in namespace: String, _ app: ObjectKey
+    ) -> String? {
+        let shown: [String] = namespace == app.namespace ? rules : ["a rule of namespace `\(namespace)`"]
+        let verb: String = shown.count == 1 ? "refuses" : "refuse"
+        let subject: String = shown.joined(separator: ", ")
+        switch passage {
+        case .open: return nil
+        case .refused: return "\(subject) \(verb) them"
+        case .ports(let ports):
+            let list: String = ports.map { $0.description }.joined(separator: ", ")
+            return "\(subject) \(verb) all ports but \(list)"
+        }
+    }
+}
