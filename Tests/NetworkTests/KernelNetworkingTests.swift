@@ -506,6 +506,20 @@ extension RealNetwork {
                 #expect(throws: NetworkError.self) { try Socket(.tcp, in: node.inside).bind(loopback, 8080) }
                 _ = try await networking.program(.empty)
                 try Socket(.tcp, in: node.inside).bind(loopback, 8080)
+                // A server that hung up first leaves its connection on the port for a minute after its end.
+                do {
+                    let listener = try Socket(.tcp, in: node.inside)
+                    try listener.bind(loopback, 8082)
+                    _ = listener.listening()
+                    let client = try Socket(.tcp, in: node.inside)
+                    try client.connect(loopback, 8082)
+                    _ = try listener.accepted()
+                    _ = try client.receive()
+                }
+                let left: [PublishedPort] = [published(8082, 80)]
+                try await eventually("the port is free", within: .seconds(20)) {
+                    await networking.portsInUse(left).isEmpty
+                }
                 withExtendedLifetime(server) {}
             }
         }

@@ -74,7 +74,7 @@ final class PortReservations {
         return sockets
     }
 
-    /// Never listening, without SO_REUSEADDR: any other socket on the port conflicts.
+    /// Never listening, and left without SO_REUSEADDR: any socket that comes to the port later conflicts.
     private static func bound(_ key: HostPort, _ own: IPv4Address) throws(NetworkError) -> Int32? {
         let kind = key.protocol == .tcp ? SOCK_STREAM : SOCK_DGRAM
         let number = socket(AF_INET, Int32(kind.rawValue | SOCK_CLOEXEC.rawValue), 0)
@@ -86,15 +86,29 @@ final class PortReservations {
         address.sin_family = sa_family_t(AF_INET)
         address.sin_port = key.number.bigEndian
         address.sin_addr.s_addr = own.value.bigEndian
+        var failure: Int32 = attempt(number, address)
+        if failure == EADDRINUSE, key.protocol == .tcp {
+            // Connections of a server that has ended linger for a minute. One that listens is in the way all the same.
+            var reuses: Int32 = 1
+            setsockopt(number, SOL_SOCKET, SO_REUSEADDR, &reuses, socklen_t(MemoryLayout<Int32>.size))
+            failure = attempt(number, address)
+            reuses = 0
+            setsockopt(number, SOL_SOCKET, SO_REUSEADDR, &reuses, socklen_t(MemoryLayout<Int32>.size))
+        }
+        if failure == 0 { return number }
+        close(number)
+        if failure == EADDRINUSE { return nil }
+        throw .system("cannot reserve port \(key.number)/\(key.protocol.rawValue)", errno: failure)
+    }
+
+    /// - Returns: 0 when the socket has the address, else the number of the error.
+    private static func attempt(_ number: Int32, _ address: sockaddr_in) -> Int32 {
+        var address = address
         let status = withUnsafePointer(to: &address) {
             $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
                 bind(number, $0, socklen_t(MemoryLayout<sockaddr_in>.size))
             }
         }
-        if status == 0 { return number }
-        let failure = errno
-        close(number)
-        if failure == EADDRINUSE { return nil }
-        throw .system("cannot reserve port \(key.number)/\(key.protocol.rawValue)", errno: failure)
+        return status == 0 ? 0 : errno
     }
 }
