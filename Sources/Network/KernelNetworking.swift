@@ -19,10 +19,18 @@ public final class KernelNetworking: Networking {
     private let proxyRequests: ProxyRequests
 
     /// Works in the network namespace of the process. Opens nothing yet.
-    /// - Parameter dataDirectory: absolute; handles of namespaces are kept in its folder `netns`.
+    /// - Parameters:
+    ///   - dataDirectory: absolute; handles of namespaces are kept in its folder `netns`.
+    ///   - proxyUntold: hears of virtual addresses whose replicas changed while the web proxy did not answer.
     /// - Throws: when no thread can be started.
-    public convenience init(dataDirectory: String, webPorts: WebPorts = WebPorts()) throws {
-        try self.init(dataDirectory: dataDirectory, namespacePath: nil, webPorts: webPorts)
+    public convenience init(
+        dataDirectory: String, webPorts: WebPorts = WebPorts(),
+        proxyUntold: @escaping @Sendable ([IPv4Address]) -> Void = { _ in }
+    ) throws {
+        try self.init(
+            dataDirectory: dataDirectory, namespacePath: nil,
+            hostFirewall: HostFirewall(worker: try WorkerThread(namespacePath: nil)), webPorts: webPorts,
+            proxyUntold: proxyUntold)
     }
 
     /// - Parameter namespacePath: the namespace to work in instead of the process's own.
@@ -33,13 +41,14 @@ public final class KernelNetworking: Networking {
     }
 
     init(
-        dataDirectory: String, namespacePath: String?, hostFirewall: HostFirewall, webPorts: WebPorts = WebPorts()
+        dataDirectory: String, namespacePath: String?, hostFirewall: HostFirewall, webPorts: WebPorts = WebPorts(),
+        proxyUntold: @escaping @Sendable ([IPv4Address]) -> Void = { _ in }
     ) throws {
         engine = NetworkEngine(worker: try WorkerThread(namespacePath: namespacePath), dataDirectory: dataDirectory)
         self.hostFirewall = hostFirewall
         webProxy = WebProxy(
             worker: try WorkerThread(namespacePath: namespacePath), dataDirectory: dataDirectory, ports: webPorts)
-        proxyRest = ProxyRest(dataDirectory: dataDirectory)
+        proxyRest = ProxyRest(dataDirectory: dataDirectory, giveUp: proxyUntold)
         proxyRequests = ProxyRequests(
             worker: try WorkerThread(namespacePath: namespacePath),
             path: "\(dataDirectory)/web/\(ProxyConfiguration.requestPipe)")

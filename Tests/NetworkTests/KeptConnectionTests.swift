@@ -30,15 +30,29 @@ import Testing
 
     @Test func `a proxy that does not answer is told again`() async throws {
         let lines = Lines()
-        let rest = ProxyRest(pause: .milliseconds(1)) { line in
+        let ask: @Sendable (String) -> Bool = { line in
             lines.all.withLock { all in
                 all.append(line)
                 return all.count > 2
             }
         }
+        let rest = ProxyRest(pause: .milliseconds(1), ask: ask, giveUp: { _ in })
         await rest.follow([Self.service(0, 7)])
         try await eventually("it has taken the line") { lines.all.withLock { $0.count } == 3 }
         #expect(lines.all.withLock { Set($0) } == Set(ProxyKeeping.commands(resting: [Self.addresses[0]])))
+    }
+
+    @Test func `it is said when a proxy is told no more`() async throws {
+        let lines = Lines()
+        let giveUp: @Sendable ([IPv4Address]) -> Void = { addresses in
+            let texts: [String] = addresses.map { "\($0)" }
+            lines.all.withLock { $0.append(contentsOf: texts) }
+        }
+        let rest = ProxyRest(pause: .milliseconds(1), ask: { _ in false }, giveUp: giveUp)
+        await rest.follow([Self.service(0, 7)])
+        try await eventually("it has given up") { lines.all.withLock { $0.count } == 1 }
+        let said: [String] = lines.all.withLock { $0 }
+        #expect(said == ["\(Self.addresses[0])"])
     }
 
     private final class Lines: Sendable {

@@ -40,12 +40,19 @@ struct NodeEffects: Sendable {
             let names = LastingNames(dataDirectory: configuration.dataDirectory, log: log) {
                 $0.begin(waiter: runtime.logProgram, shelter: runtime.shelter)
             }
+            let untold: @Sendable ([IPv4Address]) -> Void = { addresses in
+                let shown: String = addresses.prefix(10).map { "\($0)" }.joined(separator: ",")
+                log.warning(
+                    "the web proxy did not answer when replicas changed: it may keep connections to those that left",
+                    metadata: ["addresses": "\(shown)"])
+            }
             do {
                 return NodeEffects(
                     effects: Effects(
                         runtime: runtime,
                         networking: try KernelNetworking(
-                            dataDirectory: configuration.dataDirectory, webPorts: configuration.webPorts),
+                            dataDirectory: configuration.dataDirectory, webPorts: configuration.webPorts,
+                            proxyUntold: untold),
                         volumes: LocalVolumes(directory: configuration.dataDirectory + "/volumes"), names: names),
                     images: images,
                     startNameServer: { try await names.start() },

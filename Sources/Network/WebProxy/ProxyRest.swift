@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Glibc
 internal import Model
 internal import Synchronization
 
@@ -8,23 +9,33 @@ internal import Synchronization
 final class ProxyRest: Sendable {
     private let ask: @Sendable (String) -> Bool
     private let pause: Duration
+    private let giveUp: @Sendable ([IPv4Address]) -> Void
     /// `addresses` is nil until the routes are known: a proxy that another daemon has left may keep connections to any.
     private let known = Mutex<(addresses: Set<IPv4Address>?, services: [BalancedService]?)>((nil, nil))
 
     /// What the proxy has not taken, and how often it is still offered. Not empty while a task does that.
     private let untold = Mutex<[IPv4Address: Int]>([:])
 
-    convenience init(dataDirectory: String) {
+    convenience init(dataDirectory: String, giveUp: @escaping @Sendable ([IPv4Address]) -> Void) {
         let socket = ProxySocket(path: "\(dataDirectory)/web/\(ProxyConfiguration.socket)")
-        self.init(pause: .seconds(1)) { socket.ask($0) != nil }
+        let ask: @Sendable (String) -> Bool = { line in socket.ask(line) != nil }
+        let report: @Sendable ([IPv4Address]) -> Void = { addresses in
+            // A node that never had a proxy keeps no connections.
+            if access(socket.path, F_OK) == 0 { giveUp(addresses) }
+        }
+        self.init(pause: .seconds(1), ask: ask, giveUp: report)
     }
 
     /// - Parameters:
     ///   - pause: before the proxy is told again.
     ///   - ask: gives it a line and says whether it answered; blocks.
-    init(pause: Duration, ask: @escaping @Sendable (String) -> Bool) {
+    ///   - giveUp: hears of the virtual addresses, sorted, that the proxy is not told of any more.
+    init(
+        pause: Duration, ask: @escaping @Sendable (String) -> Bool, giveUp: @escaping @Sendable ([IPv4Address]) -> Void
+    ) {
         self.pause = pause
         self.ask = ask
+        self.giveUp = giveUp
     }
 
     /// - Parameter isInForce: false before the proxy has them: it may have those of before as well.
@@ -61,11 +72,14 @@ final class ProxyRest: Sendable {
             try? await Task.sleep(for: pause)
             let addresses = untold.withLock { $0.keys.sorted() }
             let isTold = await tell(addresses)
+            var lost: [IPv4Address] = []
             isOver = untold.withLock { untold in
                 for address in addresses { untold[address] = isTold ? 0 : untold[address, default: 0] - 1 }
+                for address in addresses where !isTold && untold[address] == 0 { lost.append(address) }
                 untold = untold.filter { $0.value > 0 }
                 return untold.isEmpty
             }
+            if !lost.isEmpty { giveUp(lost) }
         }
     }
 }
