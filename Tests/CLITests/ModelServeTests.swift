@@ -217,6 +217,19 @@ import Testing
         #expect(one.out.contains("model-qwen") && one.out.contains("8192 tokens"), "\(one)")
     }
 
+    @Test func `status shows the version that runs after a rollback`() async throws {
+        var app = Sample.app(of: try Self.service())
+        app.release = 78
+        app.rollout = Sample.rollout(.rolledBack)
+        var running: ServedModelView = try #require(ServedModelView(app))
+        running.version = 76
+        let daemon = FakeDaemon().on("GET /v1/apps", .ok(Sample.list(app))).on("GET /v1/apps/web", .ok(app))
+            .on("GET /v1/models", .ok(Sample.list(running)))
+        for result in [await model("status", daemon: daemon), await model("status", "web", daemon: daemon)] {
+            #expect(result.out.contains("76") && !result.out.contains("78"), "\(result)")
+        }
+    }
+
     @Test func `a model whose runtime does not answer yet is loading, and nothing is wrong with it`() async throws {
         var app = Sample.app(of: try Self.service())
         app.reason = Reason(.waiting, "its health check has not passed yet: cannot connect to 10.210.0.5:8000")

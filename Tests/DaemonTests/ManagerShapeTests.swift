@@ -98,4 +98,16 @@ import Testing
         let status = ManagerRuntimeStatus([model], at: FakeBackend.epoch)
         #expect(status.inferenceService?.ready == "True" && status.deployments.map(\.readyReplicas) == [1])
     }
+
+    @Test func `a model that was rolled back twice has the version that last worked`() {
+        func release(_ number: Int, _ state: RolloutView.State) -> ReleaseView {
+            ReleaseView(
+                release: number, current: number == 4, image: "vllm", changes: nil, state: state,
+                createdAt: FakeBackend.epoch)
+        }
+        let failed: [ReleaseView] = [release(4, .rolledBack), release(3, .rolledBack)]
+        let worked: [ReleaseView] = [release(2, .succeeded), release(1, .succeeded)]
+        #expect(ModelRoutes.version(among: failed + worked) == 2)
+        #expect(ModelRoutes.version(among: failed) == nil)
+    }
 }

@@ -20,7 +20,7 @@ enum ManagerRoutes {
 
     private static let models: [Route] = [
         Route(.get, "/models", reads: .local) { request in
-            let models = try await served(request)
+            let models = try await ModelRoutes.served(request)
             // Only for those that are served from a volume.
             let needsHubs = models.items.contains { $0.weights != nil }
             var known: [WeightsView] = []
@@ -30,7 +30,7 @@ enum ManagerRoutes {
             return answer(bare(list), index: models.index)
         }.meaning(.get, "/v1/models"),
         Route(.get, "/models/status", reads: .local) { request in
-            let models = try await served(request)
+            let models = try await ModelRoutes.served(request)
             let status = ManagerRuntimeStatus(models.items, at: Clock.now())
             return answer(try joined(models, status), index: models.index)
         }.meaning(.get, "/v1/models"),
@@ -56,11 +56,6 @@ enum ManagerRoutes {
             return answer(try joined(ItemList(items: found, index: index), ManagerSearch(found)))
         }.meaning(.post, "/v1/hub/search"),
     ]
-
-    private static func served(_ request: APIRequest) async throws -> ItemList<ServedModelView> {
-        let apps = try await request.backend.apps(namespace: try request.namespaceFilter())
-        return ItemList(items: apps.items.compactMap { ServedModelView($0) }, index: apps.index)
-    }
 
     private static func installed(_ request: APIRequest) async throws -> [WeightsView] {
         try await request.backend.weights(namespace: try request.namespaceFilter()).items

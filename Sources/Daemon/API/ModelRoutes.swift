@@ -8,12 +8,38 @@ enum ModelRoutes {
 
     static let all: [Route] = [
         Route(.get, "/v1/models", reads: .local) { request in
-            let apps = try await request.backend.apps(namespace: try request.namespaceFilter())
-            return try .json(
-                ItemList(items: apps.items.compactMap { ServedModelView($0) }, index: apps.index), index: apps.index)
+            let models: ItemList<ServedModelView> = try await served(request)
+            return try .json(models, index: models.index)
         },
         Route(.post, "/v1/models/check", body: .json) { request in try await check(request) },
     ]
+
+    /// Each with the version that runs: an app keeps the number of a release that it has gone back from.
+    static func served(_ request: APIRequest) async throws -> ItemList<ServedModelView> {
+        let apps = try await request.backend.apps(namespace: try request.namespaceFilter())
+        var models: [ServedModelView] = []
+        for app in apps.items {
+            guard var model = ServedModelView(app) else { continue }
+            if app.rollout?.state == .rolledBack {
+                let key = ObjectKey(namespace: app.namespace, name: app.name)
+                do {
+                    let releases: [ReleaseView] = try await request.backend.releases(key, withSpecs: false).items
+                    model.version = version(among: releases) ?? model.version
+                } catch let problem as Problem where problem.code == .notFound {
+                    // It was deleted since it was listed.
+                    continue
+                }
+            }
+            models.append(model)
+        }
+        return ItemList(items: models, index: apps.index)
+    }
+
+    /// The one that a rollback has led to, also after several in a row; nil when it is no longer kept.
+    /// - Parameter releases: the newest first.
+    static func version(among releases: [ReleaseView]) -> Int? {
+        releases.first(where: { $0.state == .succeeded })?.release
+    }
 
     static func check(_ request: APIRequest) async throws -> APIReply {
         let file = try request.json(ServedModelCheckRequest.self)

@@ -26,7 +26,8 @@ struct ModelServeStatus: AsyncParsableCommand {
         guard model.name != nil || model.nameOption != nil else { return try await list(client, output) }
         let name = try model.required("model")
         let found = try await ModelServeApp.find(name, client)
-        let row = ServedModelView(found.app, found.service, found.label)
+        let rows: [ServedModelView] = try await Self.models(among: [found.app], client)
+        guard let row = rows.first else { throw ModelServeApp.noModel(name) }
         try output.show(json: Array(try JSON.encode(row)), names: [row.name]) { style in
             var block = Block()
             block.add("model", row.key)
@@ -44,9 +45,23 @@ struct ModelServeStatus: AsyncParsableCommand {
         output.next(row.state == "inactive" ? "model activate \(name)" : "logs \(name) -f", afterReading: true)
     }
 
+    /// An app keeps the number of a release that it has gone back from: then the daemon says which version runs.
+    private static func models(among apps: [AppView], _ client: Client) async throws -> [ServedModelView] {
+        var rows: [ServedModelView] = apps.compactMap { ServedModelView($0) }
+        guard apps.contains(where: { $0.rollout?.state == .rolledBack && ServedModelView($0) != nil }) else {
+            return rows
+        }
+        let told: Answer<ItemList<ServedModelView>> = try await client.get("/v1/models")
+        for model in told.value.items {
+            guard let place = rows.firstIndex(where: { $0.key == model.key }) else { continue }
+            rows[place].version = model.version
+        }
+        return rows
+    }
+
     private func list(_ client: Client, _ output: Output) async throws {
         let apps: Answer<ItemList<AppView>> = try await client.get("/v1/apps")
-        let rows = apps.value.items.compactMap { ServedModelView($0) }
+        let rows: [ServedModelView] = try await Self.models(among: apps.value.items, client)
         let table = Table(
             ["MODEL", "RUNTIME", .init("VERSION", right: true), "STATE", "READY", "ADDRESS", "WHY"],
             rows.map { row in
