@@ -61,6 +61,7 @@ import Testing
         arguments: [
             ("POST", "/v1/apps/web/scale", #"{"replicas":3}"#, 202), ("POST", "/v1/apps/web/restart", "", 202),
             ("GET", "/openai/v1/models", "", 200), ("POST", "/openai/v1/chat/completions", #"{"model":"none"}"#, 404),
+            ("GET", "/openai/v1/models/none", "", 404),
             ("POST", "/openai/v1/completions", "", 400), ("POST", "/openai/v1/embeddings", #"{"input":"a"}"#, 400),
             ("POST", "/v1/apps/web/plan", #"{"services":[{"name":"web","image":"nginx"}]}"#, 200),
             ("POST", "/v1/apps/web/plan?plan=old", #"{"services":[{"name":"web","image":"nginx"}]}"#, 412),

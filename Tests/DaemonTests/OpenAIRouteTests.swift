@@ -104,4 +104,19 @@ import Testing
             #expect(try answer.json(OpenAIFailure.self).error.message.contains("chat"))
         }
     }
+
+    @Test func `a model is shown by the id that the list gives it`() async throws {
+        let backend = Self.backend(
+            Self.model("chat"), Self.model("code", namespace: "blue"), Self.model("web", isReady: false))
+        try await withServer(backend) { server async throws in
+            for (path, id) in [("chat", "chat"), ("blue/code", "blue/code"), ("blue%2Fcode", "blue/code")] {
+                let found = try await server.request("GET", "/openai/v1/models/\(path)").json(OpenAIModel.self)
+                #expect(found.id == id && found.object == "model")
+            }
+            let unknown = try await server.request("GET", "/openai/v1/models/code")
+            let failure = try unknown.json(OpenAIFailure.self)
+            #expect(unknown.status == 404 && failure.error.code == "model_not_found")
+            #expect(try await server.request("GET", "/openai/v1/models/web").status == 503)
+        }
+    }
 }

@@ -11,11 +11,7 @@ struct OpenAIModelList: Codable, Sendable {
 
     init(_ models: [ServedModel]) {
         object = "list"
-        data = models.map { model in
-            OpenAIModel(
-                id: model.key.description, object: "model", created: model.createdAt.milliseconds / 1000,
-                ownedBy: model.key.namespace)
-        }
+        data = models.map { OpenAIModel($0) }
     }
 }
 
@@ -26,6 +22,13 @@ struct OpenAIModel: Codable, Sendable {
     /// Seconds since 1970.
     var created: Int64
     var ownedBy: String
+
+    init(_ model: ServedModel) {
+        id = model.key.description
+        object = "model"
+        created = model.createdAt.milliseconds / 1000
+        ownedBy = model.key.namespace
+    }
 }
 
 /// An error, in OpenAI's words.

@@ -12,17 +12,15 @@ enum OpenAIRoutes {
             let models = try await request.backend.servedModels(namespace: try request.namespaceFilter(), name: nil)
             return try .json(OpenAIModelList(models.filter(\.isReady)))
         },
+        // The name of one in another namespace has a slash.
+        Route(.get, "/openai/v1/models/{name...}", reads: .local) { request in try await retrieve(request) },
         passingOn("chat/completions"), passingOn("completions"), passingOn("embeddings"),
     ]
 
     private static func passingOn(_ path: String) -> Route {
         Route(.post, "/openai/v1/\(path)", body: .json, endsByItself: true) { request in
             let body = try OpenAIBody(request.body.array)
-            let key = ServedModel.key(named: body.model, in: try request.namespaceFilter())
-            // What a caller may not see is as unknown as what is not there.
-            guard request.isVisible(key.namespace),
-                let model = try await request.backend.servedModels(namespace: key.namespace, name: key.name).first
-            else { return try await unknown(body.model, request) }
+            guard let model = try await find(body.model, request) else { return try await unknown(body.model, request) }
             guard model.isReady, let address = model.address else { return try await silent(model, request) }
             let answer = try await request.backend.modelCalls.send(
                 try body.asking(for: model.called), to: address, port: model.port, path: path, of: model.key)
@@ -30,6 +28,20 @@ enum OpenAIRoutes {
             reply.body = .stream(answer)
             return reply
         }
+    }
+
+    /// As the list has it; one that is not listed says why.
+    private static func retrieve(_ request: APIRequest) async throws -> APIReply {
+        guard let model = try await find(request.name, request) else { return try await unknown(request.name, request) }
+        guard model.isReady else { return try await silent(model, request) }
+        return try .json(OpenAIModel(model))
+    }
+
+    /// What a caller may not see is as unknown as what is not there.
+    private static func find(_ name: String, _ request: APIRequest) async throws -> ServedModel? {
+        let key = ServedModel.key(named: name, in: try request.namespaceFilter())
+        guard request.isVisible(key.namespace) else { return nil }
+        return try await request.backend.servedModels(namespace: key.namespace, name: key.name).first
     }
 
     private static func unknown(_ name: String, _ request: APIRequest) async throws -> APIReply {

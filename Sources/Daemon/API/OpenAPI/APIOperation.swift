@@ -141,6 +141,9 @@ struct APIOperation: Sendable {
         APIOperation(
             route: "GET /openai/v1/models", summary: "List models that answer", answer: .json(OpenAIModelList.self)),
         APIOperation(
+            route: "GET /openai/v1/models/{name}", summary: "Show a model that answers", answer: .json(OpenAIModel.self)
+        ),
+        APIOperation(
             route: "POST /openai/v1/chat/completions", summary: "Have a model go on with a conversation",
             body: .other("application/json"), answer: .other("application/json")),
         APIOperation(
