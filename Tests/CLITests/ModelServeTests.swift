@@ -268,6 +268,21 @@ import Testing
         #expect(refused.status == 6 && refused.err.contains("there is no model `chatt`"), "\(refused)")
     }
 
+    @Test func `call suggests a vector only where the runtime does not talk`() {
+        let refusals: [(Int, String, Bool)] = [
+            (404, "Not Found", true),
+            (400, #"{"error":{"message":"The model does not support Chat Completions API","code":400}}"#, true),
+            (400, #"{"error":{"message":"the request exceeds the context","code":400}}"#, false),
+            (404, #"{"error":{"message":"there is no model `a`","code":"model_not_found"}}"#, false),
+            (503, #"{"error":{"message":"model `a` is not active","code":"model_not_ready"}}"#, false),
+            (401, #"{"error":{"message":"no token"}}"#, false),
+        ]
+        for (status, body, isSuggested) in refusals {
+            let hint: String = ModelServeAnswer.error(Array(body.utf8), status: status).hint ?? ""
+            #expect(hint.contains("--embed") == isSuggested, "\(body)")
+        }
+    }
+
     @Test func `call prints a text as the vector that a model makes of it`() async {
         let path = "POST /openai/v1/embeddings"
         let body = #"{"object":"list","data":[{"index":0,"embedding":[0.25,-1,3e-05]}],"model":"minilm"}"#

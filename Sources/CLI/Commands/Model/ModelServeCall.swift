@@ -147,11 +147,23 @@ struct ModelServeAnswer: Sendable {
     /// - Parameter isTalk: no vector was asked for.
     static func error(_ body: [UInt8], status: Int, isTalk: Bool = true) -> CLIError {
         let message = (try? JSON.decode(Refusal.self, from: Data(body)))?.error?.message
+        let mayEmbed: Bool = isTalk && isMute(body, status: status)
         return CLIError(
             Client.exitStatus(code: nil, status: status),
             message ?? "the model was asked and answered with status \(status)",
             hint:
-                "`hivemind model status` says how models are\(isTalk ? "; one of embeddings is asked with --embed" : "")"
+                "`hivemind model status` says how models are\(mayEmbed ? "; one of embeddings is asked with --embed" : "")"
         )
+    }
+
+    /// Whether the runtime says that it does not talk. Each has its own words for that, or lacks the path.
+    private static func isMute(_ body: [UInt8], status: Int) -> Bool {
+        let text: String = String(decoding: body, as: UTF8.self).lowercased()
+        // These are the node's: no runtime was asked.
+        guard !text.contains("model_not_found"), !text.contains("model_not_ready") else { return false }
+        if status == 404 || status == 405 || status == 501 { return true }
+        guard status == 400 || status == 422 || status == 500 else { return false }
+        let signs: [String] = ["embedding", "not support", "logits"]
+        return signs.contains { (sign: String) -> Bool in text.contains(sign) }
     }
 }
