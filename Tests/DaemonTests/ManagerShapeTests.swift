@@ -110,4 +110,14 @@ import Testing
         #expect(ModelRoutes.version(among: failed + worked) == 2)
         #expect(ModelRoutes.version(among: failed) == nil)
     }
+
+    @Test func `a model of a catalog fails when none of its installed files has weights`() async throws {
+        let model = ManagerCatalogModel(id: "chat", hfModelId: "a/m")
+        var installed: WeightsView = try await FakeBackend().weights(ObjectKey(namespace: "default", name: "there"))
+        let without: [ServedModelReport.Verdict] = model.remarks(installed: [installed]).map(\.verdict)
+        #expect(without == [.fail])
+        installed.files = [WeightsFile(path: "model.safetensors", sizeBytes: 5, digest: nil)]
+        let with: [ServedModelReport.Verdict] = model.remarks(installed: [installed]).map(\.verdict)
+        #expect(with == [.pass])
+    }
 }

@@ -51,7 +51,7 @@ struct ManagerCatalogModel: Decodable, Sendable {
 
     private var name: String { HubModelName.short(id) }
 
-    private func own(among installed: [WeightsView]) -> WeightsView? {
+    func own(among installed: [WeightsView]) -> WeightsView? {
         installed.first { $0.model == hfModelId }
     }
 
@@ -104,14 +104,30 @@ struct ManagerCatalogModel: Decodable, Sendable {
 
     // MARK: - What its definition does not say
 
+    /// Of the files that the runtimes we know take weights from, as `model validate` has them.
+    private static let weightsEndings: [String] = [".safetensors", ".gguf", ".bin", ".pth", ".pt"]
+
+    /// - Parameter weights: with its files, where they are known.
+    private static func remark(on weights: WeightsView) -> ServedModelReport.Item {
+        guard weights.isReady else { return .init("weights", .warn, "model `\(weights.name)` is not all there yet") }
+        let paths: [String] = (weights.files ?? []).map(\.path)
+        let hasWeights: Bool = weightsEndings.contains { (ending: String) -> Bool in
+            paths.contains { (path: String) -> Bool in path.hasSuffix(ending) }
+        }
+        guard hasWeights || paths.isEmpty else {
+            let endings: String = weightsEndings.joined(separator: ", ")
+            return .init(
+                "weights", .fail, "model `\(weights.name)` has no weights that its runtime reads",
+                hint: "install files that end in one of \(endings)")
+        }
+        return .init("weights", .pass, "they are installed as `\(weights.name)`")
+    }
+
     func remarks(installed: [WeightsView]) -> [ServedModelReport.Item] {
         var remarks: [ServedModelReport.Item] = []
         if name != id { remarks.append(.init("name", .warn, "it would be called `\(name)` here")) }
         if let weights = own(among: installed) {
-            remarks.append(
-                weights.isReady
-                    ? .init("weights", .pass, "they are installed as `\(weights.name)`")
-                    : .init("weights", .warn, "model `\(weights.name)` is not all there yet"))
+            remarks.append(Self.remark(on: weights))
         } else if hfModelId != nil {
             remarks.append(
                 .init("weights", .warn, "they are not installed: the runtime fetches them whenever it starts"))

@@ -37,7 +37,11 @@ enum ManagerRoutes {
         Route(.post, "/catalog/validate", body: .json) { request in
             guard try ManagerCatalogModel.isMeant(by: request) else { return try await ModelRoutes.check(request) }
             let model = try request.json(ManagerCatalogModel.self)
-            let known = try await installed(request)
+            var known: [WeightsView] = try await installed(request)
+            // Lists leave out the files.
+            if let own = model.own(among: known) {
+                known = [try await request.backend.weights(ObjectKey(namespace: own.namespace, name: own.name))]
+            }
             let file = ServedModelCheckRequest(text: try model.definition(installed: known))
             let report = try await request.backend.checkModel(file)
             let result = ManagerValidation(report.items + model.remarks(installed: known), at: Clock.now())
