@@ -20,10 +20,22 @@ struct Installations {
         return all.items.filter { name == nil || $0.name == name }
     }
 
+    /// - Throws: `notFound` in words about the job, which is what was asked for.
+    func model(_ key: ObjectKey) async throws -> WeightsView {
+        do {
+            return try await request.backend.weights(key)
+        } catch let problem as Problem where problem.code == .notFound {
+            throw Problem(
+                .notFound,
+                "no job `\(InstallationJob.id(of: key.name))`: an installation is gone once it is cancelled or its model is removed",
+                hint: "begin it: hivemind model install OWNER/NAME --name \(key.name)")
+        }
+    }
+
     /// What is there of it is removed.
     /// - Returns: the model as it was.
     func cancel(_ key: ObjectKey) async throws -> (job: JobView, model: WeightsView, index: UInt64) {
-        let model = try await request.backend.weights(key)
+        let model: WeightsView = try await self.model(key)
         let index = try await request.backend.removeWeights(key, unfinished: true)
         var job = JobView(installing: model, index: index)
         (job.state, job.progress, job.progressText) = (.cancelled, nil, nil)
@@ -39,7 +51,7 @@ struct Installations {
         if request.hasBody, try request.json(JobParameters.self).parameters?.isEmpty == false {
             throw Problem(.badRequest, "an installation takes no parameters", hint: "hivemind model install --help")
         }
-        let again = ManagerInstallRequest.again(try await request.backend.weights(key))
+        let again = ManagerInstallRequest.again(try await self.model(key))
         try WeightsRoutes.judge(request.caller, hub: again.endpoint)
         return try await request.backend.installWeights(again, namespace: key.namespace)
     }

@@ -51,7 +51,7 @@ enum JobRoutes {
             let index = await request.backend.appliedIndex()
             if let model = try Installations(request).named() {
                 return try .json(
-                    Installations.job(try await request.backend.weights(model), index: index), index: index)
+                    Installations.job(try await Installations(request).model(model), index: index), index: index)
             }
             let job = try await request.backend.job(try request.key("job"))
             return try .json(job, index: index, version: job.version)
