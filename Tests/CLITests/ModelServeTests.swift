@@ -94,6 +94,20 @@ import Testing
         #expect(await model("init", "--runtime", "ollama", "--weights", "qwen").status == 2)
     }
 
+    @Test func `a definition names the file that is installed, and says when it knows none`() async throws {
+        let paths: [String] = ["README.md", "mmproj.gguf", "q4.gguf"]
+        let installed = WeightsView(
+            name: "qwen", namespace: "default", model: "a/Q", endpoint: "https://hub.example", revision: "main",
+            commit: "c0", sizeBytes: 3, fileCount: 3,
+            files: paths.map { WeightsFile(path: $0, sizeBytes: 1, digest: nil) }, volumes: [], createdAt: Sample.start)
+        let daemon = FakeDaemon().on("GET /v1/weights/qwen", .ok(installed))
+            .on("GET /v1/weights/other", .problem(Problem(.notFound, "no model `other`")))
+        let known = await model("init", "--weights", "qwen-{replica}", daemon: daemon)
+        #expect(known.out.contains("file: q4.gguf"), "\(known)")
+        let unknown = await model("init", "--weights", "other", daemon: daemon)
+        #expect(unknown.status == 0 && unknown.err.contains("only an example"), "\(unknown)")
+    }
+
     @Test func `weights that are not all there, or lack the file, are said before anything moves`() async {
         func weights(_ phase: WeightsVolumeView.Phase, _ names: String...) -> WeightsView {
             WeightsView(

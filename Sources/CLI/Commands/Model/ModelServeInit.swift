@@ -2,7 +2,7 @@
 internal import ArgumentParser
 internal import Model
 
-struct ModelServeInit: ParsableCommand {
+struct ModelServeInit: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "init", abstract: "Print the definition of a served model, to be changed.",
         discussion: """
@@ -25,7 +25,7 @@ struct ModelServeInit: ParsableCommand {
 
     static let names = ServedModelRuntime.all.map(\.name) + [ServedModelRuntime.custom]
 
-    func run() throws {
+    func run() async throws {
         let runtime = runtime ?? "llama.cpp"
         guard Self.names.contains(runtime) else {
             throw CLIError.usage(
@@ -36,7 +36,27 @@ struct ModelServeInit: ParsableCommand {
                 "Ollama fetches its models by itself",
                 hint: "leave out --weights and --file, or use llama.cpp with a GGUF file")
         }
-        Terminal.current.print(Self.text(runtime, weights: weights, file: file))
+        var chosen: String? = file
+        let needsFile: Bool = ServedModelRuntime.all.contains { $0.name == runtime && $0.needsFile }
+        if chosen == nil, needsFile, let weights { chosen = try await installedFile(of: weights) }
+        Terminal.current.print(Self.text(runtime, weights: weights, file: chosen))
+    }
+
+    /// Nil, with a note, where none is known: a definition can be begun before its weights are there, and without a daemon.
+    private func installedFile(of weights: String) async throws -> String? {
+        let end = "-\(ReplicaVolumes.placeholder)"
+        let name: String = weights.hasSuffix(end) ? String(weights.dropLast(end.count)) : weights
+        let why: String
+        do {
+            let found: Answer<WeightsView> = try await global.client(namespace: scope.namespace)
+                .get("/v1/weights/\(Client.escape(name))")
+            if let first = ModelText.ggufFiles(found.value).first { return first }
+            why = "model `\(name)` has no GGUF file, and may want another --runtime"
+        } catch let error as CLIError {
+            why = error.message
+        }
+        Terminal.current.note("note: `file` is only an example: \(why.printable)")
+        return nil
     }
 
     /// A definition that is whole but for the names in it.

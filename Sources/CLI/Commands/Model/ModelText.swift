@@ -59,8 +59,8 @@ enum ModelText {
     static func serve(_ view: WeightsView) -> String {
         let weights = isShared(view) ? view.name : "'\(view.name)-\(ReplicaVolumes.placeholder)'"
         // Names of files are the hub's: none that a shell would understand otherwise is suggested.
-        let file = view.files?.map(\.path).first { path in
-            path.hasSuffix(".gguf") && !path.contains("mmproj") && !path.hasPrefix("-")
+        let file = ggufFiles(view).first { path in
+            !path.hasPrefix("-")
                 && path.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_./".contains($0)) }
         }
         // No runtime that we know reads ONNX.
@@ -69,5 +69,11 @@ enum ModelText {
         let hasOthers = paths.contains { $0.hasSuffix(".safetensors") || $0.hasSuffix(".bin") }
         let runtime = hasONNX && !hasOthers ? ServedModelRuntime.custom : "vllm"
         return "model init --weights \(weights) \(file.map { "--file \($0)" } ?? "--runtime \(runtime)") > chat.yaml"
+    }
+
+    /// Those that llama.cpp can be given as its model: a projector only goes with one.
+    static func ggufFiles(_ view: WeightsView) -> [String] {
+        let paths: [String] = view.files?.map(\.path) ?? []
+        return paths.filter { $0.hasSuffix(".gguf") && !$0.contains("mmproj") }
     }
 }
