@@ -31,7 +31,7 @@ final class NodeBackend: Backend {
     let pageListener: PageListener
     let composeDesk: ComposeDesk
     let jobProgress: JobProgressBoard
-    let installationBoard = InstallationBoard()
+    let installationBoard = ProgressBoard<[JobView]>(empty: [], interval: .milliseconds(500))
     let readModel: ServedModelReader
     let sessions = OpenSessions()
     let modelCalls = OpenAICalls()

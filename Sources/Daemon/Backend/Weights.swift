@@ -40,7 +40,7 @@ extension NodeBackend {
             )
         }
         guard !keys.isEmpty else { return [] }
-        let seen = await installationBoard.current { [self] in
+        let seen: [JobView] = await installationBoard.current(log: log) { [self] (_: [JobView]) in
             let rows = try await state.read { view in try keys.sorted().compactMap { try view.weights($0) } }
             return try await weightsViews(rows).map { Installations.job($0, index: index) }
         }

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Logging
+
+/// How far work is, for those who ask again and again and must not wait for a node that keeps silent. It is looked at once for all
+/// of them, and only while somebody asks.
+actor ProgressBoard<Value: Sendable> {
+    /// Is given what was known so far, and ends by itself.
+    typealias Look = @Sendable (Value) async throws -> Value
+
+    /// What was seen longer ago is not told any more.
+    private let ageMax: Duration = .seconds(10)
+    private let interval: Duration
+    private let empty: Value
+    private var known: Value
+    private var lookedAt: ContinuousClock.Instant?
+    private var isLooking = false
+
+    init(empty: Value, interval: Duration) {
+        self.interval = interval
+        self.empty = empty
+        self.known = empty
+    }
+
+    /// What the last look found. Never waits: who asks for the first time hears nothing yet.
+    func current(log: Logger, _ look: @escaping Look) -> Value {
+        if begins() { Task { await self.perform(look, log: log) } }
+        return known
+    }
+
+    /// The same, but waits for a look that is due.
+    func now(log: Logger, _ look: @escaping Look) async -> Value {
+        if begins() { await perform(look, log: log) }
+        return known
+    }
+
+    /// Whether it is time for a look, and nobody looks yet.
+    private func begins() -> Bool {
+        let age: Duration = lookedAt.map { ContinuousClock.now - $0 } ?? ageMax
+        guard !isLooking, age >= interval else { return false }
+        if age >= ageMax { known = empty }
+        isLooking = true
+        return true
+    }
+
+    private func perform(_ look: Look, log: Logger) async {
+        do { known = try await look(known) } catch {
+            log.debug("it is not known how far jobs are", metadata: ["error": "\(error)"])
+        }
+        lookedAt = .now
+        isLooking = false
+    }
+}
