@@ -119,4 +119,33 @@ import Testing
             #expect(try await server.request("GET", "/openai/v1/models/web").status == 503)
         }
     }
+
+    @Test func `a stream that the model breaks off ends with an error that clients show`() async throws {
+        let gate = DispatchSemaphore(value: 0)
+        let server = try ModelSocket { write in
+            // The chunk that would end it never comes.
+            _ = write("HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nTransfer-Encoding: chunked\r\n\r\n")
+            _ = write("b\r\ndata: one\n\n\r\n")
+            _ = gate.wait(timeout: .now() + 20)
+        }
+        defer { server.stop() }
+        try await withServer(Self.backend(Self.model("chat", port: server.port))) { api async throws in
+            let path = api.socket
+            let event: String = try await onThread { () throws -> String in
+                let connection = try RawConnection(path)
+                let body = #"{"model":"chat","stream":true}"#
+                try connection.send(
+                    "POST /openai/v1/completions HTTP/1.1\r\nHost: h\r\nContent-Length: \(body.utf8.count)\r\n\r\n\(body)"
+                )
+                _ = try connection.head()
+                let first: Data = try connection.chunk() ?? Data()
+                #expect(String(decoding: first, as: UTF8.self) == "data: one\n\n")
+                gate.signal()
+                let last: Data = try connection.chunk() ?? Data()
+                return String(decoding: last, as: UTF8.self)
+            }
+            #expect(event.hasPrefix("\n\ndata: {") && event.hasSuffix("}\n\n"), "\(event)")
+            #expect(event.contains("the model broke off its answer") && event.contains("server_error"), "\(event)")
+        }
+    }
 }
