@@ -18,9 +18,14 @@ fail() { # CODE MESSAGE HINT
 [ "$(id -u)" = 0 ] || fail 1 "only root can install and run a node" "run it with sudo"
 case $prefix in /*) ;; *) fail 1 "PREFIX \`$prefix\` is not an absolute path" "for example PREFIX=/usr/local" ;; esac
 [ -x bin/hivemind ] && [ -x lib/hivemind/check ] || fail 1 "the programs are not beside install.sh" "unpack the whole archive"
-if command -v dpkg >/dev/null && dpkg -s hivemind >/dev/null 2>&1; then
-    fail 1 "Hivemind is installed as a Debian package" "install the newer package, or remove it first: apt-get remove hivemind"
-fi
+# dpkg also knows a package that it has refused. One that is only removed counts: its purge would end this node.
+case $(dpkg-query -W -f '${db:Status-Status}' hivemind 2>/dev/null || true) in
+'' | not-installed) ;;
+*)
+    fail 1 "Hivemind is installed as a Debian package, or was removed and not purged" \
+        "install the newer package, or first: apt-get purge hivemind, which asks whether to delete the data"
+    ;;
+esac
 
 status=0
 lib/hivemind/check || status=$?
