@@ -4,15 +4,16 @@ import Testing
 @testable import CLI
 
 @Suite struct UninstallTests {
-    private func directory(_ file: String, _ environment: [String: String] = [:]) throws -> String {
+    private func directory(_ environment: [String: String]) throws -> String {
         let terminal = FakeTerminal().terminal(FakeDaemon(), FakeTerminal.Options(environment: environment))
-        return try UninstallCommand.directory(terminal, serviceVariables: file)
+        return try UninstallCommand.directory(terminal, script: "/no/such/script")
     }
 
-    @Test func `the data directory is the one that the variables of the service name`() throws {
-        let file: String = "HIVEMIND_DATA_DIR=/old\n HIVEMIND_DATA_DIR = \"/srv/my hive\" \n#HIVEMIND_DATA_DIR=/no\n"
-        #expect(try directory(file) == "/srv/my hive")
-        #expect(try directory("HIVEMIND_DATA_DIR=data", ["PWD": "/home/a"]) == "/data")
-        #expect(try directory(file, ["HIVEMIND_DATA_DIR": "/mine"]) == "/mine")
+    @Test func `the data directory is the one that the caller's variables name`() throws {
+        #expect(try directory(["HIVEMIND_DATA_DIR": "/mine"]) == "/mine")
+    }
+
+    @Test func `no data directory is guessed where the script names none`() {
+        #expect(throws: CLIError.self) { try directory([:]) }
     }
 }

@@ -108,7 +108,9 @@ extension BlackBox {
                     mkdir -p etc/default etc/hivemind var/lock other ours
                     echo 'data-dir: /by/file # a disk' >etc/hivemind/daemon.yaml
                     hm_data_directory "$1"
-                    echo 'HIVEMIND_DATA_DIR="/by/variable"' >etc/default/hivemind
+                    echo 'HIVEMIND_DATA_DIR=/old' >etc/default/hivemind
+                    echo ' HIVEMIND_DATA_DIR = "/by/variable" ' >>etc/default/hivemind
+                    echo '#HIVEMIND_DATA_DIR=/no' >>etc/default/hivemind
                     hm_data_directory "$1"
                     echo '{}' >other/node.json
                     echo '{"cluster_id": "c", "member_id": 1}' >ours/node.json

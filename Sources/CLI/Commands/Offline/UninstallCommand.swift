@@ -29,24 +29,23 @@ struct UninstallCommand: ParsableCommand {
 
     func run() throws {
         let terminal = Terminal.current
-        let variables: Data = FileManager.default.contents(atPath: "/etc/default/hivemind") ?? Data()
-        let directory: String =
-            try dataDir ?? Self.directory(terminal, serviceVariables: String(decoding: variables, as: UTF8.self))
         guard geteuid() == 0 else {
             throw CLIError(.permission, "only root can end containers and unmount", hint: "run it with sudo")
         }
         let program = try HostCommand.ownProgram()
         let script = "\(Self.parent(Self.parent(program)))/lib/hivemind/uninstall"
         guard access(script, X_OK) == 0 else {
+            let option: String = dataDir.map { (path: String) -> String in " --data-dir \(path)" } ?? ""
             throw CLIError(
                 .notFound, "`\(program)` was not installed: there is no `\(script)`",
-                hint: "in a copy of the sources: sudo packaging/uninstall --delete-data --data-dir \(directory)")
+                hint: "in a copy of the sources: sudo packaging/uninstall --delete-data\(option)")
         }
         if access("/var/lib/dpkg/info/hivemind.list", F_OK) == 0, program.hasPrefix("/usr/bin/") {
             throw CLIError(
                 .conflict, "Hivemind came as a Debian package",
                 hint: keepData ? "apt-get remove hivemind" : "apt-get purge hivemind")
         }
+        let directory: String = try dataDir ?? Self.directory(terminal, script: script)
         let volumes = Self.volumes(in: directory)
         if !volumes.isEmpty {
             terminal.note("volumes in `\(directory)`: \(volumes.joined(separator: ", "))")
@@ -63,32 +62,18 @@ struct UninstallCommand: ParsableCommand {
     }
 
     /// The data directory that the caller's variables name, else the one that the service is set to use.
-    /// - Parameter serviceVariables: the text of its `EnvironmentFile`, lines of `NAME=value` (systemd.exec(5)).
-    static func directory(_ terminal: Terminal, serviceVariables: String) throws -> String {
-        var seen: Terminal = terminal
-        if terminal.setting("HIVEMIND_DATA_DIR") == nil, terminal.setting("HIVEMIND_CONFIG") == nil {
-            var found: [String: String] = [:]
-            for line in serviceVariables.split(whereSeparator: { $0.isNewline }) {
-                guard let sign = line.firstIndex(of: "=") else { continue }
-                found[bare(line[..<sign])] = bare(line[line.index(after: sign)...])
-            }
-            // Where systemd starts it.
-            found["PWD"] = "/"
-            let variables: [String: String] = found
-            seen.environment = { (name: String) -> String? in variables[name] }
+    /// - Parameter script: knows the latter, as it must where the program is gone.
+    static func directory(_ terminal: Terminal, script: String) throws -> String {
+        if terminal.setting("HIVEMIND_DATA_DIR") != nil || terminal.setting("HIVEMIND_CONFIG") != nil {
+            let settings = try DaemonSettings(file: nil, terminal)
+            return settings.path(nil, "data-dir") ?? DaemonConfiguration.standardDataDirectory
         }
-        let settings = try DaemonSettings(file: nil, seen)
-        return settings.path(nil, "data-dir") ?? DaemonConfiguration.standardDataDirectory
-    }
-
-    /// Without the blanks and quotes around it.
-    private static func bare(_ text: Substring) -> String {
-        var rest: Substring = text.drop(while: { $0.isWhitespace })
-        while let last = rest.last, last.isWhitespace { rest = rest.dropLast() }
-        for quote in "\"'" where rest.count >= 2 && rest.first == quote && rest.last == quote {
-            return String(rest.dropFirst().dropLast())
+        let (status, text) = try HostCommand.output(["/bin/sh", script, "--show-data-dir"])
+        guard status == 0, text.hasPrefix("/") else {
+            throw CLIError(
+                .general, "`\(script)` does not say where the data are: \(text)", hint: "name it: --data-dir DIR")
         }
-        return String(rest)
+        return text
     }
 
     private static func parent(_ path: String) -> String {
