@@ -65,23 +65,24 @@ for node in 1 2; do on $node image import hello-1.0.tar; done
 on 1 app deploy near --image hivemind/hello:1.0 --constraint node.hostname==node1
 on 1 app deploy far --image hivemind/hello:1.0 --constraint node.hostname==node2
 near=$(field near pid) far=$(field far address)
-ask() { nsenter --target "$near" --net -- curl -sf --max-time 5 "http://$far:8080/"; }
-ask | has '^hello 1.0'
+ask() { nsenter --target "$near" --net -- curl -sf --max-time 20 "http://$far:8080/"; }
+eventually 120 'a request crosses' says '^hello 1.0' ask
 
 # The listener hears what is not encrypted.
 busybox httpd -p 10.209.0.254:8000 -h /root/vm
 expect 'status=0 read=[1-9][0-9]* encrypted=[0-9]+ overlay=0' 'in the clear' \
     python3 wire.py hivedevp1 plain-words \
-    ip netns exec hivedev-1 curl -sf --max-time 5 'http://10.209.0.254:8000/common.sh?plain-words'
+    ip netns exec hivedev-1 curl -sf --max-time 20 'http://10.209.0.254:8000/common.sh?plain-words'
 expect 'status=0 read=0 encrypted=[1-9][0-9]* overlay=0' 'between containers' \
     python3 wire.py hivedevp1 secret-words \
-    nsenter --target "$near" --net -- curl -sf --max-time 5 "http://$far:8080/?secret-words"
+    nsenter --target "$near" --net -- curl -sf --max-time 20 "http://$far:8080/?secret-words"
 
-on 1 network doctor 2>&1 | has 'healthy, and encrypted'
-on 1 node info node2 | has 'keys agreed on'
+eventually 120 'the doctor is content' says 'healthy, and encrypted' on 1 network doctor
+eventually 120 'the node tells of its keys' says 'keys agreed on' on 1 node info node2
 
 # A node that does not encrypt hears such a frame, one that does is deaf to it.
 "$program" dev cluster up --nodes 1 --dir /var/lib/hivemind-plain --prefix plain --network 10.208.0
+eventually 120 'the overlay of the other node' says ',UP' ip -n plain-1 link show hm.vx
 forge() { # NAMESPACE ADDRESS
     ip netns exec "$1" python3 wire.py hm.vx forged-words nsenter --target 1 --net -- python3 forge.py "$2"
 }
@@ -90,8 +91,8 @@ expect 'status=0 read=0 .*' 'forged, with encryption' forge hivedev-1 10.209.0.1
 "$program" dev cluster down --dir /var/lib/hivemind-plain
 
 ip -n hivedev-1 link delete hm.wg
-eventually 60 'the link that was removed is back' ask
+eventually 180 'the link that was removed is back' ask
 on 2 cluster leave --yes
 is_gone() { ! ip -n hivedev-2 link show hm.wg; }
-eventually 60 'the link goes with the cluster' is_gone
+eventually 180 'the link goes with the cluster' is_gone
 "$program" dev cluster down

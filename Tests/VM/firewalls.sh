@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Beside ufw, firewalld and Docker as Debian installs them, and with `systemctl reload nftables`: names, other containers, the way out
-# and published ports work, two seconds after whatever happens; a port that nobody published stays closed.
+# and published ports work again after whatever happens; a port that nobody published stays closed.
 . /root/vm/common.sh
 
 # A machine outside, which knows the way to the containers.
@@ -21,30 +21,30 @@ read -r one two <<<"$(hivemind ps web -o json | python3 -c '
 import json, sys
 print(*(task["address"] for task in json.load(sys.stdin)["items"]))')"
 inside() { nsenter --target "$first" --net -- "$@"; }
-get() { curl -sf --max-time 1 -o /dev/null "$1"; }
+get() { curl -sf --max-time 5 -o /dev/null "$1"; }
 
 works() {
-    ip netns exec outside curl -sf --max-time 1 -o /dev/null http://198.18.0.1:8099/ &&
+    ip netns exec outside curl -sf --max-time 5 -o /dev/null http://198.18.0.1:8099/ &&
         get http://127.0.0.1:8099/ &&
-        inside curl -sf --max-time 1 -o /dev/null "http://$one:8080/" &&
-        inside curl -sf --max-time 1 -o /dev/null "http://$two:8080/" &&
-        inside curl -sf --max-time 1 -o /dev/null http://198.18.0.2:8000/common.sh &&
+        inside curl -sf --max-time 5 -o /dev/null "http://$one:8080/" &&
+        inside curl -sf --max-time 5 -o /dev/null "http://$two:8080/" &&
+        inside curl -sf --max-time 5 -o /dev/null http://198.18.0.2:8000/common.sh &&
         inside python3 -c '
 import socket
 names = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-names.settimeout(1)
+names.settimeout(5)
 names.sendto(b"hm\1\0\0\1\0\0\0\0\0\0\3web\7default\4hive\10internal\0\0\1\0\1", ("169.254.20.10", 53))
 names.recv(512)'
 }
 check() { # WHAT
     # An emulated processor takes its time for firewalls written in Python.
     eventually 400 "traffic with $1" works
-    if ip netns exec outside curl -s --max-time 1 -o /dev/null "http://$one:8080/"; then fail "$1: too much is open"; fi
-    hivemind network doctor
+    if ip netns exec outside curl -s --max-time 5 -o /dev/null "http://$one:8080/"; then fail "$1: too much is open"; fi
+    eventually 200 "the doctor is content with $1" hivemind network doctor
     echo "works with $1"
 }
 
-works
+eventually 120 "traffic without a firewall" works
 apt-get install -qy --no-download --no-install-recommends ufw
 ufw allow 22/tcp
 ufw --force enable
@@ -52,6 +52,7 @@ check "ufw"
 ufw reload
 check "ufw reloaded"
 ufw status | grep hivemind
+journalctl -u hivemind -o cat | has 'ufw lets containers through'
 ufw --force disable
 
 apt-get install -qy --no-download --no-install-recommends firewalld
@@ -61,15 +62,26 @@ systemctl restart firewalld
 check "firewalld restarted"
 apt-get purge -qy firewalld
 
+# Docker drops what is forwarded only where it is the one to turn forwarding on, as when it starts first.
+systemctl stop hivemind
+echo 0 >/proc/sys/net/ipv4/ip_forward
 apt-get install -qy --no-download --no-install-recommends docker.io
 systemctl start docker
+iptables -S FORWARD | has -x -- '-P FORWARD DROP'
+systemctl start hivemind
 check "Docker"
 systemctl restart docker
 check "Docker restarted"
-
-systemctl reload-or-restart nftables
-eventually 10 "traffic after the rules were flushed" works
+iptables -S DOCKER-USER | has hivemind
 
 systemctl stop hivemind
 hivemind network release
 if iptables -S | grep hivemind || ufw show added | grep hivemind; then fail "rules are left"; fi
+if compgen -G '/etc/firewalld/policies/hivemind-*.xml'; then fail "policies are left"; fi
+systemctl start hivemind
+check "Docker, asked again"
+
+since=$(date +%s)
+systemctl reload-or-restart nftables
+eventually 60 "traffic after the rules were flushed" works
+eventually 20 "the log tells of it" says 'removed and is there again' journalctl -u hivemind -o cat --since "@$since"

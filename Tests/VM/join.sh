@@ -10,10 +10,14 @@ on_first() { "$first" "$@" --socket /var/lib/hivemind-dev/1.sock; }
 token() { on_first cluster token create | grep -o 'hmj_[^ ]*' | head -n 1; }
 export HIVEMIND_ADVERTISE=10.209.0.254
 
-status=0
-(cd hivemind-*/ && HIVEMIND_JOIN=nonsense ./install.sh) || status=$?
-[[ $status == 1 ]] || fail "a wrong token ended with $status"
-[[ ! -e /usr/local/bin/hivemind ]] || fail "something was installed with a wrong token"
+ends_with 1 env HIVEMIND_JOIN=nonsense hivemind-*/install.sh
+busybox httpd -f -p 4484 -h /root/vm &
+other=$!
+eventually 60 "another program has the port" curl -sf http://127.0.0.1:4484/common.sh
+ends_with 2 env HIVEMIND_JOIN="$(token)" hivemind-*/install.sh
+kill $other
+wait $other || true
+[[ ! -e /usr/local/bin/hivemind ]] || fail "something was installed by a run that was refused"
 if HIVEMIND_JOIN=nonsense apt-get install -qy --no-install-recommends ./hivemind.deb </dev/null; then fail "apt took a wrong token"; fi
 [[ ! -e /usr/bin/hivemind ]] || fail "the package was unpacked with a wrong token"
 

@@ -32,11 +32,11 @@ hivemind up -d
 read -r one other <<<"$(pids shop)"
 echo kept >"/proc/$one/root/data/note"
 systemctl restart hivemind
-eventually 60 "the daemon is back" runs shop 2
+eventually 120 "the daemon is back" runs shop 2
 has kept "/proc/$other/root/data/note"
 hivemind down --volumes --yes
 has kept /srv/shared/note
-eventually 30 "nothing is mounted" unmounted
+eventually 120 "nothing is mounted" unmounted
 
 deploy third /srv/shared addr=127.0.0.1,nolock
 has kept "/proc/$(pids third)/root/data/note"
@@ -45,7 +45,7 @@ refused 'denied' closed /srv/closed addr=127.0.0.1,nolock
 # The server falls silent.
 nft 'add table inet silent; add chain inet silent in { type filter hook input priority 0; }; add rule inet silent in tcp dport 2049 drop'
 refused 'does not answer' silent /srv/shared addr=127.0.0.1,nfsvers=4
-timeout 60 hivemind app delete third --yes
+timeout 150 hivemind app delete third --yes
 nft delete table inet silent
 eventually 240 "nothing is mounted" unmounted
 eventually 240 "no mount point is left" rmdir /run/hivemind-nfs

@@ -5,6 +5,8 @@
 
 nothing_left() {
     if pgrep -a 'hivemind|containerd|httpd'; then fail "processes are left"; fi
+    if pgrep -af 'admin answer-names'; then fail "the stand-in of the name server is left"; fi
+    if grep hivemind /sys/kernel/security/apparmor/profiles; then fail "the AppArmor profile is left"; fi
     if grep /var/lib/hivemind /proc/mounts; then fail "mounts are left"; fi
     if ip -o link | grep -E ': hm'; then fail "links are left"; fi
     if nft list tables | grep hivemind; then fail "rules are left"; fi
@@ -16,8 +18,15 @@ nothing_left() {
 
 systemctl disable --now containerd
 install_package
-hivemind app deploy web --image hivemind/hello:1.0 --replicas 2 --port 8080:8080 --volume data:/data
+hivemind app deploy web --image hivemind/hello:1.0 --replicas 2 --port 8080:8080 --volume data:/data --yes
 before=$(pids web)
+same_containers() { eventually 60 "the same containers run" runs_as web "$before"; }
+
+# The next version takes the place of the daemon, and of nothing else.
+daemon=$(systemctl show -p MainPID --value hivemind)
+apt-get install -qy --reinstall --no-install-recommends ./hivemind.deb
+[[ $(systemctl show -p MainPID --value hivemind) != "$daemon" ]] || fail "the old daemon goes on"
+same_containers
 
 # From an image that is being built here it goes without a trace on this system.
 mkdir -p /run/image/{upper,work,root}
@@ -25,14 +34,14 @@ mount -t overlay overlay -o lowerdir=/,upperdir=/run/image/upper,workdir=/run/im
 mount -t proc proc /run/image/root/proc
 chroot /run/image/root dpkg --purge hivemind
 umount -R /run/image/root
-[[ $(pids web) == "$before" ]]
+same_containers
 page 8080 | has visits
 
 apt-get remove -qy hivemind
 page 8080 | has visits
 [[ -d /var/lib/hivemind/volumes/default/data/data ]]
 apt-get install -qy --no-install-recommends ./hivemind.deb
-[[ $(pids web) == "$before" ]]
+same_containers
 systemctl is-enabled hivemind
 
 # What the administrator has switched off stays so with the next version.
@@ -47,13 +56,17 @@ apt-get purge -qy hivemind
 [[ -d /var/lib/hivemind/volumes/default/data/data ]]
 if pgrep -a 'hivemind|containerd'; then fail "apps go on after a purge"; fi
 apt-get install -qy --no-install-recommends ./hivemind.deb
-eventually 60 "apps are back" runs web 2
+eventually 300 "apps answer again" page 8080
+eventually 300 "apps are back" runs web 2
 apt-get purge -qy hivemind
 nothing_left
 
 # The archive, for systems without apt.
 tar -xzf hivemind.tar.gz
-(cd hivemind-*/ && ./install.sh)
+echo 'HIVEMIND_CONTAINER_SUBNET=nonsense' >/etc/default/hivemind
+ends_with 4 hivemind-*/install.sh
+rm /etc/default/hivemind
+hivemind-*/install.sh
 hash -r
 hivemind image import hello-1.0.tar
 hivemind app deploy web --image hivemind/hello:1.0 --port 8080:8080

@@ -6,6 +6,15 @@
 case $1 in
 1)
     apt-get install -qy --no-install-recommends ./hivemind.deb </dev/null
+    for file in man/man1/hivemind.1.gz bash-completion/completions/hivemind zsh/vendor-completions/_hivemind \
+        fish/vendor_completions.d/hivemind.fish; do
+        [[ -s /usr/share/$file ]] || fail "the package has no $file"
+    done
+    for program in hivemind hivemind-log; do
+        # The names of sections stand at the end of a program.
+        if tail -c 8192 /usr/bin/$program | has -aF .symtab; then fail "$program is not stripped"; fi
+        du -m /usr/bin/$program
+    done
     ln -s /usr/lib/hivemind scripts
     # All of it but what only the sources need.
     awk '/^```/ { inside = /^```sh/; next } inside' first-app.md | grep -vE '^make |hivemind daemon &$' >tutorial
@@ -16,7 +25,7 @@ case $1 in
     exit $REBOOT
     ;;
 2)
-    eventually 90 "the app is back" page 8080
+    eventually 600 "the app is back" page 8080
     apt-get remove -qy hivemind
     page 8080 | has 'hello 1.1'
     ;;

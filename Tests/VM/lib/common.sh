@@ -10,12 +10,12 @@ REBOOT=100 POWER_CUT=101
 
 fail() { echo "$*" >&2 && exit 1; }
 
-# Waits until a command succeeds, at most SECONDS.
+# Waits until a command succeeds, at most SECONDS: many, as the processor is emulated. Only the last status of a function counts here.
 eventually() { # SECONDS WHAT COMMAND...
     local deadline=$((SECONDS + $1)) what=$2
     shift 2
-    until "$@" >/dev/null 2>&1; do
-        ((SECONDS < deadline)) || fail "not in time: $what"
+    until "$@" >/root/vm/last-try 2>&1; do
+        ((SECONDS < deadline)) || fail "not in time: $what"$'\n'"$(tail -n 20 /root/vm/last-try)"
         sleep 0.5
     done
 }
@@ -29,7 +29,20 @@ install_package() {
 # In a pipe: reads to the end, so that nobody before it fails for want of a reader.
 has() { grep "$@" >/dev/null; }
 
-page() { curl -sf --max-time 5 "http://127.0.0.1:$1/"; }
+says() { # PATTERN COMMAND...
+    local said
+    said=$("${@:2}" 2>&1) || true
+    echo "$said"
+    has -- "$1" <<<"$said"
+}
+
+ends_with() { # STATUS COMMAND...
+    local status=0
+    "${@:2}" || status=$?
+    [[ $status == "$1" ]] || fail "ended with $status, not $1: ${*:2}"
+}
+
+page() { curl -sf --max-time 30 "http://127.0.0.1:$1/"; }
 
 # Pids of all running tasks of an app.
 pids() { hivemind ps "$1" -o json | python3 -c '
@@ -38,4 +51,8 @@ print(*sorted(task["pid"] for task in json.load(sys.stdin)["items"] if task["sta
 
 runs() { # APP COUNT
     [[ $(pids "$1" | wc -w) == "$2" ]]
+}
+
+runs_as() { # APP PIDS
+    [[ $(pids "$1") == "$2" ]]
 }
