@@ -17,8 +17,10 @@ extension ContainerdRuntime {
             let sockets = try await SocketList(pid: request.pid)
             let ports = Set(ListeningPorts(sockets, [.tcp], pid: request.pid).all.map(\.number))
             guard !ports.isEmpty else { return ProbeResult(.passed) }
-            return await OpenRequests(sockets, ports: ports)
-                .end(withinMilliseconds: request.timeoutMilliseconds)
+            return await OpenRequests(sockets, ports: ports).end(withinMilliseconds: request.timeoutMilliseconds) {
+                // Without it requests are still waited for.
+                try? await WebSocketFrames(pid: request.pid)
+            }
         case .check(.disabled): return ProbeResult(.passed)
         case .check(.command(let words)): return try await run(words, request)
         case .check(.tcp(let port)):

@@ -7,18 +7,20 @@ internal import Model
 /// such a connection came in, or an answer has not wholly left or still comes piece by piece. Nothing of the program is touched.
 ///
 /// A new connection counts as asked, too: its request is on the way, and a server that ends resets what it has not
-/// taken yet.
+/// taken yet. So does a WebSocket whose client goes on talking.
 ///
 /// A guess where a protocol has no answers: who waits for the end bounds the time.
 final class OpenRequests: Sendable {
     struct Connection: Hashable, Sendable {
         /// The kernel's own number of it.
         var id: UInt64
-        var port: UInt16
+        var client: WebSocketFrames.Client
         /// Bytes so far.
         var received: UInt64
         var answered: UInt64
         var isOpen: Bool
+        /// Since its client's last byte; nil unless it is established.
+        var silentMilliseconds: UInt32?
 
         /// Whether this is still the request of an earlier look: an upload or a download may have gone on meanwhile.
         func isSame(as earlier: Connection) -> Bool { received == earlier.received || answered == earlier.answered }
@@ -51,21 +53,30 @@ final class OpenRequests: Sendable {
     }
 
     /// Waits until nothing is open, at most so long.
-    func end(withinMilliseconds limit: Int64) async -> ProbeResult {
+    /// - Parameter listen: for WebSockets of the namespace; called only when somebody is connected.
+    func end(withinMilliseconds limit: Int64, listen: () async -> WebSocketFrames? = { nil }) async -> ProbeResult {
         let begun = ContinuousClock.now
         let deadline = begun + .milliseconds(limit)
         var first: [UInt64: Connection] = [:]
         var haveArrived = false
         var pause = Duration.milliseconds(5)
+        var frames: WebSocketFrames?
+        var conversations = Conversations()
         while true {
             let age = ContinuousClock.now - begun
-            let open = await Blocking.run { self.connections().filter(\.isOpen) }
+            let all = await Blocking.run { self.connections() }
+            if frames == nil, !haveArrived, !all.isEmpty { frames = await listen() }
+            var talking = 0
+            if let frames { talking = conversations.look(at: all, framed: frames.heard(), age: age) }
+            let open = all.filter(\.isOpen)
             if !haveArrived {
                 first.merge(open.map { ($0.id, $0) }) { earlier, _ in earlier }
                 haveArrived = age >= Self.arrival
             }
             let isWaitedFor = open.contains { now in first[now.id].map(now.isSame) ?? false }
-            if haveArrived, open.isEmpty || !isWaitedFor && age >= Self.laterOnes { return ProbeResult(.passed) }
+            if haveArrived, talking == 0, open.isEmpty || !isWaitedFor && age >= Self.laterOnes {
+                return ProbeResult(.passed)
+            }
             guard ContinuousClock.now < deadline else {
                 return open.isEmpty
                     ? ProbeResult(.passed) : ProbeResult(.failed, "\(open.count) requests had no whole answer")
@@ -82,7 +93,10 @@ final class OpenRequests: Sendable {
         var found: [Connection] = []
         let states: [SocketList.State] = [.established, .opening, .finWait1, .closeWait, .lastAck]
         _ = sockets.each(.tcp, in: states, withFigures: true) { message in
-            if let connection = Self.connection(message), ports.contains(connection.port) { found.append(connection) }
+            guard let connection = Self.connection(message), ports.contains(connection.client.serverPort) else {
+                return
+            }
+            found.append(connection)
         }
         return found
     }
@@ -91,11 +105,13 @@ final class OpenRequests: Sendable {
         guard message.count >= 72 else { return nil }
         func word(_ offset: Int) -> UInt32 { message.loadUnaligned(fromByteOffset: offset, as: UInt32.self) }
         let id = UInt64(word(48)) << 32 | UInt64(word(44))
-        let port = UInt16(message[4]) << 8 | UInt16(message[5])
+        func port(_ offset: Int) -> UInt16 { UInt16(message[offset]) << 8 | UInt16(message[offset + 1]) }
+        let client = WebSocketFrames.Client(
+            address: word(message[0] == AF_INET ? 24 : 36), port: port(6), serverPort: port(4))
         let state = SocketList.State(rawValue: UInt32(message[1]))
         if state == .opening {
             // Without figures, but with how often the kernel has repeated its answer.
-            return Connection(id: id, port: port, received: 0, answered: 0, isOpen: message[3] <= repeatsMax)
+            return Connection(id: id, client: client, received: 0, answered: 0, isOpen: message[3] <= repeatsMax)
         }
         let isClosing = state == .finWait1 || state == .lastAck
         let (unread, unsent) = (word(56), word(60))
@@ -123,7 +139,9 @@ final class OpenRequests: Sendable {
                 && receivedAgo >= sentAgo + streamMillisecondsMin
             // The end of a connection counts as a byte.
             let isOpen = isClosing ? unsent > 1 : unread > 0 || unsent > 0 || isAsked || isNew || isStreaming
-            return Connection(id: id, port: port, received: received, answered: answered, isOpen: isOpen)
+            return Connection(
+                id: id, client: client, received: received, answered: answered, isOpen: isOpen,
+                silentMilliseconds: state == .established ? receivedAgo : nil)
         }
         return nil
     }
