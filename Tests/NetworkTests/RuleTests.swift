@@ -132,6 +132,14 @@ private let dns = PublishedPort(hostPort: 5300, containerPort: 53, protocol: .ud
         )
     }
 
+    @Test func `services that come, go and change are told from those that stay, wherever they stand`() {
+        let before = state([service(2, [1]), service(4, [2]), service(6, [3]), service(7, [4]), service(9, [5])])
+        let after = state([service(10, [9]), service(1, [6]), service(4, [2]), service(5, [7]), service(7, [8])])
+        let (gone, come) = before.difference(to: after)
+        #expect(gone == state([service(2, [1]), service(6, [3]), service(7, [4]), service(9, [5])]).elements)
+        #expect(come == state([service(1, [6]), service(5, [7]), service(7, [8]), service(10, [9])]).elements)
+    }
+
     @Test func `the first service by VIP has a port two publish`() {
         let table = BalancingTable(index: 1, services: [service(2, [5], [web]), service(3, [6], [web])])
         let (state, doubled) = RuleState.make(table, attachments: [:])

@@ -3,8 +3,8 @@ internal import Model
 
 /// Everything the table in the kernel holds beyond its fixed part, as values: what the next change is made from.
 struct RuleState: Equatable, Sendable {
-    /// By VIP; ports nobody else has.
-    private(set) var services: [IPv4Address: BalancedService] = [:]
+    /// Sorted by VIP, so that two states are compared in one pass; with ports nobody else has.
+    private(set) var services: [BalancedService] = []
     private(set) var pinned: [HostPort: PinnedPort] = [:]
     var attachments: [LinkName: IPv4Address] = [:]
     /// Of the table that holds it.
@@ -25,13 +25,18 @@ struct RuleState: Equatable, Sendable {
         var state = RuleState(attachments: attachments)
         var taken: Set<HostPort> = []
         var doubled: [PublishedPort] = []
-        for var service in table.services where state.services[service.vip] == nil {
+        var all = table.services
+        if all.indices.dropFirst().contains(where: { all[$0].vip.value < all[$0 - 1].vip.value }) {
+            all.sort { $0.vip.value < $1.vip.value }
+        }
+        state.services.reserveCapacity(all.count)
+        for var service in all where state.services.last?.vip.value != service.vip.value {
             var kept: [PublishedPort] = []
             for port in service.ports where !refused.contains(port) {
                 if taken.insert(HostPort(port)).inserted { kept.append(port) } else { doubled.append(port) }
             }
             service.ports = kept
-            state.services[service.vip] = service
+            state.services.append(service)
         }
         for pin in table.pinned where !refused.contains(pin.port) {
             if taken.insert(HostPort(pin.port)).inserted {
@@ -50,8 +55,10 @@ struct RuleState: Equatable, Sendable {
     func difference(to new: RuleState) -> (old: RuleElements, new: RuleElements) {
         var gone = RuleElements(family)
         var come = RuleElements(new.family)
-        for (vip, service) in services where new.services[vip] != service { gone.add(service) }
-        for (vip, service) in new.services where services[vip] != service { come.add(service) }
+        for change in changedServices(new) {
+            if let service = change.old { gone.add(service) }
+            if let service = change.new { come.add(service) }
+        }
         for (port, pin) in pinned where new.pinned[port] != pin { gone.add(pin) }
         for (port, pin) in new.pinned where pinned[port] != pin { come.add(pin) }
         for (link, address) in attachments where new.attachments[link] != address { gone.add(link, address) }
@@ -65,6 +72,35 @@ struct RuleState: Equatable, Sendable {
         return (gone, come)
     }
 
+    /// Nil on the side that does not have it.
+    private func changedServices(_ new: RuleState) -> [(old: BalancedService?, new: BalancedService?)] {
+        var changes: [(old: BalancedService?, new: BalancedService?)] = []
+        var next = 0
+        for service in services {
+            while next < new.services.count, new.services[next].vip.value < service.vip.value {
+                changes.append((nil, new.services[next]))
+                next += 1
+            }
+            guard next < new.services.count, new.services[next].vip.value == service.vip.value else {
+                changes.append((service, nil))
+                continue
+            }
+            if new.services[next] != service { changes.append((service, new.services[next])) }
+            next += 1
+        }
+        for service in new.services[next...] { changes.append((nil, service)) }
+        return changes
+    }
+
+    private func service(_ vip: IPv4Address) -> BalancedService? {
+        var (low, high) = (0, services.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if services[middle].vip.value < vip.value { low = middle + 1 } else { high = middle }
+        }
+        return low < services.count && services[low].vip == vip ? services[low] : nil
+    }
+
     var elements: RuleElements { RuleState().difference(to: self).new }
 
     /// The same for another table.
@@ -75,11 +111,11 @@ struct RuleState: Equatable, Sendable {
     }
 
     /// Whether a connection to a service may be led to this container.
-    func isEndpoint(_ address: IPv4Address) -> Bool { services.values.contains { $0.endpoints.contains(address) } }
+    func isEndpoint(_ address: IPv4Address) -> Bool { services.contains { $0.endpoints.contains(address) } }
 
     /// Whether a client that tries again may come to another one.
     func hasDeputy(of address: IPv4Address) -> Bool {
-        services.values.contains { $0.endpoints.count > 1 && $0.endpoints.contains(address) }
+        services.contains { $0.endpoints.count > 1 && $0.endpoints.contains(address) }
     }
 
     /// Chains that are needed.
@@ -88,16 +124,15 @@ struct RuleState: Equatable, Sendable {
     /// Endpoints of published UDP ports and VIPs that may still have flows although `new` does not balance to them,
     /// or UDP ports whose flows so far went to the host itself.
     func leavesFlows(_ new: RuleState) -> Bool {
-        for (vip, service) in services {
-            guard let next = new.services[vip] else { return true }
-            if next == service { continue }
-            if !Set(service.endpoints).isSubset(of: next.endpoints) { return true }
-            if !Set(service.ports).isSubset(of: next.ports) { return true }
+        for (old, next) in changedServices(new) {
+            guard let next else { return true }
+            let ports: [PublishedPort] = old?.ports ?? []
+            if !Set(old?.endpoints ?? []).isSubset(of: next.endpoints) { return true }
+            if !Set(ports).isSubset(of: next.ports) { return true }
+            if next.ports.contains(where: { $0.protocol == .udp && !ports.contains($0) }) { return true }
         }
         if pinned.contains(where: { new.pinned[$0.key] != $0.value }) { return true }
-        return new.services.contains { vip, service in
-            service.ports.contains { $0.protocol == .udp && services[vip]?.ports.contains($0) != true }
-        } || new.pinned.contains { $0.key.protocol == .udp && pinned[$0.key] == nil }
+        return new.pinned.contains { $0.key.protocol == .udp && pinned[$0.key] == nil }
     }
 
     /// True for a UDP flow this state would not make: to an endpoint that left, or past the balancing to the host.
@@ -115,7 +150,7 @@ struct RuleState: Equatable, Sendable {
             return false
         }
         if ranges.virtual.contains(flow.destination) {
-            return services[flow.destination]?.endpoints.contains(flow.answering) != true
+            return service(flow.destination)?.endpoints.contains(flow.answering) != true
         }
         let goal = published[HostPort(flow.destinationPort, protocol: isTCP ? .tcp : .udp)].flatMap { goal in
             goal.address == nil || goal.address == flow.destination ? goal : nil
@@ -142,7 +177,7 @@ struct RuleState: Equatable, Sendable {
             Publication(
                 endpoints: [$0.endpoint], containerPort: $0.port.containerPort, address: $0.port.hostAddress?.v4)
         }
-        for service in services.values {
+        for service in services {
             for port in service.ports where port.isOnIPv4 {
                 found[HostPort(port)] = Publication(
                     endpoints: service.endpoints, containerPort: port.containerPort, address: port.hostAddress?.v4)

@@ -59,7 +59,7 @@ extension RuleState {
                 clients: clients, isBySource: isBySource)
         }
         for pin in pinned.values { add(pin.port, to: pin.endpoint, [pin.endpoint], isBySource: false) }
-        for service in services.values {
+        for service in services {
             let endpoints = service.endpoints.prefix(RuleElements.endpointsMax)
             for port in service.ports {
                 add(port, to: service.vip, endpoints, isBySource: service.balance == .source)
@@ -71,7 +71,7 @@ extension RuleState {
     private var guardsByAddress: [IPv4Address: NetworkGuard] {
         guard !guards.isEmpty else { return [:] }
         var published = Set(pinned.values.map(\.endpoint))
-        for service in services.values where !service.ports.isEmpty { published.formUnion(service.endpoints.prefix(1)) }
+        for service in services where !service.ports.isEmpty { published.formUnion(service.endpoints.prefix(1)) }
         var found: [IPv4Address: NetworkGuard] = [:]
         for item in guards.values {
             for address in item.addresses where published.contains(address) { found[address] = item }
