@@ -13,6 +13,12 @@ import Testing
         #expect(try directory(["HIVEMIND_DATA_DIR": "/mine"]) == "/mine")
     }
 
+    @Test func `containers are found to be stopped though another setting of the daemon is wrong`() throws {
+        let environment = ["HIVEMIND_DATA_DIR": "/mine", "HIVEMIND_LISTEN": "nowhere at all"]
+        let terminal = FakeTerminal().terminal(FakeDaemon(), FakeTerminal.Options(environment: environment))
+        #expect(try AdminStopContainers.directory(nil, terminal) == "/mine")
+    }
+
     @Test func `no data directory is guessed where the script names none`() {
         #expect(throws: CLIError.self) { try directory([:]) }
     }

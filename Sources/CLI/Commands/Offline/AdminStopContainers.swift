@@ -20,13 +20,17 @@ struct AdminStopContainers: AsyncParsableCommand {
     var limit = "30s"
     @OptionGroup(title: "Common") var options: OfflineOptions
 
+    /// Without the flag the daemon's. Its other settings are not judged: one that is wrong may be why it does not run.
+    static func directory(_ flag: String?, _ terminal: Terminal) throws -> String {
+        if let flag { return terminal.absolutePath(flag) }
+        return try DaemonSettings(file: nil, terminal).path(nil, "data-dir")
+            ?? DaemonConfiguration.standardDataDirectory
+    }
+
     func run() async throws {
         let output = try options.result()
         let limit = try DurationParser.milliseconds(limit, flag: "--limit")
-        // Without the flag the directory of the daemon, which may be set in its configuration file.
-        let directory =
-            try options.dataDir.map { _ in options.directory(output.terminal) }
-            ?? DaemonCommand.parse([]).daemonConfiguration(output.terminal).dataDirectory
+        let directory = try Self.directory(options.dataDir, output.terminal)
         let done: ContainerStop
         do {
             done = try await ContainerStop.run(dataDirectory: directory, within: .milliseconds(limit))
