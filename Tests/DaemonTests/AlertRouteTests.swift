@@ -15,6 +15,12 @@ import struct Store.APITokenRow
             since: FakeBackend.epoch, endedAt: nil, ackedBy: nil, silencedUntil: nil)
     }
 
+    @Test func `a cluster that takes long to read is looked at less often`() {
+        #expect(AlertWatcher.pause(after: .milliseconds(3)) == .seconds(5))
+        #expect(AlertWatcher.pause(after: .seconds(2)) == .seconds(20))
+        #expect(AlertWatcher.pause(after: .seconds(60)) == .seconds(30))
+    }
+
     @Test func `a rule is switched by its name, for all namespaces`() async throws {
         try await withServer { server async throws in
             let rules = try await server.request("GET", "/v1/alert-rules").json(ItemList<AlertRuleView>.self)

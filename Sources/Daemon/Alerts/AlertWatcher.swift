@@ -21,21 +21,26 @@ struct AlertWatcher: Service {
     func run() async throws {
         await cancelWhenGracefulShutdown {
             var plan = AlertPlan(), filling = DiskFilling()
+            var reading = Duration.zero
             while true {
-                do { try await Task.sleep(for: Self.interval) } catch { return }
-                do { try await look(&plan, &filling) } catch {
+                do { try await Task.sleep(for: Self.pause(after: reading)) } catch { return }
+                do { reading = try await look(&plan, &filling) } catch {
                     log.debug("alerts are not looked for now", metadata: ["error": "\(error)"])
                 }
             }
         }
     }
 
-    private func look(_ plan: inout AlertPlan, _ filling: inout DiskFilling) async throws {
+    /// Reading thousands of services takes a second or more: a cluster in which nothing happens is not to be kept busy by that.
+    static func pause(after reading: Duration) -> Duration { min(max(interval, reading * 10), .seconds(30)) }
+
+    /// - Returns: how long it took to read the whole cluster; zero for a node that does not lead.
+    private func look(_ plan: inout AlertPlan, _ filling: inout DiskFilling) async throws -> Duration {
         let now = Clock.now()
         let (level, name, known, off) = try await state.read { view in
             (try view.meta().level, try view.node(node)?.name, try view.alerts(), try view.alertRulesOff())
         }
-        guard level >= .level5, let name else { return }
+        guard level >= .level5, let name else { return .zero }
         if let room = disk.room, !off.contains(DiskFilling.rule) {
             let lasting = known.first {
                 $0.alert.rule == DiskFilling.rule && $0.alert.name == name && $0.endedAt == nil
@@ -47,15 +52,18 @@ struct AlertWatcher: Service {
         guard core.consensus.status.isReady else {
             // Whoever leads next begins anew.
             plan = AlertPlan()
-            return
+            return .zero
         }
+        let begun = ContinuousClock.now
         let (seen, nodes) = try await state.read { (try AlertPlan.found($0, now: now), try $0.nodes()) }
+        let reading = ContinuousClock.now - begun
         var found = seen
         if let clocks = duties?.clocks { found += clocks.alerts(nodes, leader: node, known: known) }
         found += try await notifier.alerts(known: known, now: now)
         found.removeAll { off.contains($0.rule) }
         if let change = plan.next(found, known: known, nodes: nodes, now: now) { try await propose(change) }
         if let change = try await notifier.tellOfAlerts(now: now) { try await propose(change) }
+        return reading
     }
 
     private func propose(_ change: ChangeAlerts) async throws {
