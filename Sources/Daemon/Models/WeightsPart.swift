@@ -65,14 +65,26 @@ final class WeightsPart: Sendable {
     /// All bytes before `end` are there.
     func follow(to end: Int64) async throws {
         let start = count
-        while count < end {
+        guard start < end else { return }
+        var bytes = try await piece(at: start, before: end)
+        while !bytes.isEmpty {
             try Task.checkCancellation()
-            let bytes = try await folder.read(content, at: count)
-            let own = Int(min(Int64(bytes.count), end - count))
-            guard own > 0 else { throw Problem(.conflict, "`\(file.path)` was cut by somebody else while it came") }
-            digest.withLock { $0.add(own == bytes.count ? bytes : Array(bytes[..<own])) }
+            // The digest sets the pace: it is not to wait for the next piece.
+            let offset = count + Int64(bytes.count)
+            async let next = piece(at: offset, before: end)
+            digest.withLock { $0.add(bytes) }
+            bytes = try await next
         }
-        if start < end { try await folder.beginSync(of: content, start..<end) }
+        try await folder.beginSync(of: content, start..<end)
+    }
+
+    /// Empty at `end`.
+    private func piece(at offset: Int64, before end: Int64) async throws -> [UInt8] {
+        guard offset < end else { return [] }
+        var bytes = try await folder.read(content, at: offset)
+        guard !bytes.isEmpty else { throw Problem(.conflict, "`\(file.path)` was cut by somebody else while it came") }
+        bytes.removeLast(Int(max(0, offset + Int64(bytes.count) - end)))
+        return bytes
     }
 
     /// Takes away what lies beyond the first gap.
