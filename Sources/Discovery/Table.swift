@@ -17,9 +17,9 @@ struct Table: Sendable {
     let ranges: AddressRanges?
     /// As they were handed over, for names of addresses.
     let services: [NamedService]
-    private let nodes: [[UInt8]: Node]
+    private let nodes: ByName<Node>
     /// Further names of services, asked for without the zone: behind each stands its app, or the namespace alone.
-    private let aliases: [[UInt8]: ServiceAddresses]
+    private let aliases: ByName<ServiceAddresses>
     private let clients: [UInt32: Client]
     private let hasExternals: Bool
 
@@ -56,8 +56,8 @@ struct Table: Sendable {
         twins = table.twins
         ranges = table.ranges
         services = table.services
-        var nodes: [[UInt8]: Node] = [:]
-        var aliases: [[UInt8]: ServiceAddresses] = [:]
+        var nodes = ByName<Node>()
+        var aliases = ByName<ServiceAddresses>()
         for service in table.services {
             guard let label = Self.label(service.service), let app = Self.label(service.app.name),
                 let namespace = Self.label(service.app.namespace)
@@ -187,6 +187,24 @@ struct Table: Sendable {
     }
 
     private static func label(_ text: String) -> [UInt8]? { DNSName.label(text.lowercased()) }
+}
+
+/// A dictionary by names in wire form. An array as the key would be hashed byte by byte, at an eighth of an answer's time.
+private struct ByName<Value: Sendable>: Sendable {
+    private struct Key: Hashable, Sendable {
+        let wire: [UInt8]
+
+        func hash(into hasher: inout Hasher) { wire.withUnsafeBytes { hasher.combine(bytes: $0) } }
+    }
+
+    private var values: [Key: Value] = [:]
+
+    var isEmpty: Bool { values.isEmpty }
+
+    subscript(wire: [UInt8]) -> Value? {
+        get { values[Key(wire: wire)] }
+        set { values[Key(wire: wire)] = newValue }
+    }
 }
 
 /// The addresses one name stands for.
