@@ -23,6 +23,9 @@ import Testing
         #expect(changes([before[0], before[1], Self.service(2)]).isEmpty)
         #expect(changes([before[0], Self.service(1, 8, 10), before[2]]) == [Self.addresses[1]])
         #expect(changes([before[1]]) == [Self.addresses[0]])
+        #expect(changes(before.reversed()).isEmpty)
+        let grown = [before[0], Self.service(1, 8, 10), before[2]]
+        #expect(ProxyKeeping.changes(among: nil, from: before, to: grown) == [Self.addresses[1]])
         #expect(ProxyKeeping.changes(among: asked, from: nil, to: before) == asked.sorted())
         let commands = ProxyKeeping.commands(resting: (1...250).map { IPv4Address(value: $0) })
         #expect(commands.map { $0.split(separator: ";").count } == [100, 100, 50])

@@ -49,17 +49,24 @@ enum ProxyKeeping {
     }
 
     /// Those of `addresses` behind which something is otherwise than `before`.
-    /// - Parameter before: nil where nobody knows.
+    /// - Parameters:
+    ///   - addresses: nil for all that there are now.
+    ///   - before: nil where nobody knows.
     static func changes(
-        among addresses: Set<IPv4Address>, from before: [BalancedService]?, to now: [BalancedService]
+        among addresses: Set<IPv4Address>?, from before: [BalancedService]?, to now: [BalancedService]
     ) -> [IPv4Address] {
-        guard let before else { return addresses.sorted() }
-        func endpoints(_ services: [BalancedService]) -> [IPv4Address: [IPv4Address]] {
-            let asked = services.lazy.filter { addresses.contains($0.vip) }
-            return Dictionary(asked.map { ($0.vip, $0.endpoints) }, uniquingKeysWith: { $1 })
+        guard let before else { return addresses?.sorted() ?? now.map(\.vip).sorted() }
+        // Mostly one of many has changed: those around it are not worth a table.
+        let shared: Int = min(before.count, now.count)
+        var (head, tail) = (0, 0)
+        while head < shared, before[head] == now[head] { head += 1 }
+        let (lastBefore, lastNow): (Int, Int) = (before.count - 1, now.count - 1)
+        while head + tail < shared, before[lastBefore - tail] == now[lastNow - tail] { tail += 1 }
+        func endpoints(_ services: ArraySlice<BalancedService>) -> [IPv4Address: [IPv4Address]] {
+            Dictionary(services.map { ($0.vip, $0.endpoints) }, uniquingKeysWith: { $1 })
         }
-        let (old, new) = (endpoints(before), endpoints(now))
-        return addresses.filter { old[$0] != new[$0] }.sorted()
+        let (were, are) = (endpoints(before[head...].dropLast(tail)), endpoints(now[head...].dropLast(tail)))
+        return (addresses ?? Set(are.keys)).filter { were[$0] != are[$0] }.sorted()
     }
 
     /// Lines that have the proxy let these rest.

@@ -51,7 +51,7 @@ final class ProxyRest: Sendable {
             return known
         }
         guard addresses?.isEmpty != true else { return }
-        let changed = ProxyKeeping.changes(among: addresses ?? Set(services.map(\.vip)), from: before, to: services)
+        let changed = ProxyKeeping.changes(among: addresses, from: before, to: services)
         guard !changed.isEmpty, await !tell(changed) else { return }
         let isFirst = untold.withLock { untold in
             defer { for address in changed { untold[address] = ProxyKeeping.restSeconds } }
