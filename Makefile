@@ -6,7 +6,10 @@ SHELL := /bin/bash
 
 # The Swift runtime goes into the binary, so that it runs on a machine without Swift.
 # Nothing loads it as a library: what it would export only keeps the linker from dropping what nobody calls.
-RELEASE := -c release --static-swift-stdlib -Xlinker --gc-sections -Xlinker --no-export-dynamic
+# The linker drops sections and folds equal ones, so each function gets one.
+# Packed relocations would be 5 MB less, but shut out glibc 2.35.
+RELEASE := -c release --static-swift-stdlib -debug-info-format none -Xswiftc -Xfrontend -Xswiftc -function-sections \
+	-Xcc -ffunction-sections -Xcc -fdata-sections -Xlinker --gc-sections -Xlinker --no-export-dynamic -Xlinker --icf=all
 # Generated code is formatted by its generator.
 SWIFT_FILES := git ls-files --cached --others --exclude-standard -z -- '*.swift' ':!Sources/Runtime/ContainerdAPI'
 

@@ -21,6 +21,12 @@ let quick: [SwiftSetting] = [
         ["-O", "-whole-module-optimization", "-num-threads", "2", "-disable-batch-mode"], .when(configuration: .debug))
 ]
 
+// What runs once for a command, or only carries messages to containerd, is optimised for size.
+let small: [SwiftSetting] = [.unsafeFlags(["-Osize"], .when(configuration: .release))]
+
+// The toolchain's own linker, so that equal functions are folded alike on every system.
+let linked: [LinkerSetting] = [.unsafeFlags(["-use-ld=lld"], .when(configuration: .release))]
+
 // With MemberImportVisibility the compiler takes `struct stat` for CoreFoundation's whenever a dependency loaded that first:
 // whether a file compiles then depends on what was compiled before it. Modules that meet both do without.
 let strictButMembers: [SwiftSetting] = [
@@ -30,7 +36,7 @@ let strictButMembers: [SwiftSetting] = [
 ]
 
 // Generated code is not ours to restyle: it keeps the language mode, not the strict features.
-let generated: [SwiftSetting] = []
+let generated: [SwiftSetting] = small
 
 let argumentParser = Target.Dependency.product(name: "ArgumentParser", package: "swift-argument-parser")
 let certificates = Target.Dependency.product(name: "X509", package: "swift-certificates")
@@ -134,7 +140,8 @@ let package = Package(
             path: "Sources/Runtime/ContainerRuntime",
             swiftSettings: strictButMembers
         ),
-        .executableTarget(name: "LogCapture", path: "Sources/Runtime/LogCapture", swiftSettings: strict),
+        .executableTarget(
+            name: "LogCapture", path: "Sources/Runtime/LogCapture", swiftSettings: strict, linkerSettings: linked),
         .target(name: "CLinux", path: "Sources/Network/CLinux"),
         .systemLibrary(
             name: "CNetlink",
@@ -185,7 +192,8 @@ let package = Package(
                 "Programs", argumentParser, crypto, yams,
             ],
             exclude: ["CICUData", "Compose"],
-            swiftSettings: strict
+            swiftSettings: strict + small,
+            linkerSettings: linked
         ),
 
         // Tests.
