@@ -32,6 +32,11 @@ def eventually(what, look, seconds=60, pause=0.05):
     return found
 
 
+def processor_seconds(process):
+    """Of all threads that it has or had, by the clock of clock_getcpuclockid(3)."""
+    return time.clock_gettime(~process.pid << 3 | 2)
+
+
 class Node:
     """A daemon, by its socket."""
 
@@ -90,8 +95,7 @@ class Node:
             return next(int(line.split()[1]) for line in file if line.startswith(field))
 
     def seconds(self):
-        """Processor time of all threads that the daemon has or had, by the clock of clock_getcpuclockid(3)."""
-        return time.clock_gettime(~self.process.pid << 3 | 2)
+        return processor_seconds(self.process)
 
 
 @contextlib.contextmanager

@@ -15,8 +15,8 @@ import struct
 import sys
 import time
 
-from measuring import (DIRECTORY, IMAGE, ROUNDS, begin_table, cluster, eventually, in_turns, program, row, run,
-                       single_node)
+from measuring import (DIRECTORY, IMAGE, ROUNDS, begin_table, cluster, eventually, in_turns, processor_seconds,
+                       program, row, run, single_node)
 
 NAMES = int(os.environ.get("NAMES", "10000"))
 MEMBERS = 10_000
@@ -110,29 +110,38 @@ def dns():
         ours = Resolver()
         known = {name: eventually(f"{name} is known", lambda: ours.addresses(name))[0] for name in names}
         hosts = write("hosts", "".join(f"{address} {name}\n" for name, address in known.items()))
-        peers.enter_context(program(
+        dnsmasq = peers.enter_context(program(
             "dnsmasq", "dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--no-resolv", "--no-hosts",
             "--port=5354", "--listen-address=127.0.0.1", "--bind-interfaces", f"--addn-hosts={hosts}", "--pid-file=",
             "--user=root"))
         settings = ["interface: 127.0.0.1@5355", 'username: ""', 'chroot: ""', 'pidfile: ""', "use-syslog: no",
                     f"num-threads: {os.cpu_count()}", 'module-config: "iterator"', f'local-zone: "{ZONE}." static']
         settings += [f'local-data: "{name}. A {address}"' for name, address in known.items()]
-        peers.enter_context(program("unbound", "unbound", "-d", "-c", write("unbound.conf", "\n".join(["server:", *settings, ""]))))
+        unbound = peers.enter_context(program(
+            "unbound", "unbound", "-d", "-c", write("unbound.conf", "\n".join(["server:", *settings, ""]))))
+        processes = {"ours": node.process, "dnsmasq": dnsmasq, "unbound": unbound}
         servers = {"ours": NAME_SERVER, "dnsmasq": ("127.0.0.1", 5354), "unbound": ("127.0.0.1", 5355)}
         for peer, server in servers.items():
             resolver = Resolver(server)
             eventually(f"{peer} knows the names", lambda: resolver.addresses(names[-1]) == [known[names[-1]]])
         questions = write("questions", "".join(f"{name} A\n" for name in names))
 
-        def rate(address, port):
+        def rate(name):
+            """Answers in a second, and in a second of the server's processor time: the client takes as much beside it."""
+            (address, port), before = servers[name], processor_seconds(processes[name])
             text = run("dnsperf", "-s", address, "-p", str(port), "-d", questions, "-l", "1", "-c", "4", "-q", "64")
             if not re.search(r"Queries lost: +0 ", text) or not re.search(r"codes: +NOERROR \d+ \(100.00%\)\n", text):
                 sys.exit(f"error: not every question to {address}:{port} was answered: {text}")
-            return float(re.search(r"Queries per second: +([\d.]+)", text)[1])
+            taken = processor_seconds(processes[name]) - before
+            return (float(re.search(r"Queries per second: +([\d.]+)", text)[1]),
+                    int(re.search(r"Queries completed: +(\d+)", text)[1]) / taken)
 
-        rates = in_turns({name: functools.partial(rate, *server) for name, server in servers.items()})
-        for peer in ("dnsmasq", "unbound"):
-            row(f"DNS answers, {NAMES:,} names, 64 outstanding", "1/s", rates["ours"], (peer, rates[peer]), "≥ 1.3 x")
+        rates = in_turns({name: functools.partial(rate, name) for name in servers})
+        for index, (what, aim) in enumerate([(f"DNS answers, {NAMES:,} names, 64 outstanding", "≥ 1.3 x"),
+                                             ("the same by the server's processor time", "")]):
+            for peer in ("dnsmasq", "unbound"):
+                ours_of, theirs = ([pair[index] for pair in rates[name]] for name in ("ours", peer))
+                row(what, "1/s", ours_of, (peer, theirs), aim)
         times = [until_right([ours], f"new-{number}.{ZONE}", bool, lambda: put(node, f"new-{number}", [sleeper("new", 0)]))
                  for number in range(11)]
         row(f"one more service among {NAMES:,}: request -> its name is answered", "ms", times[1:])

@@ -10,7 +10,7 @@ import sys
 import threading
 import time
 
-from measuring import DIRECTORY, IMAGE, ROUNDS, begin_table, row, single_node
+from measuring import DIRECTORY, IMAGE, begin_table, in_turns, row, run, single_node
 
 BYTES = int(float(os.environ.get("GIGABYTES", "5")) * 1e9)
 MODEL, COMMIT, PORT = "team/large", "c0ffee", 5080
@@ -54,10 +54,21 @@ class Hub(http.server.BaseHTTPRequestHandler):
         self.wfile.write(body)
 
 
+def seconds(*words):
+    began = time.monotonic()
+    run(*words, stdin=subprocess.DEVNULL)
+    return time.monotonic() - began
+
+
 def jobs(node):
     node.import_image()
-    times = [node.run("job", "run", "nothing", "--image", IMAGE, "--", "true") * 1000 for _ in range(ROUNDS + 1)]
-    row("`job run … -- true`, to its end", "ms", times[1:], aim="< 250")
+    ctr = ["ctr", "--address", f"{DIRECTORY}/d/containerd/containerd.sock", "--namespace", "hivemind-bench"]
+    run(*ctr, "images", "import", f"{DIRECTORY}/image.tar")
+    image = run(*ctr, "images", "ls", "-q").split()[0]
+    times = in_turns({
+        "ours": lambda: node.run("job", "run", "nothing", "--image", IMAGE, "--", "true") * 1000,
+        "ctr": lambda: seconds(*ctr, "run", "--rm", image, "nothing", "true") * 1000})
+    row("`job run … -- true`, to its end", "ms", times["ours"], ("ctr run --rm", times["ctr"]), "< 250")
 
 
 def models(node):
@@ -71,16 +82,22 @@ def models(node):
     server = http.server.ThreadingHTTPServer(("127.0.0.1", PORT), Hub)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     url, before = f"http://127.0.0.1:{PORT}", node.peak()
-    ours, theirs = [], []
+    source, copy = f"{url}/{MODEL}/resolve/{COMMIT}/model.bin", f"{DIRECTORY}/copy"
+    peers = {
+        "curl": f"curl -sSf -o {copy} {source}",
+        "curl, checked and synced": f"curl -sSf {source} | tee {copy} | openssl sha256 | grep {Hub.digest} && sync {copy}"}
+    ours, theirs = [], {name: [] for name in peers}
+    # The hub's own file is not to reach the disk in somebody's turn.
+    run("sync", Hub.path_of_file)
     for number in range(3):
-        began = time.monotonic()
-        subprocess.run(
-            ["curl", "-sSf", "-o", f"{DIRECTORY}/copy", f"{url}/{MODEL}/resolve/{COMMIT}/model.bin"], check=True)
-        theirs.append(BYTES / 1e6 / (time.monotonic() - began))
-        os.unlink(f"{DIRECTORY}/copy")
+        for name, line in peers.items():
+            theirs[name].append(BYTES / 1e6 / seconds("sh", "-c", line))
+            os.unlink(copy)
         ours.append(BYTES / 1e6 / node.run("model", "install", MODEL, "--name", f"m{number}", "--endpoint", url))
         node.run("model", "rm", f"m{number}", "--yes")
-    row(f"files of a model, {BYTES / 1e9:.3g} GB from loopback", "MB/s", ours, ("curl", theirs), "≥ 0.9")
+    for name in peers:
+        row(f"files of a model, {BYTES / 1e9:.3g} GB from loopback", "MB/s", ours, (name, theirs[name]),
+            "≥ 0.9" if name == "curl" else "")
     row("memory of the daemon, how much more at most", "MB", [node.peak() - before])
 
 
