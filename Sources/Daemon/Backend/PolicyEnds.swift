@@ -27,27 +27,32 @@ struct PolicyEnds {
         outbound = Reachability(unbound, leaving)
     }
 
-    /// Of calls that rules of an app allow: which the other end refuses, and which are bound to ports.
+    /// Of calls that rules of an app allow: which the other end refuses, and after them which are bound to ports.
     func exceptions(of app: ObjectKey) -> [WhyView.Item] {
         var items: [WhyView.Item] = []
+        var bound: [WhyView.Item] = []
         var said: Set<String> = []
         for call in allowedCalls(of: app) where items.count < Self.itemsMax {
             let about = "calls by \(Self.name(call.caller, app)) to \(Self.name(call.callee, app))"
             // Networks are a matter of the other end.
             var callee: Reachability.Member = call.callee
             callee.networks = nil
-            let leaving: String? = Self.words(
-                outbound.passage(from: call.caller, to: callee), outbound.egressRefusals(of: call.caller),
-                in: call.caller.app.namespace, app)
-            let entering: String? = Self.words(
-                inbound.passage(from: call.caller, to: call.callee), inbound.refusals(of: call.callee),
-                in: call.callee.app.namespace, app)
-            for case let message? in [leaving, entering] where said.insert(about + message).inserted {
+            let leaving: Reachability.Passage = outbound.passage(from: call.caller, to: callee)
+            let entering: Reachability.Passage = inbound.passage(from: call.caller, to: call.callee)
+            let ends: [(Reachability.Passage, String?)] = [
+                (
+                    leaving,
+                    Self.words(leaving, outbound.egressRefusals(of: call.caller), in: call.caller.app.namespace, app)
+                ),
+                (entering, Self.words(entering, inbound.refusals(of: call.callee), in: call.callee.app.namespace, app)),
+            ]
+            for case (let passage, let message?) in ends where said.insert(about + message).inserted {
                 let reason = Reason(.networkFailed, message, hint: "hivemind security network-policy matrix")
-                items.append(WhyView.Item(about: about, reason: reason))
+                let item = WhyView.Item(about: about, reason: reason)
+                if case .refused = passage { items.append(item) } else { bound.append(item) }
             }
         }
-        return items
+        return Array((items + bound).prefix(Self.itemsMax))
     }
 
     /// Between members that have their networks.
