@@ -3,7 +3,7 @@ import Foundation
 
 /// Requests to apps on three nodes that get no answer while all of it changes: 20 updates and 20 changes of the number of replicas
 /// of each app, and 5 drains of nodes. Beside the many short requests go long polls, slow uploads and WebSockets. Then the same with
-/// a replica that is killed in each change. Docker Swarm goes through both at the same time.
+/// a replica that is killed in each change. Docker Swarm goes through both at the same time, as far as it comes meanwhile.
 struct TrafficBench {
     let directory: String
     let binaries: String
@@ -46,10 +46,11 @@ struct TrafficBench {
                 }
                 try together(deploys)
                 print(
-                    "\n| | an app that answers after | replicas killed | requests | lost | long polls | lost "
+                    "\n| | an app that answers after | changes | replicas killed | requests | lost | long polls | lost "
                         + "| slow uploads | lost | WebSockets | lost | asked again | changes that failed |")
-                print("|---|---|---|---|---|---|---|---|---|---|---|---|---|")
-                for kills in [false, true] { try measure(targets, kills: kills) }
+                print("|---|---|---|---|---|---|---|---|---|---|---|---|---|---|")
+                let only = ProcessInfo.processInfo.environment["KILLS"].map { [$0 != "0"] }
+                for kills in only ?? [false, true] { try measure(targets, kills: kills) }
             }
     }
 
@@ -67,17 +68,22 @@ struct TrafficBench {
             Self.apps.map { Trial(target, $0, kills: kills, clients: Self.clients, paceMilliseconds: min(pace, 100)) }
         }
         // Each app by a thread of its own, as three people would; the nodes meanwhile.
-        var work: [@Sendable () throws -> Void] = []
-        for some in trials {
-            for trial in some { work.append { trial.change(times: changes) } }
-            work.append {
+        let work = trials.map { (some: [Trial]) -> [@Sendable () throws -> Void] in
+            var own: [@Sendable () throws -> Void] = some.map { trial in { trial.change(times: changes) } }
+            own.append {
                 for number in 0..<Self.drains {
                     let trial = some[number % some.count]
                     trial.perform("drain") { try trial.target.drain(node: number % 3) }
                 }
             }
+            return own
         }
-        try together(work)
+        let ours: @Sendable () throws -> Void = {
+            // On two processors the peer would need an hour more.
+            defer { for trial in trials.dropFirst().joined() { trial.endChanges() } }
+            try together(work[0])
+        }
+        try together([ours] + work.dropFirst().joined())
         while trials[0].reduce(0, { $0 + $1.loads[0].counts.sent }) < requests { usleep(100_000) }
         let all = trials.flatMap { $0 }
         for load in all.flatMap(\.loads) { load.beginEnd() }
@@ -87,10 +93,10 @@ struct TrafficBench {
 
     private func show(_ trial: Trial) {
         let counts = trial.loads.map { $0.end() }
-        let (killed, failures) = trial.outcome
+        let (made, killed, failures) = trial.outcome
         let columns = counts.map { "\($0.sent) | \($0.lost)" }.joined(separator: " | ")
         print(
-            "| \(trial.target.name) | \(trial.app.seconds) s | \(killed) | \(columns) "
+            "| \(trial.target.name) | \(trial.app.seconds) s | \(made) | \(killed) | \(columns) "
                 + "| \(counts.reduce(0) { $0 + $1.repeated }) | \(failures.count) |")
         let who = "\(trial.target.name), \(trial.app.name)"
         for failure in failures { report.note("\(who): \(failure)") }
@@ -110,6 +116,8 @@ private final class Trial: @unchecked Sendable {
     let loads: [RequestLoad]
     private let kills: Bool
     private let lock = NSLock()
+    private var made = 0
+    private var isEnding = false
     private var killed = 0
     private var failures: [String] = []
 
@@ -130,7 +138,10 @@ private final class Trial: @unchecked Sendable {
         ]
     }
 
-    var outcome: (killed: Int, failures: [String]) { lock.withLock { (killed, failures) } }
+    var outcome: (made: Int, killed: Int, failures: [String]) { lock.withLock { (made, killed, failures) } }
+
+    /// No further one is begun.
+    func endChanges() { lock.withLock { isEnding = true } }
 
     func change(times: Int) {
         for number in 1...times {
@@ -144,8 +155,10 @@ private final class Trial: @unchecked Sendable {
 
     /// A change that fails is counted, and the run goes on.
     func perform(_ what: String, _ change: @escaping @Sendable () throws -> Void) {
+        guard !lock.withLock({ isEnding }) else { return }
         do {
             try together([change, { try self.killReplica() }])
+            lock.withLock { made += 1 }
         } catch {
             lock.withLock { failures.append("\(what): \(error)") }
         }
