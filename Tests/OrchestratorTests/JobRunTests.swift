@@ -130,6 +130,21 @@ import Testing
         #expect(try run.tasks().first { $0.id == "t2" }?.goal == .stop)
     }
 
+    @Test func `each copy has retries and pauses of its own`() throws {
+        var run = try Run(copies: 3, retries: 1)
+        try run.step()
+        for id in ["t1", "t2", "t3"] as [TaskID] { try run.report(id, .failed, code: 3) }
+        #expect(try run.next().wakeAt == run.ground.now + 10_000)
+        run.ground.now = run.ground.now + 10_000
+        #expect(try run.step() == 3)
+        #expect(try run.job()?.state == .running)
+        try run.report("t5", .failed, code: 4)
+        try run.step()
+        let job: JobRow = try #require(try run.job())
+        #expect(job.state == .failed && job.exitCode == 4)
+        #expect(job.reason?.message == "it ended with exit code 4; copy 2 was tried 2 times")
+    }
+
     @Test func `a copy that is lost with its node has failed, but one with a volume is waited for`() throws {
         for hasVolume in [false, true] {
             var run = try Run(volume: hasVolume)

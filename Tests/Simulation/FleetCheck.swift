@@ -179,11 +179,16 @@ struct FleetCheck {
         // Whoever had to leave its node was not tried, it was moved.
         let all = try fleet.state.read { try $0.tasks(app: job.key) }
         let tries = all.filter { $0.status.reason?.code != .nodeDrained }
-        let most = job.spec.service.replicas + job.spec.retries
+        let most = job.spec.service.replicas * (1 + job.spec.retries)
         // But for one that runs once: that has begun once, whatever becomes of its node.
         let begun = all.count { $0.status.startedAt != nil }
         if job.spec.retries == 0, begun > most { return "job \(job.key) began \(begun) times, not \(most)" }
         if tries.count > most { return "job \(job.key) was tried \(tries.count) times, not \(most)" }
+        var counts: [Int: Int] = [:]
+        for task in tries { counts[task.replica ?? 1, default: 0] += 1 }
+        if job.spec.retries > 0, let times = counts.values.max(), times > 1 + job.spec.retries {
+            return "a copy of job \(job.key) was tried \(times) times, not \(1 + job.spec.retries)"
+        }
         // Its container may still have to be removed.
         let done = tries.count { (task: TaskRow) -> Bool in
             guard task.goal == .run else { return false }

@@ -28,6 +28,9 @@ enum KubeJobs {
         if let mode = job["completionMode"], mode.text == "Indexed" {
             draft.say(.changed, mode, "copies count from 1, in HIVEMIND_REPLICA instead of JOB_COMPLETION_INDEX")
         }
+        if copies > 1, let limit = job["backoffLimit"], (limit.integer ?? 0) > 0 {
+            draft.say(.changed, limit, "it counts for each copy, not for all together")
+        }
         let deadline = job["activeDeadlineSeconds"]?.integer ?? spec["activeDeadlineSeconds"]?.integer
         return found.specs.enumerated().map { index, service in
             var service = service

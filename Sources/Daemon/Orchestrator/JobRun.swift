@@ -3,7 +3,7 @@ internal import Model
 internal import Raft
 internal import Store
 
-/// Brings a job to its end: copies are started, tried again when they fail, and counted.
+/// Brings a job to its end: copies are started, tried again when they fail, each as often as `retries` says, and counted.
 ///
 /// Pure, as a rollout is. A copy that was lost with its node counts as failed, since nobody knows how far it got: it is
 /// begun again only where the job may be tried again. A copy has ended when its process has and the state knows how: only
@@ -14,6 +14,8 @@ enum JobRun {
     static let startMillisecondsMax: Int64 = 600_000
     /// So long nodes have to tell a new leader what became of copies, before it holds the clock against these.
     static let reportMilliseconds: Int64 = 15_000
+    /// Tries of all copies together that may fail: each of them is kept as long as its job is.
+    static let failuresMax: Int = 1_000
 
     static func next(_ picture: AppPicture, _ job: JobRow, now: Timestamp) -> Rollout.Step {
         var step = Rollout.Step()
@@ -49,9 +51,21 @@ enum JobRun {
         let before =
             Planted.isActive(.triesForgotten)
             ? [] : picture.tasks.filter { $0.goal == .stop && !hasMoved($0, job, picture) }
-        let failures = before.count + lost.count + failed.count
-        if failures > job.spec.retries, let last = failed.last ?? lost.last ?? before.last {
-            return end(.failed, exitCode: last.status.exitCode, reason(of: last, after: failures, picture))
+        let tries: [TaskRow] = before + lost + failed
+        var counts: [Int: Int] = [:]
+        for task in tries { counts[task.replica ?? 1, default: 0] += 1 }
+        func failures(of task: TaskRow) -> Int { counts[task.replica ?? 1] ?? 0 }
+        if let last = tries.last(where: { failures(of: $0) > job.spec.retries }) {
+            var why: Reason = reason(of: last, picture)
+            let times: Int = failures(of: last)
+            let who: String = service.replicas > 1 ? "copy \(last.replica ?? 1)" : "it"
+            if times > 1 { why.message += "; \(who) was tried \(times) times" }
+            return end(.failed, exitCode: last.status.exitCode, why)
+        }
+        if tries.count > failuresMax, let last = tries.last {
+            var why: Reason = reason(of: last, picture)
+            why.message += "; more than \(failuresMax) tries of its copies have failed"
+            return end(.failed, exitCode: last.status.exitCode, why)
         }
         // What it waits for a node is not its time.
         if let limit = job.spec.deadlineMilliseconds, let started = picture.tasks.first?.createdAt {
@@ -68,7 +82,7 @@ enum JobRun {
 
         var again = lost
         for task in failed where task.status.state.isTerminal {
-            let at = (task.endedAt ?? now) + job.spec.pauseMilliseconds(afterFailures: failures)
+            let at = (task.endedAt ?? now) + job.spec.pauseMilliseconds(afterFailures: failures(of: task))
             if at <= now { again.append(task) } else { step.wakeAt = min(step.wakeAt ?? at, at) }
         }
         stop(again, Reason(.replaced, "it is tried again"))
@@ -107,20 +121,19 @@ enum JobRun {
         return task.status.startedAt == nil && task.status.exitCode == nil
     }
 
-    private static func reason(of task: TaskRow, after failures: Int, _ picture: AppPicture) -> Reason {
+    private static func reason(of task: TaskRow, _ picture: AppPicture) -> Reason {
         if task.status.reason?.code == .nodeDrained {
             return Reason(
                 .nodeDrained, "it was ended as it began, since its node was drained, and nobody knows how far it got",
                 hint: "hivemind job retry \(picture.app.key.name)")
         }
-        var reason =
+        let reason: Reason =
             task.hasEnded || picture.silent[task.node] == nil
             ? task.status.reason ?? Reason(.exited, "it ended with exit code \(task.status.exitCode ?? 1)")
             : Reason(
                 .nodeLost,
                 "its node\(picture.silent[task.node].map { " `\($0)`" } ?? "") went down, and nobody knows "
                     + "how far it got", hint: "hivemind job retry \(picture.app.key.name)")
-        if failures > 1 { reason.message += "; it was tried \(failures) times" }
         return reason
     }
 }
