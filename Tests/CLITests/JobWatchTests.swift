@@ -75,6 +75,37 @@ import Testing
         #expect(result.status == 0 && result.out == "t1 | one\n", "\(result)")
     }
 
+    @Test func `the logs of several copies say whose each line is`() async {
+        let line = AppLogLine(task: "t1", service: "work", at: FakeTerminal.now, stream: .stdout, text: "one")
+        let daemon = FakeDaemon().on("GET /v1/apps/work-5/logs?", .lines([line]))
+            .on("GET /v1/jobs/work-5?", Self.job(.completed, copies: 2))
+        let result = await hivemind("job", "logs", "work-5", daemon: daemon)
+        #expect(result.status == 0 && result.out == "t1 | one\n", "\(result)")
+    }
+
+    @Test func `the number of a copy is no parameter`() async {
+        let result = await hivemind("job", "retry", "work", "--param", "HIVEMIND_REPLICA=9", daemon: FakeDaemon())
+        #expect(result.status != 0 && result.err.contains("would hide the number"), "\(result)")
+    }
+
+    @Test func `schedules that do not mean what they seem to are doubted`() {
+        let odd: [String] = ["*/90 * * * *", "0 */624 * * *", "0 18 1-7 * TUE"]
+        for text in odd { #expect(CronText.doubts(about: text).count == 1, "\(text)") }
+        let plain: [String] = ["@daily", "*/15 * * * *", "0 */24 * * *", "0 3 1 * *", "0 3 ? * mon"]
+        for text in plain { #expect(CronText.doubts(about: text).isEmpty, "\(text)") }
+    }
+
+    @Test func `deleting a schedule names its jobs that go on`() async throws {
+        var job: JobView = try JSON.decode(JobView.self, from: Data(Self.job(.running).body))
+        job.cron = "work"
+        let item: String = String(decoding: try JSON.encode(job), as: UTF8.self)
+        let list: String = #"{"index":5,"items":[\#(item)]}"#
+        let daemon = FakeDaemon().on("DELETE /v1/crons/work", APIReply(status: 204, body: []))
+            .on("GET /v1/jobs?", APIReply(status: 200, body: Array(list.utf8)))
+        let result = await hivemind("cron", "rm", "work", "--yes", daemon: daemon)
+        #expect(result.status == 0 && result.err.contains("job cancel work-5"), "\(result)")
+    }
+
     @Test func `a job is asked for again by its key when the answer was lost, not when nobody was there`() async throws
     {
         let lost = CLIError.lostAnswer(.connection, "the connection broke", hint: "look")

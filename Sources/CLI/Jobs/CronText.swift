@@ -22,6 +22,31 @@ enum CronText {
         return cron.nextAt.map { "in \(Format.duration(seconds: max(0, ($0 - now) / 1000)))" } ?? "never"
     }
 
+    /// Where a valid schedule does not mean what it seems to.
+    static func doubts(about schedule: String) -> [String] {
+        let fields: [Substring] = schedule.split(whereSeparator: { $0.isWhitespace })
+        guard fields.count == 5 else { return [] }
+        let names: [String] = ["minute", "hour", "day", "month", "weekday"]
+        // The longest steps that still are what they seem: `*/60` minutes is every hour.
+        let stepsMax: [Int] = [60, 24, 31, 12, 7]
+        var doubts: [String] = []
+        for index in 0..<5 {
+            for part in fields[index].split(separator: ",") {
+                let halves: [Substring] = part.split(separator: "/")
+                guard halves.count == 2, let step = Int(halves[1]), step > stepsMax[index] else { continue }
+                let name: String = names[index]
+                doubts.append(
+                    "`\(part)` is not every \(step) \(name)s: a step counts within its field, so only the first \(name) fits"
+                )
+            }
+        }
+        func isNamed(_ field: Substring) -> Bool { field.first != "*" && field.first != "?" }
+        if isNamed(fields[2]), isNamed(fields[4]) {
+            doubts.append("it runs when the day is `\(fields[2])` or the weekday is `\(fields[4])`: either will do")
+        }
+        return doubts
+    }
+
     static func block(_ cron: CronView, now: Timestamp) -> Block {
         var block = Block()
         block.add("schedule", cron.name)

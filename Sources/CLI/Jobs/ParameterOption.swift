@@ -40,6 +40,11 @@ struct ParameterOption: ParsableArguments {
         var all: [String: String] = [:]
         for text in given {
             let (name, value) = try EnvironmentParser.variable(text, flag: "--param", environment: terminal.environment)
+            guard name != ReplicaVolumes.variable else {
+                throw CLIError.usage(
+                    "--param \(name) would hide the number that each copy finds there",
+                    hint: "give the parameter another name")
+            }
             all[name] = value
         }
         return all

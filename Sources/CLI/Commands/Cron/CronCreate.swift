@@ -70,6 +70,7 @@ struct CronCreate: AsyncParsableCommand {
             "schedule `\(name)` runs \(CronText.next(view.value, now: now))"
                 + (view.value.nextAt.map { ", at \($0)" } ?? "") + "\n"
         }
+        for doubt in CronText.doubts(about: schedule) { terminal.note("warning: \(doubt.printable)") }
         output.next("cron trigger \(name)", "cron info \(name)")
     }
 

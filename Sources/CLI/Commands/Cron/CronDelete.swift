@@ -26,6 +26,7 @@ struct CronDelete: AsyncParsableCommand {
         try await EachOf.run(names) { name in
             let reply = try await client.call("DELETE", "/v1/crons/\(Client.escape(name))")
             try output.show(json: reply.body, names: [name]) { _ in "schedule `\(name)` is deleted\n" }
+            try await OpenRuns.tell(of: name, client, output)
         }
         output.next("cron ls")
     }

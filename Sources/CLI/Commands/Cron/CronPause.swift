@@ -20,6 +20,7 @@ struct CronPause: AsyncParsableCommand {
             let view: Answer<CronView> = try client.decode(
                 try await client.call("POST", "/v1/crons/\(Client.escape(name))/pause"))
             try output.show(json: view.body, names: [name]) { _ in "schedule `\(name)` is paused\n" }
+            try await OpenRuns.tell(of: name, client, output)
         }
         output.next("cron resume \(names.joined(separator: " "))")
     }

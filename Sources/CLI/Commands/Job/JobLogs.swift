@@ -51,6 +51,8 @@ struct JobLogs: AsyncParsableCommand {
             return output.note("job `\(view.value.id)` has not begun: \(view.value.reason?.message ?? "it is queued")")
         }
         var writer = TaskLogPrinter(output: output, isTimed: timestamps)
+        // From the first line on, whichever copy wrote it.
+        writer.isPrefixed = view.value.copies.total > 1
         try await client.logs(
             app: view.value.id, [("tail", tailQuery)], timeout: .seconds(600), pause: { writer.flush() }
         ) { try writer.write($0, $1) }
