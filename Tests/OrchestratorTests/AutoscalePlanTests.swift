@@ -137,6 +137,34 @@ import Testing
         #expect(sleepsAt(AutoscaleRequest(min: 1, max: 3, cpuPercent: 70)) { _ in 0 } == nil)
     }
 
+    @Test func `a request that the rates do not show yet keeps it awake`() {
+        var rule = AutoscaleRequest(min: 0, max: 3, cpuPercent: 70)
+        rule.idleMilliseconds = 60_000
+        let node: NodeID = "naaaaaaaaaaa"
+        /// - Parameter counted: all requests until that second; nil: the node does not tell.
+        func sleepsAt(_ counted: (Int) -> Int64?) -> Int? {
+            var plan = AutoscalePlan()
+            for second in stride(from: 0, through: 600, by: 10) {
+                var counts: [NodeID: Int64] = [:]
+                counts[node] = counted(second)
+                plan.note(forwarded: counts)
+                let number: Int? = plan.next(
+                    rule, Resources(), replicas: 1, use: [], requestsPerSecond: 0, isSettled: true,
+                    now: Timestamp(milliseconds: Int64(second) * 1000))
+                if number == 0 { return second }
+            }
+            return nil
+        }
+        let quiet: Int? = sleepsAt { _ in 7 }
+        let askedLate: Int? = sleepsAt { $0 < 60 ? 7 : 8 }
+        let silentOnce: Int? = sleepsAt { $0 == 30 ? nil : 7 }
+        let restarted: Int? = sleepsAt { $0 < 60 ? 7 : 1 }
+        #expect(quiet == 60)
+        #expect(askedLate == 120)
+        #expect(silentOnce == 60)
+        #expect(restarted == 120)
+    }
+
     @Test func `of processor time and requests the one that needs more replicas counts`() {
         func wanted(_ cpu: Double, _ requests: Double?, _ rule: AutoscaleRequest, replicas: Int = 4) -> Int? {
             var plan = AutoscalePlan(), last: Int?

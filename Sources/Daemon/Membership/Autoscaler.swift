@@ -76,6 +76,8 @@ struct Autoscaler: Service {
         let requests =
             subjects.contains { $0.row.rule.requestsPerSecond != nil || $0.row.rule.min == 0 }
             ? await requests(now: Clock.now()) : nil
+        // Last of all, so that next to nothing comes between the count and the decision.
+        let counts: [Key: [NodeID: Int64]] = try await forwarded(to: subjects)
         var changes: [(subject: Subject, number: Int, isSleep: Bool)] = []
         for subject in subjects {
             let (row, service) = (subject.row, subject.service), key = Key(app: row.app, service: row.service)
@@ -87,6 +89,7 @@ struct Autoscaler: Service {
                 if case .number(let number) = reading { queue = number }
                 try await note(reading, of: subject, &memory.faults[key, default: 0])
             }
+            memory.plans[key, default: AutoscalePlan()].note(forwarded: counts[key] ?? [:])
             let wanted = memory.plans[key, default: AutoscalePlan()].next(
                 row.rule, service.spec.resources, replicas: service.replicas, use: use,
                 requestsPerSecond: subject.isCounted ? requests.map { $0[key] ?? 0 } : nil, queue: queue,
@@ -159,6 +162,43 @@ struct Autoscaler: Service {
         guard isNews, reason == nil || times > 1 else { return }
         try await backend.write(
             .recordScalingFault(RecordScalingFault(app: row.app, service: row.service, reason: reason)))
+    }
+
+    /// What the web proxies have passed on until now to services that may fall asleep. A node that does not tell is left out:
+    /// the rates and `connected` keep services awake then.
+    private func forwarded(to subjects: [Subject]) async throws -> [Key: [NodeID: Int64]] {
+        let awake: [Subject] = subjects.filter { $0.row.rule.min == 0 && $0.service.replicas > 0 }
+        guard !awake.isEmpty else { return [:] }
+        let keys: Set<Key> = Set(awake.map { Key(app: $0.row.app, service: $0.row.service) })
+        let sources: [WebTraffic.Source: Key] = try await backend.state.read { view in
+            try Self.sources(of: keys, view)
+        }
+        guard !sources.isEmpty else { return [:] }
+        let routes: Set<WebAddress> = Set(sources.keys.map { $0.address })
+        let answers = try await backend.calls.askAll(.forwarded(routes), deadline: .seconds(2))
+        var found: [Key: [NodeID: Int64]] = [:]
+        for (node, answer) in answers {
+            guard case .success(let told) = answer, let counts = told.forwarded else { continue }
+            for count in counts {
+                guard let key = sources[WebTraffic.Source(count.address, goal: count.goal)] else { continue }
+                found[key, default: [:]][node.id, default: 0] += count.requests
+            }
+        }
+        return found
+    }
+
+    /// The goals of routes that are these services.
+    private static func sources(of keys: Set<Key>, _ view: StateView) throws -> [WebTraffic.Source: Key] {
+        let apps: Set<ObjectKey> = Set(keys.map { $0.app })
+        var found: [WebTraffic.Source: Key] = [:]
+        for route in try view.webRoutes() {
+            let services = try WebPlan.goals(of: route) { apps.contains($0) ? try view.services(of: $0) : [] }
+            for case (let place, let service?) in services.enumerated() {
+                let key = Key(app: service.app, service: service.name)
+                if keys.contains(key) { found[WebTraffic.Source(route.address, goal: place)] = key }
+            }
+        }
+        return found
     }
 
     /// - Returns: those of these addresses to which somebody is connected; nil when a node that should know does not tell.

@@ -28,8 +28,20 @@ public struct AutoscalePlan: Sendable {
     /// No request has come since then, as far as somebody knew all the time.
     private var quietSince: Timestamp?
     private var wishes: [(at: Timestamp, replicas: Int)] = []
+    /// What each node had counted when it last told.
+    private var forwarded: [NodeID: Int64] = [:]
 
     public init() {}
+
+    /// Begins the quiet time anew when a count has moved. Rates are up to twenty seconds behind: by them alone a service would
+    /// fall asleep right after a request.
+    /// - Parameter counts: all requests that went on to the service until this moment, by the nodes that tell.
+    public mutating func note(forwarded counts: [NodeID: Int64]) {
+        for (node, count) in counts {
+            if count != (forwarded[node] ?? 0) { quietSince = nil }
+            forwarded[node] = count
+        }
+    }
 
     /// - Parameters:
     ///   - use: of every replica that answers; with none nobody can tell.

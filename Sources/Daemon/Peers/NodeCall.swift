@@ -60,6 +60,8 @@ enum NodeCall: Codable, Sendable {
     case processes(TaskID)
     /// To which of these addresses of tasks there are open connections, as far as it sees them.
     case connected([IPv4Address])
+    /// How many requests of these routes its web proxy has passed on until this moment.
+    case forwarded(Set<WebAddress>)
     case disk
     /// What nobody needs there.
     case leftovers(withVolumes: Bool)
@@ -101,6 +103,14 @@ struct KnockAnswer: Codable, Sendable {
     var heard: Knocks
     /// Why that could not be tried.
     var fault: String?
+}
+
+/// Requests of a route that went on to one of its goals, since the daemon began.
+struct ForwardedCount: Codable, Sendable {
+    var address: WebAddress
+    /// Place among the `goals` of the route.
+    var goal: Int
+    var requests: Int64
 }
 
 struct SignalCall: Codable, Sendable {
@@ -168,6 +178,7 @@ struct NodeAnswer: Codable, Sendable {
     var usage: [TaskUsage]?
     var processes: [TaskProcess]?
     var connected: [IPv4Address]?
+    var forwarded: [ForwardedCount]?
     var disk: NodeDiskView?
     var leftovers: [LeftoverView]?
     var metrics: [MetricSeries]?

@@ -458,6 +458,12 @@ final class NodeCalls: Sendable {
         case .processes(let task): return NodeAnswer(processes: try await logs.runtime.processes(of: task))
         case .connected(let addresses):
             return NodeAnswer(connected: try await networking.connected(among: addresses))
+        case .forwarded(let routes):
+            let traffic: [WebTraffic] = await networking.webTraffic()
+            let counts: [ForwardedCount] = traffic.filter { routes.contains($0.address) }.map {
+                ForwardedCount(address: $0.address, goal: $0.source.goal, requests: $0.forwarded)
+            }
+            return NodeAnswer(forwarded: counts)
         case .disk: return NodeAnswer(disk: try await disk.view())
         case .leftovers(let withVolumes):
             return NodeAnswer(leftovers: try await disk.leftovers(withVolumes: withVolumes))
