@@ -58,6 +58,18 @@ struct UpdateTests {
         #expect(result.status == 2 && result.err.contains("no health check of its own"), "\(result)")
     }
 
+    @Test func `a first health check has the start period that a deploy gives it`() async throws {
+        let checks: [HealthCheck?] = [nil, HealthCheck(.disabled)]
+        for check in checks {
+            var spec = Self.full
+            spec.health = check
+            let quick: ServiceSpec = try await updated("--health-tcp", "80", "--health-retries", "2", of: spec)
+            #expect(quick.health?.startPeriodMilliseconds == 0)
+            let usual: ServiceSpec = try await updated("--health-tcp", "80", of: spec)
+            #expect(usual.health?.startPeriodMilliseconds == 60_000)
+        }
+    }
+
     @Test func `flags that repeat add, or take the place of what has the same key`() async throws {
         let spec = try await updated(
             "--env", "A=3", "--env", "C=4", "--label", "tier=back", "--port", "8081:80", "--port", "53/udp", "--volume",

@@ -47,6 +47,8 @@ struct ServiceChange: Sendable {
 
     private func health(_ current: HealthCheck?) -> HealthCheck? {
         guard let times else { return given.health ?? current }
+        let hasNone: Bool = current == nil || current?.probe == HealthCheck.Probe.disabled
+        if hasNone, let probe = given.health?.probe, probe != .disabled { return times.newCheck(probe) }
         guard var check = current, given.health?.probe != .disabled else { return given.health.map(times.applied) }
         if let probe = given.health?.probe { check.probe = probe }
         return times.applied(to: check)

@@ -42,6 +42,13 @@ struct HealthOptions: ParsableArguments {
 
         var isEmpty: Bool { self == Times() }
 
+        /// For a service that had no check.
+        func newCheck(_ probe: HealthCheck.Probe) -> HealthCheck {
+            var check = HealthCheck(probe)
+            if interval != nil || retries != nil { check.startPeriodMilliseconds = 0 }
+            return applied(to: check)
+        }
+
         func applied(to check: HealthCheck) -> HealthCheck {
             var check = check
             if let interval { check.intervalMilliseconds = interval }
@@ -86,9 +93,7 @@ struct HealthOptions: ParsableArguments {
                 "there is one check for a service",
                 hint: "give one of --health-cmd, --health-http, --health-tcp and --no-healthcheck")
         }
-        var check = HealthCheck(probe)
-        if healthInterval != nil || healthRetries != nil { check.startPeriodMilliseconds = 0 }
-        return times.applied(to: check)
+        return times.newCheck(probe)
     }
 
     /// `/healthz`, `:8080/healthz`, `8080/healthz`, `:8080`
