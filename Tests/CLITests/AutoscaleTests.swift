@@ -21,4 +21,13 @@ struct AutoscaleTests {
         guard case .bytes(let bytes) = request.body else { throw CLIError(.general, "no body was sent") }
         #expect(try JSON.decode(AutoscaleRequest.self, from: Data(bytes)) == rule)
     }
+
+    @Test func `an idle time that cannot be is refused by the name of its flag`() async {
+        let daemon = FakeDaemon().on("GET /v1/apps/web/autoscale", .ok(ItemList<AutoscaleView>(items: [], index: 1)))
+        let words: [String] = ["app", "autoscale", "web", "--max", "2", "--idle"]
+        let short = await hivemind(words + ["10s", "--min", "0"], daemon: daemon)
+        #expect(short.status == 2 && short.err.contains("--idle `10s` is not within"), "\(short)")
+        let useless = await hivemind(words + ["5m"], daemon: daemon)
+        #expect(useless.status == 2 && useless.err.contains("while --min is 1"), "\(useless)")
+    }
 }

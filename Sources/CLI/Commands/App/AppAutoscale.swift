@@ -94,7 +94,7 @@ struct AppAutoscale: AsyncParsableCommand {
             service: service, min: min ?? old?.min ?? 1, max: max, cpuPercent: cpu ?? old?.cpuPercent,
             memoryPercent: memory ?? old?.memoryPercent, requestsPerSecond: requests ?? old?.requestsPerSecond)
         if let idle {
-            rule.idleMilliseconds = Int64(try DurationParser.milliseconds(idle, flag: "--idle"))
+            rule.idleMilliseconds = try Self.idleMilliseconds(idle, min: rule.min)
         } else if rule.min == 0 {
             rule.idleMilliseconds = old?.idleMilliseconds
         }
@@ -118,6 +118,18 @@ struct AppAutoscale: AsyncParsableCommand {
     private var isChange: Bool {
         [min, max, cpu, memory, requests, perReplica].contains { $0 != nil }
             || [idle, command, commandIn].contains { $0 != nil }
+    }
+
+    /// The daemon refuses the same, but in the words of the API.
+    private static func idleMilliseconds(_ text: String, min: Int) throws(CLIError) -> Int64 {
+        let milliseconds: Int64 = try DurationParser.milliseconds(text, flag: "--idle")
+        guard milliseconds >= 60_000, milliseconds <= 604_800_000 else {
+            throw CLIError.usage("--idle `\(text)` is not within a minute to a week", hint: "--idle 1m")
+        }
+        guard min <= 0 else {
+            throw CLIError.usage("--idle is of no use while --min is \(min): nothing sleeps", hint: "add --min 0")
+        }
+        return milliseconds
     }
 
     private static func tell(_ rule: AutoscaleView, _ output: Output) {
