@@ -129,6 +129,7 @@ struct AppLifeTests {
                             state: .rolledBack, reason: reason, createdAt: FakeTerminal.now, endedAt: nil))))
         let info = await hivemind("app", "info", "web", daemon: daemon)
         #expect(info.out.contains("release 2 was taken back, the one before it runs"), "\(info)")
+        #expect(info.out.contains("the one before 2"), "\(info)")
         let history = await hivemind("app", "history", "web", daemon: daemon)
         #expect(history.out.contains("taken back by hand") && !history.out.contains("failed"), "\(history)")
     }

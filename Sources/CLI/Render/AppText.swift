@@ -9,7 +9,10 @@ enum AppText {
         block.add("app", app.name)
         block.add("status", app.status.rawValue, .state(app.status.rawValue))
         block.add("reason", Format.reason(app.reason), .bad)
-        block.add("release", app.release)
+        // The number stays that of the abandoned release, while the image is the earlier one again.
+        let isAbandoned: Bool = app.rollout?.state == .rolledBack && app.rollout?.release == app.release
+        let release: String = isAbandoned ? "the one before \(app.release)" : "\(app.release)"
+        block.add("release", release)
         // One of several services has not the image of the others.
         let images = app.services.map(\.spec.image)
         if images.count < 2 { block.add("image", app.image) }
