@@ -69,9 +69,29 @@ import Testing
         (spec.redirect, spec.stripPath) = ("https://new.example/shop/", true)
         let target = WebTarget(address: try WebAddress("a.example/old"), spec: spec, servers: [], port: 80)
         let lines = Self.configuration([target]).text.split(separator: "\n")
-        let strip = try #require(lines.firstIndex { $0.contains("regsub(^/old/?,/)") })
+        let strip = try #require(lines.firstIndex { $0.contains("(%6F|o)(%6C|l)(%64|d)") && $0.contains("set-path") })
         let redirect = try #require(lines.firstIndex { $0.hasSuffix("prefix 'https://new.example/shop'") })
         #expect(strip < redirect)
+    }
+
+    @Test func `paths are looked up decoded, and none breaks a line of the map`() throws {
+        #expect(ProxyPath.key("/%7Ev/caf%c3%A9") == Array("/~v/café".utf8))
+        let odd: [UInt8] = [0xFF, 0xFD, 0xFD, 0xFE, 0x5E]
+        #expect(ProxyPath.key("%20%0A%00%3f%") == odd)
+        let all: [String] = ["a.example", "a.example/%7Ev", "a.example/~v#x"]
+        #expect(try Self.choices(all, for: "a.example/~v") == ["a.example/~v#x", "a.example/%7Ev"])
+    }
+
+    @Test func `sticky routes of one domain have cookies of their own`() throws {
+        var spec = WebRouteSpec(app: "web")
+        spec.sticky = true
+        let servers: [IPv4Address] = [IPv4Address(value: 1), IPv4Address(value: 2)]
+        var targets: [WebTarget] = []
+        for name in ["a.example", "a.example/one", "a.example/two"] {
+            targets.append(WebTarget(address: try WebAddress(name), spec: spec, servers: servers, port: 80))
+        }
+        let lines = Self.configuration(targets).text.split(separator: "\n").filter { $0.hasPrefix("    cookie ") }
+        #expect(Set(lines).count == 3)
     }
 
     @Test func `many ranges of clients are on lines that are short enough`() throws {

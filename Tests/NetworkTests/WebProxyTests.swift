@@ -173,6 +173,7 @@ extension RealNetwork {
                     try target("*.example.com", b, WebRouteSpec(app: "b")),
                     try target("shop.example.com", a, WebRouteSpec(app: "a")),
                     try target("shop.example.com/api", b, special),
+                    try target("shop.example.com/my%20caf%C3%A9", b, special),
                 ])
                 #expect(try await networking.serve(table).isEmpty)
                 let sender = "\(TestNode.outsideAddress)"
@@ -183,9 +184,12 @@ extension RealNetwork {
                     ("SHOP.example.com:80", "/x", "a /x \(sender) None"), ("shop.example.com", "/apis", "a /apis"),
                     ("shop.example.com", "/api/x?y=1", "b /x?y=1 \(sender) 50 % 'off'"),
                     ("shop.example.com", "/api", "b / "), ("x.example.com", "/", "b / "),
-                    ("shop.example.com.", "/", "a / "), ("shop.example.com", "//api/x", "b "),
-                    ("shop.example.com", "/./api/x", "b "), ("shop.example.com", "/x/../api", "b "),
-                    ("shop.example.com", "/%61pi/x", "b "), ("shop.example.com", "/api%2fx", "b "),
+                    ("shop.example.com.", "/", "a / "), ("shop.example.com", "//api/x", "b /x "),
+                    ("shop.example.com", "/./api/x", "400 Bad"), ("shop.example.com", "/x/../api", "400 Bad"),
+                    ("shop.example.com", "/%61pi/x", "b /x "), ("shop.example.com", "/api%2fx", "400 Bad"),
+                    ("shop.example.com", "/my%20caf%c3%a9/x%20y", "b /x%20y "),
+                    ("shop.example.com", "/api;v=1/x", "b /x "), ("shop.example.com", "/x/..;/api", "400 Bad"),
+                    ("shop.example.com", "/api/%zz", "b /%zz "),
                     ("shop.example.com", "/x//y?a=%2f", "a /x//y?a=%2f"),
                     ("example.com", "/", "404 Not Found"), ("a.b.example.com", "/", "404 Not Found"),
                 ] {

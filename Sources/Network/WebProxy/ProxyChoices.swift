@@ -5,18 +5,27 @@ internal import Model
 ///
 /// Requests for all other places do not come past these lines.
 struct ProxyChoices: Sendable {
-    /// Every domain and path once.
+    /// Every domain and path once, as `ProxyPath` spells it.
     let places: [WebAddress]
-    /// Routes that take all requests for their place.
-    private let open: Set<WebAddress>
+    /// Routes that take all requests for their place, by place.
+    private let open: [WebAddress: WebAddress]
     /// Those that look at headers, by place, in the order in which they are tried.
     private let special: [WebAddress: [WebAddress]]
 
     init(_ routes: [WebAddress]) {
-        let plain = routes.filter { $0.match == nil }
-        let special = Dictionary(grouping: routes.filter { $0.match != nil }) { $0.matching(nil) }
-        // Most clusters have ten thousand of the one kind and none of the other.
-        let open = special.isEmpty ? [] : Set(plain)
+        var plain: [WebAddress] = []
+        var open: [WebAddress: WebAddress] = [:]
+        for route in routes where route.match == nil {
+            let place: WebAddress = ProxyPath.place(of: route)
+            if let rival = open[place] {
+                // Of two spellings of one path the shorter counts.
+                if route.path.utf8.count < rival.path.utf8.count { open[place] = route }
+            } else {
+                open[place] = route
+                plain.append(place)
+            }
+        }
+        let special = Dictionary(grouping: routes.filter { $0.match != nil }) { ProxyPath.place(of: $0) }
         self.open = open
         self.special = special.mapValues { routes in
             routes.sorted { one, other in
@@ -24,12 +33,12 @@ struct ProxyChoices: Sendable {
                 return match.isTried(before: others)
             }
         }
-        places = plain + special.keys.filter { !open.contains($0) }.sorted()
+        places = plain + special.keys.filter { open[$0] == nil }.sorted()
     }
 
     /// What the maps say of a place: the section of its only route, or a name that no section has.
     func section(of place: WebAddress) -> String {
-        special[place] == nil ? ProxyConfiguration.backend(place) : Self.name(of: place)
+        special[place] == nil ? ProxyConfiguration.backend(open[place] ?? place) : Self.name(of: place)
     }
 
     private static func name(of place: WebAddress) -> String {
@@ -90,7 +99,7 @@ struct ProxyChoices: Sendable {
             while true {
                 let here = WebAddress(domain: domain, path: path)
                 found += special[here] ?? []
-                if open.contains(here) { return found + [here] }
+                if let route = open[here] { return found + [route] }
                 guard path != "/" else { break }
                 let above = path[..<(path.lastIndex(of: "/") ?? path.startIndex)]
                 path = above.isEmpty ? "/" : String(above)

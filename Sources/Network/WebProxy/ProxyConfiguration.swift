@@ -69,8 +69,12 @@ struct ProxyConfiguration: Hashable, Sendable {
     private func map(_ isIn: (WebAddress) -> Bool) -> [UInt8] {
         let choices = ProxyChoices(table.targets.map(\.address))
         // The slash at the end keeps `/api` from being `/apis`.
-        return Array(
-            choices.places.filter(isIn).map { place in "\(place)/ \(choices.section(of: place))\n" }.joined().utf8)
+        var bytes: [UInt8] = []
+        for place in choices.places where isIn(place) {
+            bytes += ProxyPath.key(place.description)
+            bytes += Array("/ \(choices.section(of: place))\n".utf8)
+        }
+        return bytes
     }
 
     /// No two have the same: what is cut off is in the hash.
@@ -172,6 +176,7 @@ struct ProxyConfiguration: Hashable, Sendable {
     }
 
     private var frontend: String {
+        let choices = ProxyChoices(table.targets.map(\.address))
         var lines = ["frontend web"]
         // One line for both: each line reads every certificate by itself.
         func bind(_ port: UInt16) -> String { "    bind *:\(port)\(hasIPv6 ? ",:::\(port) v6only" : "")" }
@@ -199,15 +204,10 @@ struct ProxyConfiguration: Hashable, Sendable {
         lines += [
             "    http-request return status 431 content-type text/plain string "
                 + "\"the headers of this request have more than \(Self.headerBytesMax >> 10) KiB: most often cookies have grown\\n\" "
-                + "if { req.hdrs,length gt \(Self.headerBytesMax) }",
-            // An app may take `//docs` and `/%64ocs` for `/docs`, so its route must, too. The request itself stays as it came.
-            "    http-request set-var(txn.uri) pathq",
-            "    http-request set-path %[path,url_dec]",
-            "    http-request normalize-uri path-merge-slashes",
-            "    http-request normalize-uri path-strip-dot",
-            "    http-request normalize-uri path-strip-dotdot full",
-            "    http-request set-var(txn.path) path",
-            "    http-request set-pathq %[var(txn.uri)]",
+                + "if { req.hdrs,length gt \(Self.headerBytesMax) }"
+        ]
+        lines += ProxyPath.lines(for: choices.places)
+        lines += [
             "    http-request set-var(txn.key) var(txn.host),concat(,txn.path,/)",
             "    http-request set-var(txn.backend) var(txn.key),map_beg(\(directory)/exact.map)",
             "    http-request set-var(txn.key) var(txn.host),regsub(^[^.]+,*),concat(,txn.path,/) "
@@ -225,7 +225,7 @@ struct ProxyConfiguration: Hashable, Sendable {
             "    http-request set-header X-Forwarded-Proto %[var(txn.scheme)]",
             "    use_backend %[var(txn.backend)] if { var(txn.backend) -m beg \(Self.prefix) }",
         ]
-        lines += ProxyChoices(table.targets.map(\.address)).lines
+        lines += choices.lines
         lines.append("    default_backend none")
         return lines.joined(separator: "\n") + "\n"
     }
@@ -285,8 +285,7 @@ struct ProxyConfiguration: Hashable, Sendable {
                     + Self.quoted(Self.maintenancePage, isFormat: false))
         }
         if spec.stripPath == true, target.address.path != "/" {
-            lines.append(
-                "    http-request set-path %[path,regsub(^\(Self.pattern(target.address.path))/?,/)]")
+            lines += ProxyPath.stripping(target.address.path)
         }
         if let redirect = spec.redirect {
             // The path of the request begins with a slash.
@@ -325,7 +324,12 @@ struct ProxyConfiguration: Hashable, Sendable {
         if ProxyDraw.isUsed(by: target) { lines += ProxyDraw.lines(for: target, servers) }
         if spec.balance == .leastConnections, !ProxyDraw.hasRivals(target) { lines.append("    balance leastconn") }
         let isSticky = spec.sticky == true && servers.count > 1
-        if isSticky { lines.append("\(Self.cookie) insert indirect nocache httponly") }
+        if isSticky {
+            // Browsers keep one cookie of a name for the whole domain.
+            let isWhole: Bool = target.address.path == "/" && target.address.match == nil
+            let suffix: String = isWhole ? "" : "_\(name.dropFirst(Self.prefix.count))"
+            lines.append("\(Self.cookie)\(suffix) insert indirect nocache httponly")
+        }
         let isBySource: Bool = ProxyAffinity.isUsed(by: target) && servers.count > 1
         let numbers: [UInt32] = isBySource ? ProxyAffinity.numbers(of: servers) : []
         if isBySource { lines += ProxyAffinity.lines }
@@ -341,13 +345,6 @@ struct ProxyConfiguration: Hashable, Sendable {
             lines.append(line)
         }
         return lines.joined(separator: "\n") + "\n"
-    }
-
-    /// Letters that mean something in a pattern, or end its argument, stand for themselves.
-    private static func pattern(_ path: String) -> String {
-        path.map { character in
-            character.isLetter || character.isNumber || "/-_~".contains(character) ? String(character) : "."
-        }.joined()
     }
 
     private static let maintenancePage = """
