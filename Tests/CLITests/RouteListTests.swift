@@ -63,6 +63,23 @@ struct RouteListTests {
         #expect(try await added(["--match-header", "X Canary: a", "--app", "next"], to: known) == nil)
     }
 
+    @Test func `a header that leads past a guard, and a redirect to itself, are warned of`() async throws {
+        let open = WebRouteSpec(app: "web")
+        var guarded = open
+        guarded.users = "staff"
+        let view = WebRouteView(
+            address: WebAddress(domain: "a.example", path: "/"), namespace: "default", spec: guarded,
+            url: "https://a.example", state: .ready, reason: nil, certificateSource: nil, certificateEndsAt: nil,
+            createdAt: FakeTerminal.now, version: 1)
+        let canary = try WebAddress("a.example/admin#x=1")
+        #expect(RouteWarnings.all(canary, open, among: [view]).count == 1)
+        #expect(RouteWarnings.all(canary, guarded, among: [view]).isEmpty)
+        var moved = open
+        moved.redirect = "https://a.example"
+        #expect(RouteWarnings.all(view.address, moved, among: []).count == 1)
+        #expect(try await added(["--app", "web", "--redirect", "https://b.example/?a=1"], to: open) == nil)
+    }
+
     @Test func `who is believed changes by what is named, and the rest stays`() async throws {
         let current = WebFronts(trustedIps: [try #require(IPSubnet("10.0.0.0/8"))])
         let daemon = FakeDaemon().on("GET /v1/route-fronts", .ok(current)).on("PUT /v1/route-fronts", .ok(current))

@@ -83,19 +83,19 @@ struct RouteAdd: AsyncParsableCommand {
         let address = try target.address()
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
-        var known: WebRouteSpec?
-        if !reset {
-            let routes: Answer<ItemList<WebRouteView>> = try await client.get("/v1/routes")
-            known = routes.value.items.first { $0.address == address }?.spec
-            if let known, known.app != app { throw DeployedRoutes.conflict(address, known.app) }
-        }
-        let answer: Answer<WebRouteView> = try await client.send(
-            "PUT", "/v1/routes/\(address.urlPath)", body: try spec(changing: known))
+        let routes: Answer<ItemList<WebRouteView>> = try await client.get("/v1/routes")
+        let known: WebRouteSpec? = reset ? nil : routes.value.items.first(where: { $0.address == address })?.spec
+        if let known, known.app != app { throw DeployedRoutes.conflict(address, known.app) }
+        let wanted: WebRouteSpec = try spec(changing: known)
+        let answer: Answer<WebRouteView> = try await client.send("PUT", "/v1/routes/\(address.urlPath)", body: wanted)
         try output.show(json: answer.body, names: [address.description]) { _ in
             "\(answer.value.url) leads to \(RouteText.goal(answer.value))\n"
         }
         for reason in [answer.value.reason, answer.value.certificateReason].compactMap(\.self) {
             output.note("note: \(reason.message)")
+        }
+        for warning in RouteWarnings.all(address, wanted, among: routes.value.items) {
+            output.note("warning: \(warning)")
         }
         output.next("route check \(address)")
     }
@@ -107,6 +107,11 @@ struct RouteAdd: AsyncParsableCommand {
         spec.port = port ?? spec.port
         spec.https = https ?? spec.https
         spec.certificate = certificate ?? spec.certificate
+        if let redirect, let sign = redirect.first(where: { $0 == "?" || $0 == "#" || $0 == "%" }) {
+            throw .usage(
+                "--redirect `\(redirect)` has a `\(sign)`: it takes no query, fragment or escape",
+                hint: "write it like https://www.example.com/shop; path and query of each request are put behind it")
+        }
         spec.redirect = redirect ?? spec.redirect
         spec.requestsPerSecond = rate ?? spec.requestsPerSecond
         spec.users = users ?? spec.users
