@@ -343,9 +343,11 @@ private struct RouteLook {
                 hint: "it is asked again by itself; `hivemind route check \(row.address)` says what is in the way")
         }
         let isGiven = spec.https != .off && spec.certificate != nil
+        // Not by whether its certificate is there yet: that is made a moment after the route.
+        let scheme: String = spec.https == .off ? "http" : "https"
         var answer = WebRouteView(
             address: row.address, namespace: row.namespace, spec: spec,
-            url: "\(isGiven || shown?.sealed != nil ? "https" : "http")://\(row.address)", state: state, reason: reason,
+            url: "\(scheme)://\(row.address)", state: state, reason: reason,
             certificateSource: isGiven ? "given" : shown?.source.rawValue, certificateEndsAt: shown?.endsAt,
             createdAt: row.createdAt, version: row.version)
         if let acme, spec.https != .off, !isGiven, shown?.source != .acme {
