@@ -74,6 +74,8 @@ struct RouteListTests {
         let canary = try WebAddress("a.example/admin#x=1")
         #expect(RouteWarnings.all(canary, open, among: [view]).count == 1)
         #expect(RouteWarnings.all(canary, guarded, among: [view]).isEmpty)
+        #expect(RouteWarnings.all(try WebAddress("a.example/api"), open, among: [view]).count == 1)
+        #expect(RouteWarnings.all(view.address, open, among: [view]).isEmpty)
         var moved = open
         moved.redirect = "https://a.example"
         #expect(RouteWarnings.all(view.address, moved, among: []).count == 1)

@@ -202,7 +202,8 @@ extension NodeBackend {
         guard let source = route.certificateSource else {
             return WebRouteCheckView.Step("certificate", passed: false, "is being made")
         }
-        var detail = source, passed = route.reason?.code != .waiting
+        // An app that sleeps or starts has the route wait, too.
+        var detail = source, passed = route.reason?.hint != RouteLook.hint(ofRefused: route.address)
         if let end = route.certificateEndsAt {
             let hasEnded = end <= Clock.now()
             detail += hasEnded ? ", has ended at \(end)" : ", until \(end)"
@@ -222,6 +223,11 @@ extension NodeBackend {
 
     /// As a browser sends it, through the proxy of this node.
     private func tryRequest(_ route: WebRouteView) async -> WebRouteCheckView.Step {
+        guard route.spec.maintenance != true else {
+            return WebRouteCheckView.Step(
+                "request", passed: false, "the route is in maintenance: requests get its page, with 503",
+                hint: "hivemind route add \(route.address) --app \(route.spec.app) --no-maintenance")
+        }
         let (port, domain) = (webObstacles.ports.http, route.domain.replacing("*", with: "any"))
         var request = HTTPRequest(
             url: "http://127.0.0.1:\(port)\(route.path)", headers: ["Host": domain],
@@ -338,9 +344,7 @@ private struct RouteLook {
                 shown?.source == .acme
                 ? "the authority does not renew its certificate"
                 : "no authority that browsers believe gives it a certificate yet"
-            reason = Reason(
-                .waiting, "\(what): \(fault)",
-                hint: "it is asked again by itself; `hivemind route check \(row.address)` says what is in the way")
+            reason = Reason(.waiting, "\(what): \(fault)", hint: Self.hint(ofRefused: row.address))
         }
         let isGiven = spec.https != .off && spec.certificate != nil
         // Not by whether its certificate is there yet: that is made a moment after the route.
@@ -354,6 +358,11 @@ private struct RouteLook {
             answer.certificateReason = CertificatePlan.refusal(of: domain, by: acme)
         }
         return answer
+    }
+
+    /// For a route whose certificate the authority has refused.
+    static func hint(ofRefused address: WebAddress) -> String {
+        "it is asked again by itself; `hivemind route check \(address)` says what is in the way"
     }
 
     private mutating func look(at goal: WebShare, of row: WebRouteRow) throws -> GoalLook {

@@ -9,10 +9,11 @@ enum RouteWarnings {
         for other in others where other.domain == address.domain { specs[other.address] = other.spec }
         specs[address] = spec
         var warnings: [String] = []
-        for route in specs.keys.sorted() where route.match != nil {
-            // The one that would take its requests without the header.
+        for route in specs.keys.sorted() {
+            // The one that would take its requests without it.
             let above: [WebAddress] = specs.keys.filter { (other: WebAddress) -> Bool in
-                other.match == nil && (other.path == "/" || "\(route.path)/".hasPrefix("\(other.path)/"))
+                other != route && other.match == nil
+                    && (other.path == "/" || "\(route.path)/".hasPrefix("\(other.path)/"))
             }
             guard let plain = above.max(), route == address || plain == address else { continue }
             var missing: [String] = []
@@ -20,7 +21,8 @@ enum RouteWarnings {
             if specs[plain]?.users != nil, specs[route]?.users == nil { missing.append("--users") }
             if missing.isEmpty { continue }
             let flags: String = missing.joined(separator: " and ")
-            warnings.append("`\(route)` lacks the \(flags) of `\(plain)`: whoever sends the header comes in")
+            let who: String = route.match == nil ? "everybody" : "whoever sends the header"
+            warnings.append("`\(route)` lacks the \(flags) of `\(plain)`: \(who) comes in")
         }
         if let redirect = spec.redirect, leadsBack(redirect, to: address, spec) {
             warnings.append("`\(address)` redirects to itself: browsers may go round in circles")
