@@ -7,7 +7,7 @@ public struct JobSpec: Hashable, Codable, Sendable {
     public var service: ServiceSpec
     /// Copies at the same time; nil for all.
     public var parallel: Int?
-    /// So many copies may fail and are tried again, 0...100.
+    /// So often each copy is tried again when it fails, 0...100.
     public var retries: Int
     /// Before the first of them, doubled each time up to an hour.
     public var retryPauseMilliseconds: Int64
