@@ -20,7 +20,8 @@ enum Membership {
         _ client: Client, seconds: Int = limitSeconds, isLeaving: Bool = false,
         until: (Standing) -> Bool
     ) async throws {
-        let end = ContinuousClock.now + .seconds(seconds)
+        let begun = ContinuousClock.now
+        let end = begun + .seconds(seconds)
         let client = client.silent
         let consistency = isLeaving ? "local" : "linearizable"
         var last: (any Error)?
@@ -41,7 +42,9 @@ enum Membership {
             } catch {
                 last = error
             }
-            try await Task.sleep(for: .milliseconds(20))
+            // A slow machine needs its processor for the node.
+            let isSlow: Bool = ContinuousClock.now - begun > .seconds(5)
+            try await Task.sleep(for: .milliseconds(isSlow ? 250 : 20))
         }
         throw CLIError(
             .timeout, "the node did not come back within \(seconds) s\(last.map { ": \($0)" } ?? "")",

@@ -68,7 +68,7 @@ struct DevClusterUp: AsyncParsableCommand {
     private func join(_ cluster: DevCluster) async throws {
         for node in cluster.nodes {
             do {
-                try await Membership.wait(client(node), seconds: 30) { $0.isReady }
+                try await Membership.wait(client(node), seconds: 120) { $0.isReady }
             } catch {
                 throw CLIError(
                     .general, "`\(node.name)` did not start: \(error)", hint: cluster.lastWords(of: node))
