@@ -40,15 +40,18 @@ import Testing
             let step = try next()
             for change in step.changes { try ground.apply(change) }
             let count = step.create.first?.count ?? 0
+            let asked: [Int] = step.create.first?.replicas ?? []
             let begun = try tasks().count
             for number in 0..<count {
                 let id = begun + number + 1
+                let replica: Int? = asked.isEmpty ? nil : asked[number]
                 try ground.apply(
                     .assignTasks(
                         AssignTasks(tasks: [
                             NewTask(
                                 id: TaskID("t\(id)"), app: key, service: "work", generation: 1, node: "n1",
-                                address: IPv4Address(value: 10 << 24 | 210 << 16 | 1 << 8 | UInt32(id + 1)))
+                                address: IPv4Address(value: 10 << 24 | 210 << 16 | 1 << 8 | UInt32(id + 1)),
+                                replica: replica)
                         ])))
             }
             return count
@@ -168,6 +171,22 @@ import Testing
         try run.report("t1", .stopped, code: 143)
         #expect(try run.step() == 1)
         #expect(try run.job()?.state == .running, "it has not failed")
+    }
+
+    @Test func `no copy begins with the number of one that still leaves a drained node`() throws {
+        var run = try Run(copies: 2, retries: 1)
+        try run.step()
+        for id in ["t1", "t2"] as [TaskID] { try run.report(id, .running) }
+        try run.ground.apply(.setNode(SetNode(node: "n1", availability: .drained)))
+        #expect(try run.step() == 0)
+        try run.ground.apply(.setNode(SetNode(node: "n1", availability: .active)))
+        try run.report("t2", .stopped, code: 143)
+        #expect(try run.step() == 1)
+        #expect(try run.tasks().map(\.replica) == [1, 2, 2])
+        #expect(try run.step() == 0)
+        try run.report("t1", .stopped, code: 143)
+        #expect(try run.step() == 1)
+        #expect(try run.tasks().map(\.replica) == [1, 2, 2, 1])
     }
 
     @Test func `a copy that runs once goes on to its end on a node that is drained`() throws {

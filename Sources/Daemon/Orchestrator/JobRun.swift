@@ -97,12 +97,22 @@ enum JobRun {
         let stay = wanted.filter { !gone.contains($0.id) }
         let running = stay.filter { !$0.status.state.isTerminal }.count
         // One that is told to stop works on until it has ended: never two copies do the same.
-        let leaving = picture.tasks.filter { task in
+        let leaving: [TaskRow] = picture.tasks.filter { task in
             (task.goal == .stop || gone.contains(task.id)) && !task.status.state.isTerminal
                 && !picture.down.contains(task.node)
-        }.count
-        let count = min(service.replicas - stay.count, (job.spec.parallel ?? service.replicas) - running) - leaving
-        if count > 0 { step.create.append(Rollout.Creation(service: service, count: count)) }
+        }
+        let room: Int = min(service.replicas - stay.count, (job.spec.parallel ?? service.replicas) - running)
+        let count: Int = room - leaving.count
+        guard count > 0 else { return step }
+        var creation = Rollout.Creation(service: service, count: count)
+        if !leaving.isEmpty {
+            // The state would give the smallest number that no wanted task has, which may be that of one that leaves.
+            let busy: [TaskRow] = stay + leaving
+            let taken: Set<Int> = Set(busy.map { $0.replica ?? 1 })
+            let free: [Int] = (1...service.replicas).filter { !taken.contains($0) }
+            creation.replicas = Array(free.prefix(count))
+        }
+        step.create.append(creation)
         return step
     }
 

@@ -25,7 +25,7 @@ public struct Rollout: Sendable {
         public var nodes: Set<NodeID>?
         /// Come before other nodes, where they fit.
         public var near: Set<NodeID> = []
-        /// Which ones, where each has volumes of its own; else empty.
+        /// Which ones, where each has volumes of its own or copies of a job still leave; else empty.
         public var replicas: [Int] = []
     }
 
