@@ -235,6 +235,22 @@ import Testing
         #expect(sleeps(0) && !sleeps(1) && !sleeps(nil))
     }
 
+    @Test func `what its queue has woken stays for its idle time, also when the queue is empty at once`() {
+        var rule = AutoscaleRequest(min: 0, max: 3)
+        (rule.command, rule.perReplica, rule.idleMilliseconds) = (["count"], 10, 60_000)
+        var plan = AutoscalePlan()
+        func look(at second: Int64, replicas: Int, queue: Double) -> Int? {
+            plan.next(
+                rule, Resources(), replicas: replicas, use: [], requestsPerSecond: 0, queue: queue, isSettled: true,
+                now: Timestamp(milliseconds: second * 1000))
+        }
+        #expect(look(at: 0, replicas: 1, queue: 0) == nil)
+        #expect(look(at: 60, replicas: 1, queue: 0) == 0)
+        #expect(look(at: 70, replicas: 0, queue: 1) == 1)
+        #expect(look(at: 80, replicas: 1, queue: 0) == nil)
+        #expect(look(at: 140, replicas: 1, queue: 0) == 0)
+    }
+
     @Test func `a limit says what all of it is`() {
         var plan = AutoscalePlan()
         let half = Resources(cpuMillis: 500, memoryBytes: 100)

@@ -57,7 +57,11 @@ public struct AutoscalePlan: Sendable {
         _ rule: AutoscaleRequest, _ resources: Resources, replicas: Int, use: [Use], requestsPerSecond: Double? = nil,
         queue: Double? = nil, isSettled: Bool, mayGrow: Bool = false, isReleasing: Bool = false, now: Timestamp
     ) -> Int? {
-        if replicas == 0 { return rule.command != nil && (queue ?? 0) > 0 ? 1 : nil }
+        if replicas == 0 {
+            // What is woken has its whole idle time: it may take the last job off the queue before the next look.
+            quietSince = nil
+            return rule.command != nil && (queue ?? 0) > 0 ? 1 : nil
+        }
         if isReleasing {
             quietSince = nil
             wishes = []
