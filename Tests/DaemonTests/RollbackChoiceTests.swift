@@ -10,7 +10,7 @@ import Testing
     private let key = ObjectKey(name: "web")
 
     /// - Parameter images: of one release after the other; one that ends with `!` fails and goes back, `secret` is a new version of one.
-    private func releases(_ images: [String]) throws -> [ReleaseRow] {
+    private func releases(_ images: [String], command: ReleaseCommand? = nil) throws -> [ReleaseRow] {
         let state = try StateMachine(path: nil)
         var index: UInt64 = 0
         func apply(_ change: Change) throws {
@@ -34,9 +34,10 @@ import Testing
             } else if place > 0, images[place - 1] == image {
                 try apply(.restartApp(AppChange(app: key)))
             } else {
-                let service = ServiceSpec(
+                var service = ServiceSpec(
                     name: "web", image: image, imageDigest: "sha256:\(image)", replicas: place + 1,
                     secrets: images.contains("secret") ? [file] : nil)
+                service.beforeRelease = command
                 try apply(.putApp(PutApp(spec: AppSpec(key: key, services: [service]))))
             }
             if image.hasSuffix("!") { try end(.failed(Reason(.crashLoop, "it keeps ending"), task: nil)) }
@@ -68,6 +69,23 @@ import Testing
             #expect(error.hint?.contains("rollback web --to") == true, "\(error)")
         }
         #expect(try RollbackChoice.choose(1, among: all, of: key).number == 1)
+    }
+
+    @Test func `a release whose command never ended well is not gone back to`() throws {
+        let images: [String] = ["one", "two!", "three"]
+        let all: [ReleaseRow] = try releases(images, command: ReleaseCommand(command: ["migrate"]))
+        let good: ReleaseRow = try RollbackChoice.choose(1, among: all, of: key)
+        try RollbackChoice.refuseUnprepared(good, among: all, tasks: [], of: key)
+        let bad: ReleaseRow = try RollbackChoice.choose(2, among: all, of: key)
+        do {
+            try RollbackChoice.refuseUnprepared(bad, among: all, tasks: [], of: key)
+            Issue.record("nothing has migrated for release 2")
+        } catch {
+            #expect(error.code == .conflict && error.detail.contains("before release 2"), "\(error)")
+        }
+        let plain: [ReleaseRow] = try releases(images)
+        let failed: ReleaseRow = try RollbackChoice.choose(2, among: plain, of: key)
+        try RollbackChoice.refuseUnprepared(failed, among: plain, tasks: [], of: key)
     }
 
     @Test func `without an earlier one, or with a number that is not kept, the refusal says so`() throws {

@@ -55,6 +55,8 @@ extension NodeBackend {
         }
         let target = try RollbackChoice.choose(release, among: releases, of: key)
         try judge(AppSpec(key: key, services: target.services))
+        let tasks: [TaskRow] = try await state.read { try $0.tasks(app: key) }
+        try RollbackChoice.refuseUnprepared(target, among: releases, tasks: tasks, of: key)
         try await refuseTakenPorts(of: target.services)
         let (index, effect) = try await write(
             .rollBackApp(RollBackApp(app: key, release: target.number)), idempotencyKey: idempotencyKey)
@@ -130,6 +132,40 @@ enum RollbackChoice {
                 hint: "\(hint); name any of them with --to")
         }
         return release
+    }
+
+    /// Going back runs no command before the release, so its tasks would begin on tables that were never made for them.
+    /// - Parameter tasks: of the app, ended ones too.
+    /// - Throws: `conflict` where nothing shows that such a command has ended well.
+    static func refuseUnprepared(
+        _ target: ReleaseRow, among releases: [ReleaseRow], tasks: [TaskRow], of key: ObjectKey
+    ) throws(Problem) {
+        guard let rollout = target.rollout, rollout.state != .succeeded else { return }
+        let worked: [ReleaseRow] = releases.filter { $0.rollout?.state == .succeeded }
+        for service in target.services {
+            guard let command = service.beforeRelease, let generation = target.generations[service.name] else {
+                continue
+            }
+            let hasWorked: Bool = worked.contains { (release: ReleaseRow) -> Bool in
+                if release.generations[service.name] == generation { return true }
+                return release.services.contains { ServiceSpec.isSame([$0], [service]) }
+            }
+            let commandName: String = ReleaseCommand.taskName(of: service.name)
+            // The service gets tasks only once its command has ended well.
+            let hasPassed: Bool = tasks.contains { (task: TaskRow) -> Bool in
+                guard task.generation == generation else { return false }
+                if task.service == commandName { return task.status.reason?.code == .completed }
+                return task.service == service.name
+            }
+            if hasWorked || hasPassed { continue }
+            let name: String =
+                "`\(command.text)`, which runs before release \(target.number) of service `\(service.name)`,"
+            throw Problem(
+                .conflict, "\(name) is not known to have ended well, and going back does not run it",
+                hint:
+                    "deploy that release again, which runs it; `hivemind app history \(key.name)` shows those that worked"
+            )
+        }
     }
 
     /// The release that takes the place of the newest one, which was given up; nil where it was not.
