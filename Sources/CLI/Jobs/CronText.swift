@@ -3,6 +3,8 @@ internal import Model
 
 /// Schedules as a person reads them.
 enum CronText {
+    private static let timesShown: Int = 3
+
     static func table(_ crons: [CronView], now: Timestamp) -> Table {
         var table = Table(["NAME", .wide("NAMESPACE"), "SCHEDULE", "ZONE", "NEXT", "LAST", "RESULT", "IMAGE"])
         table.columns[1].isWide = !AppText.spansNamespaces(crons.map(\.namespace))
@@ -47,15 +49,41 @@ enum CronText {
         return doubts
     }
 
+    /// `2026-03-28 03:00, 2026-03-29 03:00, 2026-03-30 03:00`; empty when none comes.
+    static func times(of schedule: String, from first: Timestamp?, on clock: ZoneClock) -> String {
+        // A newer node may understand more than this program.
+        let parsed: Schedule? = try? Schedule(schedule)
+        var times: [String] = []
+        var next: Timestamp? = first
+        while times.count < timesShown, let time = next, let text = clock.text(of: time) {
+            times.append(text)
+            next = parsed?.next(after: time, in: clock.rule)
+        }
+        return times.joined(separator: ", ")
+    }
+
+    static func retries(of spec: JobSpec) -> String {
+        guard spec.retries > 0 else { return "none" }
+        let each: String = spec.service.replicas > 1 ? " for each copy" : ""
+        return "\(spec.retries)\(each), the first after \(DurationText.text(milliseconds: spec.retryPauseMilliseconds))"
+    }
+
     static func block(_ cron: CronView, now: Timestamp) -> Block {
         var block = Block()
         block.add("schedule", cron.name)
         block.add("namespace", cron.namespace)
         block.add("when", "\(cron.schedule) (\(cron.zone))")
         block.add("next", cron.nextAt.map { "\(next(cron, now: now)), \($0)" } ?? next(cron, now: now))
+        if let clock = ZoneClock.named(cron.zone, from: now) {
+            let coming: String = times(of: cron.schedule, from: cron.nextAt, on: clock)
+            if !coming.isEmpty { block.add("next times", "\(coming) (\(cron.zone))") }
+        }
         block.add("last", cron.lastAt?.description)
         block.add("last job", cron.lastJob.map { "\($0) \(cron.lastState?.rawValue ?? "")" })
         block.add("overlap", cron.overlap.rawValue)
+        if let window = cron.windowMilliseconds { block.add("window", DurationText.text(milliseconds: window)) }
+        block.add("retries", retries(of: cron.spec))
+        if let limit = cron.spec.deadlineMilliseconds { block.add("deadline", DurationText.text(milliseconds: limit)) }
         block.add("image", cron.spec.service.image)
         block.add("command", cron.spec.service.command?.joined(separator: " "))
         block.add("parameters", ParameterOption.text(of: cron.spec.service))
