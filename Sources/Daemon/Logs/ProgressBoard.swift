@@ -8,14 +8,18 @@ actor ProgressBoard<Value: Sendable> {
     typealias Look = @Sendable (Value) async throws -> Value
 
     /// What was seen longer ago is not told any more.
-    private let ageMax: Duration = .seconds(10)
+    private let ageMax: Duration
     private let interval: Duration
     private let empty: Value
     private var known: Value
+    /// Of the last look that found something.
+    private var knownAt: ContinuousClock.Instant?
+    /// Of the last look, also one that failed.
     private var lookedAt: ContinuousClock.Instant?
     private var isLooking = false
 
-    init(empty: Value, interval: Duration) {
+    init(empty: Value, interval: Duration, ageMax: Duration = .seconds(10)) {
+        self.ageMax = ageMax
         self.interval = interval
         self.empty = empty
         self.known = empty
@@ -35,15 +39,19 @@ actor ProgressBoard<Value: Sendable> {
 
     /// Whether it is time for a look, and nobody looks yet.
     private func begins() -> Bool {
-        let age: Duration = lookedAt.map { ContinuousClock.now - $0 } ?? ageMax
-        guard !isLooking, age >= interval else { return false }
-        if age >= ageMax { known = empty }
+        let time: ContinuousClock.Instant = ContinuousClock.now
+        if let knownAt, time - knownAt >= ageMax { known = empty }
+        if isLooking { return false }
+        if let lookedAt, time - lookedAt < interval { return false }
         isLooking = true
         return true
     }
 
     private func perform(_ look: Look, log: Logger) async {
-        do { known = try await look(known) } catch {
+        do {
+            known = try await look(known)
+            knownAt = ContinuousClock.now
+        } catch {
             log.debug("it is not known how far jobs are", metadata: ["error": "\(error)"])
         }
         lookedAt = .now
