@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Model
+internal import Orchestrator
 
 /// A model as catalogs of model managers define it: what of it means something here becomes a definition of ours.
 struct ManagerCatalogModel: Decodable, Sendable {
@@ -104,18 +105,15 @@ struct ManagerCatalogModel: Decodable, Sendable {
 
     // MARK: - What its definition does not say
 
-    /// Of the files that the runtimes we know take weights from, as `model validate` has them.
-    private static let weightsEndings: [String] = [".safetensors", ".gguf", ".bin", ".pth", ".pt"]
-
     /// - Parameter weights: with its files, where they are known.
     private static func remark(on weights: WeightsView) -> ServedModelReport.Item {
         guard weights.isReady else { return .init("weights", .warn, "model `\(weights.name)` is not all there yet") }
         let paths: [String] = (weights.files ?? []).map(\.path)
-        let hasWeights: Bool = weightsEndings.contains { (ending: String) -> Bool in
+        let hasWeights: Bool = WeightsMemory.formats.contains { (ending: String) -> Bool in
             paths.contains { (path: String) -> Bool in path.hasSuffix(ending) }
         }
         guard hasWeights || paths.isEmpty else {
-            let endings: String = weightsEndings.joined(separator: ", ")
+            let endings: String = WeightsMemory.formats.joined(separator: ", ")
             return .init(
                 "weights", .fail, "model `\(weights.name)` has no weights that its runtime reads",
                 hint: "install files that end in one of \(endings)")

@@ -3,8 +3,9 @@ public import Model
 
 /// What a model takes of the memory of GPUs, judged by the sizes of its files. Pure.
 public enum WeightsMemory {
-    /// Owners add the same weights in several formats: runtimes take the first of these.
-    private static let formats = [".safetensors", ".gguf", ".bin", ".pth", ".pt"]
+    /// Endings of the files that the runtimes we know take weights from. Owners add the same weights in several formats: runtimes
+    /// take the first of these.
+    public static let formats: [String] = [".safetensors", ".gguf", ".bin", ".pth", ".pt"]
     /// Weights are loaded as they are in the files. What comes on top grows with the context and with requests at a time: this is for
     /// little of both.
     private static let extraPercent: Int64 = 20
