@@ -194,23 +194,33 @@ extension NodeBackend {
         }
         steps.append(await tryRequest(route))
         steps += try await tryName(address)
-        if route.spec.https != .off { steps.append(Self.certificateStep(route)) }
+        if route.spec.https != .off {
+            let refusal: Reason? = try await state.read { view -> Reason? in
+                guard let row = try view.webRoute(address) else { return nil }
+                return try RouteLook(view, []).certificateRefusal(of: row)
+            }
+            steps.append(Self.certificateStep(route, refusal: refusal))
+        }
         return WebRouteCheckView(route: route, steps: steps)
     }
 
-    private static func certificateStep(_ route: WebRouteView) -> WebRouteCheckView.Step {
+    /// - Parameter refusal: by the authority. The route's own reason may be another one, as that its app sleeps.
+    static func certificateStep(_ route: WebRouteView, refusal: Reason?) -> WebRouteCheckView.Step {
         guard let source = route.certificateSource else {
             return WebRouteCheckView.Step("certificate", passed: false, "is being made")
         }
-        // An app that sleeps or starts has the route wait, too.
-        var detail = source, passed = route.reason?.hint != RouteLook.hint(ofRefused: route.address)
+        var detail: String = source
+        var passed: Bool = refusal == nil
         if let end = route.certificateEndsAt {
             let hasEnded = end <= Clock.now()
             detail += hasEnded ? ", has ended at \(end)" : ", until \(end)"
             if hasEnded { passed = false }
         }
         var hint: String?
-        if let reason = route.certificateReason {
+        if let refusal {
+            detail += ": \(refusal.message)"
+            hint = "the authority is asked again by itself"
+        } else if let reason = route.certificateReason {
             detail += ": \(reason.message)"
             hint = reason.hint
         } else if source == "local" {
@@ -226,7 +236,7 @@ extension NodeBackend {
         guard route.spec.maintenance != true else {
             return WebRouteCheckView.Step(
                 "request", passed: false, "the route is in maintenance: requests get its page, with 503",
-                hint: "hivemind route add \(route.address) --app \(route.spec.app) --no-maintenance")
+                hint: "hivemind route add \(route.address) --no-maintenance")
         }
         let (port, domain) = (webObstacles.ports.http, route.domain.replacing("*", with: "any"))
         var request = HTTPRequest(
@@ -339,13 +349,7 @@ private struct RouteLook {
             (state, reason) = (.failing, obstacle.reason)
         }
         let shown = certificate(of: row)
-        if reason == nil, let fault = refusal(of: shown) {
-            let what =
-                shown?.source == .acme
-                ? "the authority does not renew its certificate"
-                : "no authority that browsers believe gives it a certificate yet"
-            reason = Reason(.waiting, "\(what): \(fault)", hint: Self.hint(ofRefused: row.address))
-        }
+        if reason == nil { reason = certificateRefusal(of: row) }
         let isGiven = spec.https != .off && spec.certificate != nil
         // Not by whether its certificate is there yet: that is made a moment after the route.
         let scheme: String = spec.https == .off ? "http" : "https"
@@ -360,9 +364,17 @@ private struct RouteLook {
         return answer
     }
 
-    /// For a route whose certificate the authority has refused.
-    static func hint(ofRefused address: WebAddress) -> String {
-        "it is asked again by itself; `hivemind route check \(address)` says what is in the way"
+    /// Nil unless the authority has refused the route's certificate.
+    func certificateRefusal(of row: WebRouteRow) -> Reason? {
+        let shown: WebCertificateRow? = certificate(of: row)
+        guard let fault = refusal(of: shown) else { return nil }
+        let what: String =
+            shown?.source == .acme
+            ? "the authority does not renew its certificate"
+            : "no authority that browsers believe gives it a certificate yet"
+        return Reason(
+            .waiting, "\(what): \(fault)",
+            hint: "it is asked again by itself; `hivemind route check \(row.address)` says what is in the way")
     }
 
     private mutating func look(at goal: WebShare, of row: WebRouteRow) throws -> GoalLook {

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+import Model
+import Testing
+
+@testable import Daemon
+
+@Suite struct RouteCheckTests {
+    @Test func `a refused certificate is told, also while the route waits for something else`() {
+        let route = WebRouteView(
+            address: WebAddress(domain: "a.example", path: "/"), namespace: "default", spec: WebRouteSpec(app: "web"),
+            url: "https://a.example", state: .waiting, reason: Reason(.waiting, "no replica answers yet"),
+            certificateSource: "local", certificateEndsAt: nil, createdAt: Timestamp(milliseconds: 0), version: 1)
+        let refused = NodeBackend.certificateStep(route, refusal: Reason(.waiting, "too many orders"))
+        #expect(!refused.passed)
+        #expect(refused.detail == "local: too many orders")
+        #expect(NodeBackend.certificateStep(route, refusal: nil).passed)
+    }
+}
