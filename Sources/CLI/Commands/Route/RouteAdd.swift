@@ -25,8 +25,10 @@ struct RouteAdd: AsyncParsableCommand {
             """)
 
     @OptionGroup var target: RouteArgument
-    @Option(help: ArgumentHelp("App that answers.", valueName: "name"), completion: .custom(completeAppNames))
-    var app: String
+    @Option(
+        help: ArgumentHelp("App that answers (default the one it leads to now).", valueName: "name"),
+        completion: .custom(completeAppNames))
+    var app: String?
     @Option(help: ArgumentHelp("Service of the app (default the one named like it).", valueName: "name"))
     var service: String?
     @Option(
@@ -85,8 +87,12 @@ struct RouteAdd: AsyncParsableCommand {
         let client = global.client(namespace: scope.namespace)
         let routes: Answer<ItemList<WebRouteView>> = try await client.get("/v1/routes")
         let known: WebRouteSpec? = reset ? nil : routes.value.items.first(where: { $0.address == address })?.spec
-        if let known, known.app != app { throw DeployedRoutes.conflict(address, known.app) }
-        let wanted: WebRouteSpec = try spec(changing: known)
+        guard let name = app ?? known?.app else {
+            let why: String = reset ? "--reset forgets the app of `\(address)`" : "there is no route `\(address)` yet"
+            throw CLIError.usage("--app is missing: \(why)", hint: "name the app that answers: --app NAME")
+        }
+        if let known, known.app != name { throw DeployedRoutes.conflict(address, known.app) }
+        let wanted: WebRouteSpec = try spec(changing: known ?? WebRouteSpec(app: name))
         let answer: Answer<WebRouteView> = try await client.send("PUT", "/v1/routes/\(address.urlPath)", body: wanted)
         try output.show(json: answer.body, names: [address.description]) { _ in
             "\(answer.value.url) leads to \(RouteText.goal(answer.value))\n"
@@ -100,9 +106,9 @@ struct RouteAdd: AsyncParsableCommand {
         output.next("route check \(address)")
     }
 
-    /// - Parameter known: what the route is now; nil for a new one.
-    private func spec(changing known: WebRouteSpec?) throws(CLIError) -> WebRouteSpec {
-        var spec = known ?? WebRouteSpec(app: app)
+    /// - Parameter known: what the route is now, or begins as.
+    private func spec(changing known: WebRouteSpec) throws(CLIError) -> WebRouteSpec {
+        var spec = known
         spec.service = service ?? spec.service
         spec.port = port ?? spec.port
         spec.https = https ?? spec.https
