@@ -95,4 +95,37 @@ struct RouteListTests {
         #expect(await hivemind("route", "fronts", "--off", "--trusted-ips", "10.0.0.1", daemon: daemon).status == 2)
         #expect(await hivemind("route", "fronts", "--trusted-ips", "lb.example", daemon: daemon).status == 2)
     }
+
+    @Test func `routes of one file are warned of once, and redirects that end somewhere are not`() throws {
+        let open = WebRouteSpec(app: "web")
+        var guarded = open
+        guarded.users = "staff"
+        var moved = open
+        moved.redirect = "https://a.example/shop"
+        let root = try WebAddress("a.example")
+        let shop = try WebAddress("a.example/shop")
+        let old = try WebAddress("a.example/old")
+        let leaking: [ProjectRoute] = [
+            ProjectRoute(address: root, spec: guarded), ProjectRoute(address: shop, spec: open),
+        ]
+        #expect(RouteWarnings.all(of: leaking, among: []).count == 1)
+        let leading: [ProjectRoute] = [
+            ProjectRoute(address: root, spec: moved), ProjectRoute(address: shop, spec: open),
+        ]
+        #expect(RouteWarnings.all(of: leading, among: []).isEmpty)
+        #expect(RouteWarnings.all(root, moved, among: []).count == 1)
+        let renamed: [ProjectRoute] = [
+            ProjectRoute(address: root, spec: guarded), ProjectRoute(address: old, spec: moved),
+        ]
+        #expect(RouteWarnings.all(of: renamed, among: []).isEmpty)
+    }
+
+    @Test func `a route that is there is changed without naming its app`() async throws {
+        let known = WebRouteSpec(app: "web", port: 80)
+        var closed = known
+        closed.maintenance = true
+        #expect(try await added(["--maintenance"], to: known)?.spec == closed)
+        #expect(try await added(["--reset"], to: known) == nil)
+        #expect(try await added(["--match-header", "X-Canary: always"], to: known) == nil)
+    }
 }

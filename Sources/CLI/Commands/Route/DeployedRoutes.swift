@@ -133,7 +133,8 @@ struct DeployedRoutes {
 
     /// Makes those that are missing, or are not as the file says.
     func ensure(_ client: Client, _ output: Output) async throws {
-        for (route, _) in try await due(client) {
+        let changed: [ProjectRoute] = try await due(client).map { $0.route }
+        for route in changed {
             let answer: Answer<WebRouteView>
             do {
                 answer = try await client.send("PUT", "/v1/routes/\(route.address.urlPath)", body: route.spec)
@@ -143,6 +144,12 @@ struct DeployedRoutes {
                     hint: "hivemind route add \(route.address) --app \(app) --port PORT")
             }
             output.note("\(answer.value.url) leads to \(RouteText.goal(answer.value))")
+        }
+        if !changed.isEmpty {
+            let there: Answer<ItemList<WebRouteView>> = try await client.get("/v1/routes")
+            for warning in RouteWarnings.all(of: changed, among: there.value.items) {
+                output.note("warning: \(warning)")
+            }
         }
         if isDeclared, !routes.isEmpty { try await nameOthers(client, output) }
     }

@@ -3,19 +3,36 @@ internal import Model
 
 /// What is allowed of a route, and seldom meant. Pure.
 enum RouteWarnings {
+    /// Of routes that are put together: each is judged beside all the others, and nothing is said twice.
+    /// - Parameter others: the routes that there are; these may be among them.
+    static func all(of routes: [ProjectRoute], among others: [WebRouteView]) -> [String] {
+        var domains: [String: [WebAddress: WebRouteSpec]] = [:]
+        for other in others { domains[other.domain, default: [:]][other.address] = other.spec }
+        for route in routes { domains[route.address.domain, default: [:]][route.address] = route.spec }
+        var warnings: [String] = []
+        for route in routes {
+            let found: [String] = about(route.address, route.spec, specs: domains[route.address.domain] ?? [:])
+            for warning in found where !warnings.contains(warning) { warnings.append(warning) }
+        }
+        return warnings
+    }
+
     /// - Parameter others: the routes that there are.
     static func all(_ address: WebAddress, _ spec: WebRouteSpec, among others: [WebRouteView]) -> [String] {
-        var specs: [WebAddress: WebRouteSpec] = [:]
-        for other in others where other.domain == address.domain { specs[other.address] = other.spec }
-        specs[address] = spec
+        all(of: [ProjectRoute(address: address, spec: spec)], among: others)
+    }
+
+    /// - Parameter specs: of all routes of its domain, itself too.
+    private static func about(_ address: WebAddress, _ spec: WebRouteSpec, specs: [WebAddress: WebRouteSpec])
+        -> [String]
+    {
+        let addresses: [WebAddress] = specs.keys.sorted()
         var warnings: [String] = []
-        for route in specs.keys.sorted() {
+        // One that redirects lets nobody come to an app.
+        for route in addresses where specs[route]?.redirect == nil {
             // The one that would take its requests without it.
-            let above: [WebAddress] = specs.keys.filter { (other: WebAddress) -> Bool in
-                other != route && other.match == nil
-                    && (other.path == "/" || "\(route.path)/".hasPrefix("\(other.path)/"))
-            }
-            guard let plain = above.max(), route == address || plain == address else { continue }
+            let above: WebAddress? = taker(of: route.path, among: addresses.filter { $0 != route })
+            guard let plain = above, route == address || plain == address else { continue }
             var missing: [String] = []
             if specs[plain]?.allow != nil, specs[route]?.allow == nil { missing.append("--allow") }
             if specs[plain]?.users != nil, specs[route]?.users == nil { missing.append("--users") }
@@ -24,15 +41,29 @@ enum RouteWarnings {
             let who: String = route.match == nil ? "everybody" : "whoever sends the header"
             warnings.append("`\(route)` lacks the \(flags) of `\(plain)`: \(who) comes in")
         }
-        if let redirect = spec.redirect, leadsBack(redirect, to: address, spec) {
+        if let redirect = spec.redirect, leadsBack(redirect, to: address, spec, among: addresses) {
             warnings.append("`\(address)` redirects to itself: browsers may go round in circles")
         }
         return warnings
     }
 
-    private static func leadsBack(_ redirect: String, to address: WebAddress, _ spec: WebRouteSpec) -> Bool {
+    /// The route that takes requests for a path, whatever their headers.
+    private static func taker(of path: String, among routes: [WebAddress]) -> WebAddress? {
+        let fitting: [WebAddress] = routes.filter { (route: WebAddress) -> Bool in
+            route.match == nil && (route.path == "/" || "\(path)/".hasPrefix("\(route.path)/"))
+        }
+        return fitting.max()
+    }
+
+    private static func leadsBack(
+        _ redirect: String, to address: WebAddress, _ spec: WebRouteSpec, among routes: [WebAddress]
+    ) -> Bool {
         guard let goal = try? WebAddress(redirect), goal.domain == address.domain else { return false }
         if goal.path == "/" { return address.path == "/" || spec.stripPath != true }
+        // A route with a longer path takes them there.
+        if let next = taker(of: goal.path, among: routes), next.path.utf8.count > address.path.utf8.count {
+            return false
+        }
         return address.path == "/" || "\(goal.path)/".hasPrefix("\(address.path)/")
     }
 }
