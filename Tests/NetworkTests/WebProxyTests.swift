@@ -189,7 +189,8 @@ extension RealNetwork {
                     ("shop.example.com", "/%61pi/x", "b /x "), ("shop.example.com", "/api%2fx", "400 Bad"),
                     ("shop.example.com", "/my%20caf%c3%a9/x%20y", "b /x%20y "),
                     ("shop.example.com", "/api;v=1/x", "b /x "), ("shop.example.com", "/x/..;/api", "400 Bad"),
-                    ("shop.example.com", "/api/%zz", "b /%zz "),
+                    ("shop.example.com", "/api/%zz", "b /%zz "), ("shop.example.com", "/api/..%2fx", "400 Bad"),
+                    ("shop.example.com", "/x/..%2fy", "a /x/..%2fy"),
                     ("shop.example.com", "/x//y?a=%2f", "a /x//y?a=%2f"),
                     ("example.com", "/", "404 Not Found"), ("a.b.example.com", "/", "404 Not Found"),
                 ] {

@@ -214,6 +214,9 @@ struct ProxyConfiguration: Hashable, Sendable {
                 + "if !{ var(txn.backend) -m found }",
             "    http-request set-var(txn.backend) var(txn.key),map_beg(\(directory)/wildcard.map) "
                 + "if !{ var(txn.backend) -m found }",
+        ]
+        lines += ProxyPath.refusingDetours(directory: directory)
+        lines += [
             // What a client says of itself is not believed.
             "    http-request set-header X-Forwarded-For %[src]",
             "    http-request set-header X-Real-IP %[src]",

@@ -33,11 +33,25 @@ enum ProxyPath {
             #"    http-request set-path '%[path,regsub(%20,%FF,g),regsub(%3f,%FE,gi),regsub("%([01].|7f)",%FD,gi),url_dec]' if has_escapes"#,
             "    http-request normalize-uri path-merge-slashes",
             "    http-request normalize-uri path-strip-dot",
+            "    http-request set-var(txn.detour) path if { path -m sub /.. }",
             "    http-request normalize-uri path-strip-dotdot full",
             "    http-request set-var(txn.path) path",
             "    http-request set-pathq %[var(txn.uri)]",
         ]
         return lines + rest
+    }
+
+    /// Refuse a path that `..` leads from one route to another: an app that takes `/admin/..%2Fx` as it is written would answer
+    /// for `/admin`, past the guards of that route. To stand behind the lines that find `txn.backend`.
+    /// - Parameter directory: of the maps.
+    static func refusingDetours(directory: String) -> [String] {
+        let isOpen: String = "if is_detour !{ var(txn.left) -m found }"
+        return [
+            "    acl is_detour var(txn.detour) -m found",
+            "    http-request set-var(txn.left) var(txn.host),concat(,txn.detour,/),map_beg(\(directory)/exact.map) if is_detour",
+            "    http-request set-var(txn.left) var(txn.host),regsub(^[^.]+,*),concat(,txn.detour,/),map_beg(\(directory)/wildcard.map) \(isOpen)",
+            "    http-request deny deny_status 400 if is_detour { var(txn.left) -m found } !{ var(txn.left),strcmp(txn.backend) eq 0 }",
+        ]
     }
 
     /// Domain and path of a route, the same for all spellings of the path.
