@@ -67,6 +67,7 @@ struct PsCommand: AsyncParsableCommand {
             let outcome = RolloutOutcome(client: client, output: output, app: name, verb: "release")
             if outcome.tellRest(app.value) { return }
         }
+        if name == nil { await tellStandings(of: tasks.value.items, client, output) }
         if let missing = unplaced.first { return output.next("why app \(missing.app)", afterReading: true) }
         guard let first = tasks.value.items.first else {
             return output.next(all ? "app ls" : "ps --all", afterReading: true)
@@ -94,6 +95,25 @@ struct PsCommand: AsyncParsableCommand {
         if services { return showServices(of: shown, output) }
         try output.show(json: Array(try JSON.encode(chosen)), names: shown.map(\.id.raw)) {
             AppText.tasks(shown, unplaced: [], now: output.terminal.now()).rendered($0)
+        }
+        await tellStandings(of: shown, client, output)
+    }
+
+    /// Of apps that are listed with two releases at once.
+    private func tellStandings(of tasks: [TaskView], _ client: Client, _ output: Output) async {
+        guard !output.format.isForPrograms else { return }
+        var releases: [String: Set<Int>] = [:]
+        for task in tasks { releases["\(task.namespace)/\(task.app)", default: []].insert(task.release) }
+        let mixed: Set<String> = Set(releases.filter { $0.value.count > 1 }.keys)
+        guard !mixed.isEmpty else { return }
+        do {
+            let apps: Answer<ItemList<AppView>> = try await client.get("/v1/apps", read.query)
+            let meant: [AppView] = apps.value.items.filter { mixed.contains("\($0.namespace)/\($0.name)") }
+            for line in AppText.standings(meant) { output.note(line) }
+        } catch {
+            // The list itself is shown: this is only a note.
+            let text: String = (error as? CLIError)?.message ?? "\(error)"
+            output.note("whether a release waits cannot be told: \(text)")
         }
     }
 

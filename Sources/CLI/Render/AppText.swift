@@ -73,6 +73,20 @@ enum AppText {
         return table
     }
 
+    /// For below a list: releases that wait for somebody, or can still go back at once, and the commands for that.
+    static func standings(_ apps: [AppView]) -> [String] {
+        let shownMax: Int = 10
+        var lines: [String] = []
+        for app in apps {
+            guard let standing = app.rollout?.standing(of: app.name) else { continue }
+            let place: String = app.namespace == ObjectKey.defaultNamespace ? "" : " of namespace `\(app.namespace)`"
+            let hint: String = standing.hint.map { "; \($0)" } ?? ""
+            lines.append("note: `\(app.name)`\(place): \(standing.message)\(hint)".printable)
+        }
+        guard lines.count > shownMax else { return lines }
+        return Array(lines.prefix(shownMax)) + ["note: and \(lines.count - shownMax) more such releases"]
+    }
+
     static func tasks(_ tasks: [TaskView], unplaced: [TaskListView.Unplaced] = [], now: Timestamp) -> Table {
         var table = Table([
             "ID", .wide("NAMESPACE"), "APP", "SERVICE", .wide("REPLICA"), "NODE", "STATE", "ADDRESS", "RESTARTS",

@@ -22,6 +22,7 @@ struct AppList: AsyncParsableCommand {
         try output.show(json: apps.body, names: apps.value.items.map(\.name)) {
             AppText.apps(apps.value.items, now: now).rendered($0)
         }
+        for line in AppText.standings(apps.value.items) { output.note(line) }
         guard let first = apps.value.items.first else {
             return output.next("app deploy NAME --image IMAGE")
         }
