@@ -196,4 +196,23 @@ import Testing
         let matrix = await hivemind("security", "network-policy", "matrix", daemon: daemon)
         #expect(matrix.out.contains("nobody else") && matrix.out.contains("192.0.2.0/24"), "\(matrix)")
     }
+
+    @Test func `a check that the node makes is the same when its export is read again`() throws {
+        let directory = try TemporaryDirectory("export-health")
+        defer { directory.remove() }
+        let probes: [HealthCheck.Probe] = [
+            .http(path: "/up?a=$b&c", port: 8080), .http(path: "/", port: nil), .tcp(port: 5432), .tcp(port: nil),
+        ]
+        for probe in probes {
+            var web = ServiceSpec(name: "web", image: "web")
+            web.health = HealthCheck(probe, intervalMilliseconds: 2_000)
+            let text = try JSONText.yaml(ComposeExport(app: "shop", [web]).file)
+            try directory.write(text, to: "compose.yaml")
+            let project = try ComposeRequest(environment: [:], currentDirectory: directory.path)
+                .load(LocalFiles.real.access)
+            let plan = ProjectPlan(project, on: ProjectPlan.Ground(isThisMachine: true, files: .real))
+            #expect(plan.refused.isEmpty, "\(plan.refused)\n\(text)")
+            #expect(plan.services.first?.health == web.health, "\(text)")
+        }
+    }
 }

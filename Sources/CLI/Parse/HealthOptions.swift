@@ -85,7 +85,7 @@ struct HealthOptions: ParsableArguments {
                 "--health-interval and its like need a check",
                 hint: "add --health-cmd, --health-http or --health-tcp; those of an image have times of their own")
         case (let line?, nil, nil, false): probe = .command(["/bin/sh", "-c", line])
-        case (nil, let text?, nil, false): probe = try http(text)
+        case (nil, let text?, nil, false): probe = try Self.http(text, flag: "--health-http")
         case (nil, nil, let port?, false): probe = .tcp(port: port)
         case (nil, nil, nil, true): return HealthCheck(.disabled)
         default:
@@ -97,13 +97,13 @@ struct HealthOptions: ParsableArguments {
     }
 
     /// `/healthz`, `:8080/healthz`, `8080/healthz`, `:8080`
-    private func http(_ text: String) throws(CLIError) -> HealthCheck.Probe {
+    static func http(_ text: String, flag: String) throws(CLIError) -> HealthCheck.Probe {
         let port = text.prefix { $0 != "/" }
         let path = String(text[port.endIndex...])
         if port.isEmpty { return .http(path: path, port: nil) }
         guard let number = UInt16(port.hasPrefix(":") ? port.dropFirst() : port), number > 0 else {
             throw .usage(
-                "--health-http `\(text)`: `\(port)` is not a port", hint: "write it as /healthz or :8080/healthz")
+                "\(flag) `\(text)`: `\(port)` is not a port", hint: "write it as /healthz or :8080/healthz")
         }
         return .http(path: path.isEmpty ? "/" : path, port: number)
     }

@@ -265,14 +265,15 @@ struct ComposeExport: Sendable {
 
     private static func health(_ spec: ServiceSpec) -> JSONValue? {
         guard let check = spec.health else { return nil }
+        let first: UInt16 = spec.ports.first(where: { $0.protocol == .tcp })?.containerPort ?? 80
         let words: [String]
         switch check.probe {
         case .disabled: return .object(["disable": .bool(true)])
         case .command(let command): words = ["CMD"] + command
-        // Docker asks inside of the container alone.
+        // Docker asks inside of the container alone. Here the key of `ReleaseMapping` counts, which needs no program there.
         case .http(let path, let port):
-            words = ["CMD-SHELL", "wget -qO- http://127.0.0.1:\(port ?? 80)\(path) >/dev/null"]
-        case .tcp(let port): words = ["CMD-SHELL", "nc -z 127.0.0.1 \(port ?? 80)"]
+            words = ["CMD", "wget", "-qO", "/dev/null", "http://127.0.0.1:\(port ?? first)\(path)"]
+        case .tcp(let port): words = ["CMD-SHELL", "nc -z 127.0.0.1 \(port ?? first)"]
         }
         return .object([
             "test": .array(words.map { .text(literal($0)) }), "interval": duration(check.intervalMilliseconds),

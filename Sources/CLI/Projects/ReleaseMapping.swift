@@ -2,11 +2,12 @@
 internal import Compose
 internal import Model
 
-/// How releases of one service come in, and connections to it, as far as Compose has no word for it:
+/// How releases of one service come in, connections to it, and its checks, as far as Compose has no word for it:
 /// `x-hivemind: {before_release: …}` and its like.
 struct ReleaseMapping: Sendable {
     static let keys = [
         "before_release", "before_release_timeout", "update_mode", "keep_old", "balance", "reload_signal",
+        "health_http", "health_tcp",
     ]
 
     private(set) var findings: [KeyFinding] = []
@@ -14,6 +15,7 @@ struct ReleaseMapping: Sendable {
     private var rules = UpdateRules()
     private var balance: BalanceMode?
     private var reloadSignal: String?
+    private var probe: HealthCheck.Probe?
 
     init(_ service: Project.Service) {
         guard let map = service.extensions[RouteMapping.key]?.map else { return }
@@ -30,6 +32,12 @@ struct ReleaseMapping: Sendable {
                         throw CLIError.usage("there is no such signal", hint: "write a name like SIGHUP, or a number")
                     }
                     reloadSignal = signal
+                case "health_http", "health_tcp":
+                    guard probe == nil else {
+                        throw CLIError.usage(
+                            "there is one check for a service", hint: "write health_http or health_tcp")
+                    }
+                    probe = try Self.question(value, key)
                 case "balance":
                     guard let mode = BalanceMode(rawValue: value.text ?? "") else {
                         throw CLIError.usage(
@@ -63,7 +71,23 @@ struct ReleaseMapping: Sendable {
         "before_release_timeout": "then the command has failed", "update_mode": "is how a release comes in",
         "keep_old": "so long the old tasks run on", "balance": "is how a connection comes to a replica",
         "reload_signal": "is sent when its files have new versions",
+        "health_http": "is asked by the node, in place of healthcheck.test",
+        "health_tcp": "is tried by the node, in place of healthcheck.test",
     ]
+
+    /// As `--health-http` and `--health-tcp` have it; `true` is the port that a check without one takes.
+    private static func question(_ value: Value, _ key: String) throws(CLIError) -> HealthCheck.Probe {
+        let text: String = word(value) ?? ""
+        if key == "health_http" {
+            guard !text.isEmpty else {
+                throw CLIError.usage("it is no path", hint: "write it as /healthz or 8080/healthz")
+            }
+            return try HealthOptions.http(text, flag: key)
+        }
+        if case .bool(true) = value.content { return HealthCheck.Probe.tcp(port: nil) }
+        guard let port = UInt16(text), port > 0 else { throw CLIError.usage("it is no port", hint: "write it as 5432") }
+        return HealthCheck.Probe.tcp(port: port)
+    }
 
     /// A list is taken as it is, a text split as `command` is.
     private static func words(_ value: Value, _ name: String) throws(CLIError) -> [String] {
@@ -88,6 +112,12 @@ struct ReleaseMapping: Sendable {
         spec.beforeRelease = command
         spec.balance = balance
         spec.reloadSignal = reloadSignal
+        if let probe, spec.health?.probe != HealthCheck.Probe.disabled {
+            // The times are those of `healthcheck`.
+            var check: HealthCheck = spec.health ?? HealthCheck(probe)
+            check.probe = probe
+            spec.health = check
+        }
         guard !rules.isEmpty else { return }
         spec.update = (spec.update ?? UpdateRules()).merged(with: rules)
     }
@@ -105,6 +135,16 @@ struct ReleaseMapping: Sendable {
         entries["keep_old"] = spec.update?.keepOldMilliseconds.map(time)
         entries["balance"] = spec.balance.map { .text($0.rawValue) }
         entries["reload_signal"] = spec.reloadSignal.map { .text($0) }
+        if let check = spec.health {
+            switch check.probe {
+            case .http(let path, let port):
+                let start: String = port.map { "\($0)" } ?? ""
+                entries["health_http"] = JSONValue.text(start + path.replacing("$", with: "$$"))
+            case .tcp(let port):
+                entries["health_tcp"] = port.map { JSONValue.integer(Int64($0)) } ?? JSONValue.bool(true)
+            case .command, .disabled: break
+            }
+        }
         return entries
     }
 }
