@@ -82,6 +82,9 @@ public final class ContainerdRuntime: Runtime {
     /// For health checks: no proxy stands between a node and its own containers.
     let checkClient = HTTPClient(userAgent: "hivemind-health", transfersMax: 8)
 
+    /// That the kernel gives no socket for packets is said once.
+    let hasWarnedOfWebSockets = Mutex<Bool>(false)
+
     let consoles = Consoles()
     let copies = TreeCopies()
     private let process: ContainerdProcess?

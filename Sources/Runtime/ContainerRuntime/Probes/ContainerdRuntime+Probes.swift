@@ -5,7 +5,9 @@ internal import FoundationEssentials
 internal import GRPCCore
 internal import Glibc
 internal import HTTPClient
+internal import Logging
 public import Model
+internal import Synchronization
 
 extension ContainerdRuntime {
     public func probe(_ request: ProbeRequest) async throws -> ProbeResult {
@@ -18,8 +20,7 @@ extension ContainerdRuntime {
             let ports = Set(ListeningPorts(sockets, [.tcp], pid: request.pid).all.map(\.number))
             guard !ports.isEmpty else { return ProbeResult(.passed) }
             return await OpenRequests(sockets, ports: ports).end(withinMilliseconds: request.timeoutMilliseconds) {
-                // Without it requests are still waited for.
-                try? await WebSocketFrames(pid: request.pid)
+                await self.webSocketFrames(of: request.pid)
             }
         case .check(.disabled): return ProbeResult(.passed)
         case .check(.command(let words)): return try await run(words, request)
@@ -30,6 +31,26 @@ extension ContainerdRuntime {
         case .check(.http(let path, let port)):
             guard let port = await portToAsk(port, of: request) else { return Self.noPort }
             return await get(path, port, request)
+        }
+    }
+
+    /// Nil where they cannot be heard: requests are still waited for.
+    private func webSocketFrames(of pid: Int32) async -> WebSocketFrames? {
+        do throws(RuntimeError) {
+            return try await WebSocketFrames(pid: pid)
+        } catch {
+            // Otherwise the process has ended, and nothing is left to wait for.
+            guard error.reason.code == .networkFailed else { return nil }
+            let isFirst: Bool = hasWarnedOfWebSockets.withLock { (hasWarned: inout Bool) -> Bool in
+                let before: Bool = hasWarned
+                hasWarned = true
+                return !before
+            }
+            if isFirst {
+                log.warning(
+                    "websockets are not waited for when a task stops", metadata: ["error": "\(error.reason.message)"])
+            }
+            return nil
         }
     }
 

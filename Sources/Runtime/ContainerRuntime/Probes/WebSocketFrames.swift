@@ -22,12 +22,15 @@ final class WebSocketFrames: Sendable {
     private let file: Int32
 
     /// - Parameter pid: of a process in the network namespace.
-    /// - Throws: where there is no such process, or the kernel has no sockets for packets.
+    /// - Throws: `networkFailed` where the kernel gives no socket for packets; another where there is no such process.
     init(pid: Int32) async throws(RuntimeError) {
         file = try await NetworkThread.run(inNetworkOf: pid) { () throws(RuntimeError) in
             let everyProtocol = Int32(UInt16(3).bigEndian)  // ETH_P_ALL
             let file = socket(AF_PACKET, Int32(SOCK_DGRAM.rawValue) | O_CLOEXEC | O_NONBLOCK, everyProtocol)
-            guard file >= 0 else { throw TaskFiles.failure("listen for", "WebSockets") }
+            guard file >= 0 else {
+                let text: String = String(cString: strerror(errno))
+                throw RuntimeError(.networkFailed, "the kernel gives no socket for packets: \(text)")
+            }
             Self.filter.withUnsafeBytes { (steps: UnsafeRawBufferPointer) in
                 // A sock_fprog, for SO_ATTACH_FILTER.
                 let program: [UInt] = [UInt(Self.filter.count), UInt(bitPattern: steps.baseAddress)]
