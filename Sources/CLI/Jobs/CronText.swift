@@ -55,8 +55,8 @@ enum CronText {
         let parsed: Schedule? = try? Schedule(schedule)
         var times: [String] = []
         var next: Timestamp? = first
-        while times.count < timesShown, let time = next, let text = clock.text(of: time) {
-            times.append(text)
+        while times.count < timesShown, let time = next {
+            times.append(clock.text(of: time))
             next = parsed?.next(after: time, in: clock.rule)
         }
         return times.joined(separator: ", ")

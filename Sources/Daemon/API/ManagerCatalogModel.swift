@@ -109,11 +109,11 @@ struct ManagerCatalogModel: Decodable, Sendable {
     private static func remark(on weights: WeightsView) -> ServedModelReport.Item {
         guard weights.isReady else { return .init("weights", .warn, "model `\(weights.name)` is not all there yet") }
         let paths: [String] = (weights.files ?? []).map(\.path)
-        let hasWeights: Bool = WeightsMemory.formats.contains { (ending: String) -> Bool in
+        let hasWeights: Bool = WeightsFile.endings.contains { (ending: String) -> Bool in
             paths.contains { (path: String) -> Bool in path.hasSuffix(ending) }
         }
         guard hasWeights || paths.isEmpty else {
-            let endings: String = WeightsMemory.formats.joined(separator: ", ")
+            let endings: String = WeightsFile.endings.joined(separator: ", ")
             return .init(
                 "weights", .fail, "model `\(weights.name)` has no weights that its runtime reads",
                 hint: "install files that end in one of \(endings)")

@@ -3,16 +3,13 @@ public import Model
 
 /// What a model takes of the memory of GPUs, judged by the sizes of its files. Pure.
 public enum WeightsMemory {
-    /// Endings of the files that the runtimes we know take weights from. Owners add the same weights in several formats: runtimes
-    /// take the first of these.
-    public static let formats: [String] = [".safetensors", ".gguf", ".bin", ".pth", ".pt"]
     /// Weights are loaded as they are in the files. What comes on top grows with the context and with requests at a time: this is for
     /// little of both.
     private static let extraPercent: Int64 = 20
 
     /// - Returns: nil when none of the files has weights, as far as their names say.
     public static func estimate(_ files: [WeightsFile]) -> Int64? {
-        for format in formats {
+        for format in WeightsFile.endings {
             // Trainers leave other things in such files, too: `training_args.bin`.
             let found = files.filter { file in
                 file.path.hasSuffix(format) && (format != ".bin" || file.path.contains("model"))

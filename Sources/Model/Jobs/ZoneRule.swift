@@ -100,7 +100,7 @@ public struct ZoneRule: Hashable, Sendable, CustomStringConvertible {
 
     /// Seconds east of UTC.
     /// - Parameter time: seconds since 1970.
-    func offset(at time: Int) -> Int {
+    public func offset(at time: Int) -> Int {
         if let period = periods.first(where: { time < $0.end }) { return period.offset }
         guard let other else { return standard }
         let (begin, end) = changes(in: Self.year(of: time + standard), other)

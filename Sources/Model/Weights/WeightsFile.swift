@@ -5,6 +5,9 @@ public struct WeightsFile: Hashable, Codable, Sendable {
     public static let pathBytesMax = 512
     /// Below it lies what is not whole yet.
     public static let partsDirectory = ".hivemind"
+    /// Of the files that the runtimes we know take weights from. Owners add the same weights in several formats: runtimes take the
+    /// first of these.
+    public static let endings = [".safetensors", ".gguf", ".bin", ".pth", ".pt"]
 
     /// From the top of the volume.
     public var path: String

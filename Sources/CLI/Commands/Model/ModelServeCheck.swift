@@ -12,8 +12,6 @@ struct ModelServeCheck: Sendable {
     let isSocket: Bool
     var files = LocalFiles.real
     private static let volumesMax = 32
-    /// Of the files that the runtimes we know take weights from.
-    private static let weightsEndings: [String] = [".safetensors", ".gguf", ".bin", ".pth", ".pt"]
 
     func report(of file: ModelServeFile) async throws -> Report {
         let model = file.definition
@@ -132,11 +130,11 @@ struct ModelServeCheck: Sendable {
     /// Names tell it. Whoever chose the image or the file may know better, and is only warned.
     private static func noWeights(among paths: [String], of name: String, for served: ServedModelDefinition) -> Item? {
         guard served.runtime != ServedModelRuntime.custom, let profile = served.profile else { return nil }
-        for ending in weightsEndings where paths.contains(where: { $0.hasSuffix(ending) }) { return nil }
+        for ending in WeightsFile.endings where paths.contains(where: { $0.hasSuffix(ending) }) { return nil }
         let verdict: Verdict = served.image == nil && served.file == nil ? .fail : .warn
         let some: String = paths.prefix(5).joined(separator: ", ")
         let more: String = paths.count > 5 ? " and others" : ""
-        let endings: String = weightsEndings.joined(separator: ", ")
+        let endings: String = WeightsFile.endings.joined(separator: ", ")
         return Item(
             "weights", verdict, "model `\(name)` has no weights that \(profile.title) reads in \(some)\(more)",
             hint: "install files that end in one of \(endings); other formats want runtime: custom")
