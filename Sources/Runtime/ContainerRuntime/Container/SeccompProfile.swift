@@ -16,7 +16,9 @@ enum SeccompProfile {
         typealias Rule = OCIDocument.Seccomp.Rule
         var names = Set(always)
         for (capability, extra) in byCapability where capabilities.contains(capability) { names.formUnion(extra) }
-        var rules = [Rule(names: names.filter(isKnown).sorted(), action: "SCMP_ACT_ALLOW")]
+        // libseccomp keeps them in a list by number, which it searches from the lowest for the place of each.
+        let numbered = names.filter(isKnown).map { (seccomp_syscall_resolve_name($0), $0) }
+        var rules = [Rule(names: numbered.sorted(by: >).map(\.1), action: "SCMP_ACT_ALLOW")]
         for value in personalities {
             rules.append(
                 Rule(
@@ -49,7 +51,8 @@ enum SeccompProfile {
             "arm_fadvise64_64", "arm_sync_file_range", "sync_file_range2", "breakpoint", "cacheflush", "set_tls",
         ]
     #else
-        static let architectures = ["SCMP_ARCH_X86_64", "SCMP_ARCH_X86", "SCMP_ARCH_X32"]
+        /// runc compiles the filter for each start and each `exec`, and for x32 as long as for the two others. Most kernels have none.
+        static let architectures = ["SCMP_ARCH_X86_64", "SCMP_ARCH_X86"] + (hm_lacks_x32() ? [] : ["SCMP_ARCH_X32"])
         private static let native = ["arch_prctl", "modify_ldt"]
     #endif
 
