@@ -134,8 +134,8 @@ public final class KernelNetworking: Networking {
     public func addresses() async throws -> [TaskID: IPv4Address] { try await engine.addresses() }
 
     /// Writes what differs from the last table; everything, still in one transaction, the first time and when the
-    /// differences are refused. UDP flows to endpoints that left are cut, TCP connections are not, unless the endpoint
-    /// never answered: then the client's next try comes to another.
+    /// differences are refused. Right after it, before any later call is served, UDP flows to endpoints that left are cut.
+    /// TCP connections are not, unless the endpoint never answered: then the client's next try comes to another.
     ///
     /// Without an endpoint TCP is reset and UDP answered with an ICMP error at once; a program of the node itself that
     /// sends a datagram to such a VIP gets EPERM.

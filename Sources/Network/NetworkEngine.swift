@@ -4,6 +4,15 @@ internal import Model
 
 /// All work on the kernel, one operation after the other on one thread of its own.
 actor NetworkEngine {
+    /// Tracked connections that the rules would no longer make.
+    enum StaleFlows {
+        case none
+        /// Forgetting them waits for its turn on this thread.
+        case due
+        /// It has failed.
+        case left
+    }
+
     private let worker: WorkerThread
     let folder: NamespaceFolder
     private let ports = PortReservations()
@@ -26,6 +35,7 @@ actor NetworkEngine {
     var attachments: [LinkName: IPv4Address] = [:]
     /// Containers that ended and were not removed yet, and whether the rules have left each out since.
     private var silent: [IPv4Address: Bool] = [:]
+    private(set) var staleFlows = StaleFlows.none
     /// As given to `connect` last.
     var remotes: [RemoteNode] = []
     var isClosed = false
@@ -358,21 +368,33 @@ actor NetworkEngine {
         // Those that cannot be had are tried again, and said, by whoever looks after the network.
         unrelayed = relay.serve(state.relayed, home(node))
 
-        if before.map({ $0.leavesFlows(state) }) ?? true {
-            // A busy UDP flow never expires. TCP ends by itself, or with `detach`, once it is answered. Costs two walks
-            // of the kernel's table, TCP last: an answer that is under way has the time of the first one to come.
-            let own = Set(try handles.socket.addresses().map(\.address))
-            for filter in [FlowFilter.ofProtocol(HostPort.udpNumber), .unanswered(HostPort.tcpNumber)] {
-                try handles.flows.delete(filter) { flow in
-                    state.isStale(flow, published: published, ranges: node.ranges, own: own)
-                }
-                // Nothing is published there.
-                try handles.twins?.flows.delete(filter) { flow in
-                    state.isStale(flow, published: [:], ranges: node.ranges, own: [])
-                }
-            }
+        if staleFlows != .due, before.map({ $0.leavesFlows(state) }) ?? true {
+            staleFlows = .due
+            // The rules are in force, and whoever waits for that need not wait for this. What fails is done, or told, by `look`.
+            Task { try? forgetStaleFlows() }
         }
         return (Array(refused) + doubled).sorted()
+    }
+
+    /// A busy UDP flow never expires. TCP ends by itself, or with `detach`, once it is answered. Costs two walks of the kernel's table,
+    /// TCP last: an answer that is under way has the time of the first one to come.
+    func forgetStaleFlows() throws(NetworkError) {
+        guard let node, let handles = opened, let state = handles.firewall.state else {
+            staleFlows = .none
+            return
+        }
+        staleFlows = .left
+        let (published, own) = (state.published, Set(try handles.socket.addresses().map(\.address)))
+        for filter in [FlowFilter.ofProtocol(HostPort.udpNumber), .unanswered(HostPort.tcpNumber)] {
+            try handles.flows.delete(filter) { flow in
+                state.isStale(flow, published: published, ranges: node.ranges, own: own)
+            }
+            // Nothing is published there.
+            try handles.twins?.flows.delete(filter) { flow in
+                state.isStale(flow, published: [:], ranges: node.ranges, own: [])
+            }
+        }
+        staleFlows = .none
     }
 
     /// Nil while containers have IPv4 alone.

@@ -192,6 +192,8 @@ extension RealNetwork {
                     let pin = PinnedPort(port: published(8080, 80, transport), endpoint: endpoint)
                     let wanted = BalancingTable(index: 1, services: [], pinned: [pin])
                     #expect(try await networking.program(wanted) == [])
+                    // Flows are cut before the next call is served, and a client may take a port again.
+                    _ = try await networking.addresses()
                     for (namespace, address) in [(node.outside, TestNode.nodeAddress), (node.inside, loopback)] {
                         #expect(try answers(4, kind, from: namespace, address, 8080) == [name: 4], "from \(namespace)")
                     }

@@ -24,6 +24,8 @@ extension RealNetwork {
                 func program(_ endpoints: [IPv4Address], _ index: UInt64) async throws {
                     let service = BalancedService(vip: node.vip(2), endpoints: endpoints, ports: ports)
                     #expect(try await networking.program(table(service, index: index)) == [])
+                    // Flows are cut before the next call is served.
+                    _ = try await networking.addresses()
                 }
                 try await program([a.address], 1)
                 let goals: [(String, IPv4Address, UInt16)] = [

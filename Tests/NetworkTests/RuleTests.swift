@@ -90,6 +90,19 @@ private let dns = PublishedPort(hostPort: 5300, containerPort: 53, protocol: .ud
         )
     }
 
+    @Test(arguments: [3, 4, 9]) func `an endpoint that leaves waits for no new chain`(count: Int) throws {
+        let before = state([service(2, Array(0..<count), [web])])
+        let after = state([service(2, Array(1..<count), [web])])
+        let (gone, come) = before.difference(to: after)
+        let (transactions, chains) = gone.changes(to: come, chains: before.chains)
+        let first = try #require(transactions.first)
+        #expect(first.contains("add element inet hivemind svc") && !first.contains("add chain"), "\(first)")
+        #expect(chains.isSuperset(of: after.chains))
+        for chain in chains.subtracting(before.chains) {
+            #expect(transactions.last?.contains("add chain inet hivemind \(chain)\n") == true)
+        }
+    }
+
     @Test func `a table of an earlier run is filled anew, its chains stay`() {
         let elements = state([service(2, [5], [web]), service(3, [6, 7])]).elements
         let there = Set(elements.chains.filter { $0.kind == .virtual })

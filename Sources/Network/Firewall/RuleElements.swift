@@ -71,7 +71,12 @@ struct RuleElements: Equatable, Sendable {
 
     /// Key : value; the value is empty in a set.
     private(set) var elements: [Collection: [String: String]] = [:]
-    private(set) var chains: Set<BalanceChain> = []
+    /// Some element leads to each.
+    private var used: Set<BalanceChain> = []
+    /// For one endpoint less. The kernel goes through all services and endpoints for a new chain, and one that has died is not to
+    /// wait for that.
+    private var ahead: Set<BalanceChain> = []
+    var chains: Set<BalanceChain> { used.union(ahead) }
     private let family: RuleFamily
 
     init(_ family: RuleFamily = .v4) { self.family = family }
@@ -81,13 +86,21 @@ struct RuleElements: Equatable, Sendable {
         elements[collection, default: [:]][key] = value
     }
 
+    private mutating func use(
+        _ kind: BalanceChain.Kind, _ endpoints: Int, spreadBy key: UInt32, _ balance: BalanceMode?
+    ) -> BalanceChain {
+        let chain = BalanceChain(kind, endpoints: endpoints, spreadBy: key, balance: balance)
+        used.insert(chain)
+        // The chain for a single one is shared by all.
+        if endpoints > 2 { ahead.insert(BalanceChain(kind, endpoints: endpoints - 1, spreadBy: key, balance: balance)) }
+        return chain
+    }
+
     /// A published port another service here already holds stays with the first.
     mutating func add(_ service: BalancedService) {
         let endpoints = service.endpoints.prefix(Self.endpointsMax)
         if !endpoints.isEmpty {
-            let chain = BalanceChain(
-                .virtual, endpoints: endpoints.count, spreadBy: service.vip.value, balance: service.balance)
-            chains.insert(chain)
+            let chain = use(.virtual, endpoints.count, spreadBy: service.vip.value, service.balance)
             let vip = family.text(service.vip)
             add(.svc, vip, "goto \(chain)")
             for (slot, endpoint) in endpoints.enumerated() { add(.ep, "\(vip) . \(slot)", family.text(endpoint)) }
@@ -107,9 +120,7 @@ struct RuleElements: Equatable, Sendable {
         let isBound = port.hostAddress != nil
         let key = (port.hostAddress.map { "\($0) . " } ?? "") + "\(port.protocol.rawValue) . \(port.hostPort)"
         guard !endpoints.isEmpty else { return add(isBound ? .bound_none : .hp_none, key) }
-        let chain = BalanceChain(
-            .published, endpoints: endpoints.count, spreadBy: UInt32(port.hostPort), balance: balance)
-        chains.insert(chain)
+        let chain = use(.published, endpoints.count, spreadBy: UInt32(port.hostPort), balance)
         add(isBound ? .bound : .hostport, key, "goto \(chain)")
         let map: Collection = port.protocol == .tcp ? .hp_tcp : .hp_udp
         for (slot, endpoint) in endpoints.enumerated() {
@@ -125,7 +136,7 @@ struct RuleElements: Equatable, Sendable {
 
     mutating func add(_ item: NetworkGuard) {
         let chain = BalanceChain(guarding: item.number)
-        chains.insert(chain)
+        used.insert(chain)
         for address in item.addresses { add(.guards, family.text(address), "goto \(chain)") }
         add(item.callers, item.portCallers, item.number, .callers, .port_callers)
         // The relay knows who comes by IPv6.
@@ -134,7 +145,7 @@ struct RuleElements: Equatable, Sendable {
 
     mutating func add(_ item: NetworkLimit) {
         let chain = BalanceChain(limiting: item.number)
-        chains.insert(chain)
+        used.insert(chain)
         // What it lets through is still to be let in.
         for address in item.addresses { add(.limits, family.text(address), "jump \(chain)") }
         add(item.goals, item.portGoals, item.number, .goals, .port_goals)
@@ -195,7 +206,10 @@ struct RuleElements: Equatable, Sendable {
                 after.filter { before[$0.key] != $0.value }.sorted { $0.key < $1.key }
                     .map { $0.value.isEmpty ? $0.key : "\($0.key) : \($0.value)" })
         }
-        let transactions = [new.additions(of: new.chains.subtracting(known)), deletions + additions, leftovers]
+        // In an empty table a chain costs nothing.
+        let first = (known.isEmpty ? new.chains : new.used).subtracting(known)
+        let last = new.ahead.subtracting(known).subtracting(first)
+        let transactions = [new.additions(of: first), deletions + additions, leftovers + new.additions(of: last)]
         return (transactions.filter { !$0.isEmpty }, known.union(new.chains))
     }
 

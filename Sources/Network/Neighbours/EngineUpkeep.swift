@@ -57,6 +57,12 @@ extension NetworkEngine {
                             + "the table `\(Ruleset.table)` alone; they are put back less and less often"))
             }
         }
+        do throws(NetworkError) {
+            if staleFlows == .left { try forgetStaleFlows() }
+        } catch {
+            look.reasons.append(
+                Reason(.networkFailed, "flows to endpoints that left go on: \(error.message)", hint: error.hint))
+        }
         if let twinless { look.reasons.append(twinless) }
         // Nothing is asked for before the services are known: what is published decides.
         if let state = handles.firewall.state {
