@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
 internal import Glibc
+internal import HTTPClient
 internal import Model
 
 @main
@@ -71,7 +72,13 @@ struct Hivemind: AsyncParsableCommand {
     static func main() async {
         let arguments = Array(CommandLine.arguments.dropFirst())
         let isManager = ManagerName.isMeant(by: CommandLine.arguments.first ?? "")
-        Glibc.exit(await (isManager ? executeAsManager(arguments) : execute(arguments)))
+        // Nearly every command asks a daemon. Those that stay for long may never make a request, and are not to carry its libraries.
+        if let first = arguments.first, !["daemon", "admin"].contains(first), !first.hasPrefix("-") {
+            HTTPClient.prepare()
+        }
+        let status = await (isManager ? executeAsManager(arguments) : execute(arguments))
+        fflush(nil)
+        _exit(status)
     }
 
     /// Runs a command line in the words of model managers.

@@ -22,6 +22,11 @@ public struct HTTPClient: Sendable {
         workers = TransferWorkers(settings: settings, workersMax: transfersMax)
     }
 
+    /// Opens libcurl beside whatever the caller does next, which saves a short process some 10 ms before its first request.
+    ///
+    /// The process has to end by `_exit` then: `exit` would take down libraries that may be half set up.
+    public static func prepare() { TransferWorkers.prepare() }
+
     /// Sends and returns the whole body, at most `limits.bodyBytesMax`.
     public func send(_ request: HTTPRequest) async throws(HTTPError) -> HTTPResponse {
         let stream = try await stream(request)

@@ -65,12 +65,24 @@ final class TransferWorkers: Sendable {
         failAll(HTTPError(code: .couldNotConnect, message: message, hint: "raise the limit of processes"))
     }
 
-    /// The whole life of one thread.
-    private func work() {
-        // Signals are for the main thread; a broken pipe shows as an error code.
+    /// What goes wrong here is found again, and told, by the first request.
+    static func prepare() {
+        _ = PlainThread.start {
+            blockSignals()
+            _ = hm_curl_load()
+        }
+    }
+
+    /// Signals are for the main thread; a broken pipe shows as an error code.
+    private static func blockSignals() {
         var all = sigset_t()
         sigfillset(&all)
         pthread_sigmask(SIG_BLOCK, &all, nil)
+    }
+
+    /// The whole life of one thread.
+    private func work() {
+        Self.blockSignals()
         if let reason = hm_curl_load() {
             failAll(CurlErrors.libraryMissing(String(cString: reason)))
             return
