@@ -163,7 +163,9 @@ let package = Package(
             swiftSettings: strict
         ),
         .target(name: "Volumes", dependencies: ["Model", "Threads", "CLinux"], swiftSettings: strict),
-        .target(name: "Discovery", dependencies: ["Model", nioCore, nioPosix], swiftSettings: strictButMembers),
+        .target(
+            name: "Discovery", dependencies: ["Model", "CLinux", "Threads", nioCore, nioPosix],
+            swiftSettings: strictButMembers),
 
         // Wiring and surfaces.
         .target(

@@ -51,13 +51,14 @@ struct DNSQuery: Sendable {
                 let length = Int(bytes[at])
                 if length == 0 { break }
                 // Nothing comes before the first name that a pointer could mean.
-                guard length < 64, bytes.count - at > length, name.count + 1 + length <= DNSName.bytesMax else {
+                guard length < 64, bytes.count - at > length, at - headerLength + 1 + length <= DNSName.bytesMax else {
                     return malformed
                 }
-                name.append(bytes[at])
-                for index in (at + 1)...(at + length) { name.append(lowercase(bytes[index])) }
                 at += 1 + length
             }
+            name.append(contentsOf: UnsafeRawBufferPointer(rebasing: bytes[headerLength..<at]))
+            // No length of a label is as high as a letter.
+            name.withUnsafeMutableBufferPointer { for index in $0.indices { $0[index] = lowercase($0[index]) } }
             at += 1
             guard bytes.count - at >= 4 else { return malformed }
             var query = DNSQuery(

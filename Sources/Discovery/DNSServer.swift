@@ -11,9 +11,8 @@ internal import Synchronization
 public final class DNSServer: NameService, Sendable {
     /// Clients beyond this many TCP connections are hung up on.
     static let connectionsMax = 256
-    private static let datagramBytesMax = 2048
-    private static let socketsMax = 64
-    private static let datagramsPerRead = 32
+    /// Of UDP. Each has a thread, and answers some 100,000 questions in a second.
+    private static let socketsMax = 4
 
     private let responder = Responder()
     private let upstream: Upstream
@@ -21,7 +20,8 @@ public final class DNSServer: NameService, Sendable {
     private let state = Mutex(State())
 
     private struct State {
-        var channels: [any Channel] = []
+        var listener: (any Channel)?
+        var datagrams: [DatagramServer] = []
         var connections: [ObjectIdentifier: any Channel] = [:]
         var isRunning = false
     }
@@ -53,7 +53,7 @@ public final class DNSServer: NameService, Sendable {
     }
 
     /// The port listened on, nil while stopped.
-    public var port: Int? { state.withLock { $0.channels.first?.localAddress?.port } }
+    public var port: Int? { state.withLock { $0.listener?.localAddress?.port } }
 
     /// - Parameters:
     ///   - address: one address, not a wildcard: a wildcard socket may answer from another address than it was asked. It
@@ -64,7 +64,7 @@ public final class DNSServer: NameService, Sendable {
         try await start(on: try open(address: address, port: port))
     }
 
-    /// Sockets for `start`, as many as it has threads.
+    /// Sockets for `start`.
     public func open(address: String, port: Int) throws(DNSServerError) -> NameSockets {
         try NameSockets(address: address, port: port, count: min(Array(group.makeIterator()).count, Self.socketsMax))
     }
@@ -92,8 +92,15 @@ public final class DNSServer: NameService, Sendable {
         do {
             try await upstream.open(own: sockets.address ?? AddressRanges.nameServer.description)
             let loops = Array(group.makeIterator())
-            if let stream = left.popFirst() { keep(try await listen(stream)) }
-            while let datagram = left.popFirst() { keep(try await serve(datagram, loops[left.count % loops.count])) }
+            if let stream = left.popFirst() {
+                let listener = try await listen(stream)
+                state.withLock { $0.listener = listener }
+            }
+            while let socket = left.popFirst() {
+                let server = try DatagramServer(
+                    socket: socket, responder: responder, upstream: upstream, loop: loops[left.count % loops.count])
+                state.withLock { $0.datagrams.append(server) }
+            }
         } catch {
             NameSockets(descriptors: Array(left)).close()
             await stop()
@@ -103,9 +110,13 @@ public final class DNSServer: NameService, Sendable {
 
     /// For sockets that another process goes on with: it takes nothing more, answers what it has passed on, and stops.
     public func finish() async {
-        for channel in state.withLock({ $0.channels }) { try? await channel.setOption(.autoRead, value: false).get() }
+        let open = state.withLock { $0 }
+        try? await open.listener?.setOption(.autoRead, value: false).get()
+        for server in open.datagrams { await server.stopReading() }
         let end = ContinuousClock.now + .seconds(4)
-        while upstream.outstanding > 0, ContinuousClock.now < end { try? await Task.sleep(for: .milliseconds(20)) }
+        while upstream.outstanding > 0 || open.datagrams.contains(where: \.isWaiting), ContinuousClock.now < end {
+            try? await Task.sleep(for: .milliseconds(20))
+        }
         await stop()
     }
 
@@ -113,14 +124,14 @@ public final class DNSServer: NameService, Sendable {
     public func stop() async {
         let open = state.withLock { state in
             defer { state = State() }
-            return state.channels + state.connections.values
+            return state
         }
-        // TCP's port last: it keeps another server from sharing UDP's, where questions would get lost between both.
+        for server in open.datagrams { await server.close() }
         // A channel the other side has closed already has nothing left to close.
-        for channel in open.reversed() { try? await channel.close() }
+        for channel in open.connections.values { try? await channel.close() }
+        // TCP's port last: it keeps another server from sharing UDP's, where questions would get lost between both.
+        try? await open.listener?.close()
     }
-
-    private func keep(_ channel: any Channel) { state.withLock { $0.channels.append(channel) } }
 
     private func listen(_ socket: Int32) async throws -> any Channel {
         try await ServerBootstrap(group: group)
@@ -146,20 +157,6 @@ public final class DNSServer: NameService, Sendable {
             channel.closeFuture.whenComplete { _ in self.state.withLock { $0.connections[id] = nil } }
         }
         return isAdmitted
-    }
-
-    private func serve(_ socket: Int32, _ loop: any EventLoop) async throws -> any Channel {
-        let capacity = Self.datagramBytesMax * Self.datagramsPerRead
-        return try await DatagramBootstrap(group: loop)
-            .channelOption(.datagramVectorReadMessageCount, value: Self.datagramsPerRead)
-            .channelOption(.recvAllocator, value: FixedSizeRecvByteBufferAllocator(capacity: capacity))
-            .channelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture {
-                    try channel.pipeline.syncOperations.addHandler(
-                        DatagramHandler(responder: self.responder, upstream: self.upstream))
-                }
-            }
-            .withBoundSocket(socket).get()
     }
 }
 

@@ -40,12 +40,12 @@ extension Responder {
     /// - Parameter found: the whole answer for the host; nil when there was none.
     static func followed(
         _ query: DNSQuery, _ packet: ByteBuffer, to host: DNSName, _ found: ByteBuffer?,
-        _ allocator: ByteBufferAllocator, limit: Int
+        limit: Int
     ) -> ByteBuffer {
         guard let found, let message = try? DNSMessage.decode(Array(found.readableBytesView)),
             message.rcode == DNSRcode.noError || message.rcode == DNSRcode.noSuchName
-        else { return refusal(query, packet, DNSRcode.serverFailure, allocator) }
-        var answer = Answer(query, packet, allocator, limit: limit)
+        else { return refusal(query, packet, DNSRcode.serverFailure) }
+        var answer = Answer(query, packet, limit: limit)
         answer.finishAlias(host, message)
         return answer.buffer
     }
@@ -55,17 +55,17 @@ extension Upstream {
     /// As `answer`, for a name of ours that stands for `host`.
     func follow(
         _ query: DNSQuery, to host: DNSName, _ packet: ByteBuffer, from client: UInt32?, overTCP: Bool,
-        channel: any Channel
+        on loop: any EventLoop
     ) -> EventLoopFuture<ByteBuffer> {
         var question = ByteBuffer()
         question.write(host)
         question.writeMultipleIntegers(query.type, DNSClass.internet)
-        let limit = Responder.limit(query, overTCP: overTCP), allocator = channel.allocator
+        let limit = Responder.limit(query, overTCP: overTCP)
         let request = Request(
             question: Array(question.readableBytesView), flags: query.flags, edns: query.edns, overTCP: overTCP,
             limit: limit, client: client)
-        return ask(request, on: channel.eventLoop).map { found in
-            Responder.followed(query, packet, to: host, found, allocator, limit: limit)
+        return ask(request, on: loop).map { found in
+            Responder.followed(query, packet, to: host, found, limit: limit)
         }
     }
 }

@@ -14,16 +14,16 @@ extension SocketAddress {
 }
 
 extension Upstream {
-    /// The whole answer to a client's packet, SERVFAIL included; ready on `channel`'s loop.
+    /// The whole answer to a client's packet, SERVFAIL included; ready on `loop`.
     func answer(
-        _ query: DNSQuery, _ packet: ByteBuffer, from client: UInt32?, overTCP: Bool, channel: any Channel
+        _ query: DNSQuery, _ packet: ByteBuffer, from client: UInt32?, overTCP: Bool, on loop: any EventLoop
     ) -> EventLoopFuture<ByteBuffer> {
         let start = packet.readerIndex + DNSQuery.headerLength
         let request = Request(
             question: packet.getBytes(at: start, length: query.questionLength) ?? [], flags: query.flags,
             edns: query.edns, overTCP: overTCP, limit: Responder.limit(query, overTCP: overTCP), client: client)
-        let failure = Responder.refusal(query, packet, DNSRcode.serverFailure, channel.allocator)
-        return ask(request, on: channel.eventLoop).map { answer in
+        let failure = Responder.refusal(query, packet, DNSRcode.serverFailure)
+        return ask(request, on: loop).map { answer in
             // The lowest four bits of the flags are the rcode.
             let flags: UInt16? = answer?.getInteger(at: 2, as: UInt16.self)
             if (flags ?? DNSRcode.serverFailure) & 0xF != DNSRcode.noError { self.missed(request) }
@@ -32,58 +32,6 @@ extension Upstream {
             return answer
         }
     }
-}
-
-/// Writes in `channelRead`, flushes once in `channelReadComplete`: NIO then sends many answers by one system call.
-final class DatagramHandler: ChannelInboundHandler {
-    typealias InboundIn = AddressedEnvelope<ByteBuffer>
-    typealias OutboundOut = AddressedEnvelope<ByteBuffer>
-
-    private let responder: Responder
-    private let upstream: Upstream
-    private var scratch = Responder.Scratch()
-
-    init(responder: Responder, upstream: Upstream) {
-        self.responder = responder
-        self.upstream = upstream
-    }
-
-    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        let envelope = unwrapInboundIn(data)
-        let client = envelope.remoteAddress
-        // When answers pile up the query is lost, as UDP may lose it: the queue stays bounded.
-        guard context.channel.isWritable else { return }
-        switch responder.respond(
-            to: envelope.data, from: client.ipv4Value, overTCP: false, allocator: context.channel.allocator,
-            scratch: &scratch)
-        {
-        case .drop: break
-        case .answer(let answer):
-            context.write(wrapOutboundOut(AddressedEnvelope(remoteAddress: client, data: answer)), promise: nil)
-        case .forward(let query):
-            let answer = upstream.answer(
-                query, envelope.data, from: client.ipv4Value, overTCP: false, channel: context.channel)
-            send(answer, to: client, context.channel)
-        case .follow(let query, let host):
-            let answer = upstream.follow(
-                query, to: host, envelope.data, from: client.ipv4Value, overTCP: false, channel: context.channel)
-            send(answer, to: client, context.channel)
-        }
-    }
-
-    private func send(_ answer: EventLoopFuture<ByteBuffer>, to client: SocketAddress, _ channel: any Channel) {
-        answer.whenSuccess { answer in
-            channel.writeAndFlush(AddressedEnvelope(remoteAddress: client, data: answer), promise: nil)
-        }
-    }
-
-    func channelReadComplete(context: ChannelHandlerContext) {
-        context.flush()
-        responder.count(&scratch)
-    }
-
-    /// One client's unreachable address must not close the socket of all.
-    func errorCaught(context: ChannelHandlerContext, error: any Error) {}
 }
 
 /// Messages with a length in front, answered as they get ready (RFC 7766 allows any order).
@@ -126,15 +74,15 @@ final class StreamHandler: ChannelInboundHandler {
 
     private func answer(_ packet: ByteBuffer, _ context: ChannelHandlerContext) {
         switch responder.respond(
-            to: packet, from: client, overTCP: true, allocator: context.channel.allocator, scratch: &scratch)
+            to: packet, from: client, overTCP: true, scratch: &scratch)
         {
         case .drop: context.close(promise: nil)
         case .answer(let answer): context.write(wrapOutboundOut(Self.framed(answer)), promise: nil)
         case .forward(let query):
-            send(upstream.answer(query, packet, from: client, overTCP: true, channel: context.channel), context.channel)
+            send(upstream.answer(query, packet, from: client, overTCP: true, on: context.eventLoop), context.channel)
         case .follow(let query, let host):
             send(
-                upstream.follow(query, to: host, packet, from: client, overTCP: true, channel: context.channel),
+                upstream.follow(query, to: host, packet, from: client, overTCP: true, on: context.eventLoop),
                 context.channel)
         }
     }

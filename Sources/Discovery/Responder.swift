@@ -19,10 +19,12 @@ final class Responder: Sendable {
     private let table = Mutex<Table?>(nil)
     private let asked = Atomic<Int64>(0)
 
-    /// Arrays a channel keeps so that a query allocates nothing but its answer.
+    /// What the reader of a socket keeps so that a query allocates nothing.
     struct Scratch {
         var name: [UInt8] = []
         var key: [UInt8] = []
+        /// An answer that was sent, to be written over.
+        var spare: ByteBuffer?
         /// Not counted yet: threads share nothing for a single question.
         var questions: Int64 = 0
     }
@@ -37,7 +39,7 @@ final class Responder: Sendable {
 
     var questions: Int64 { asked.load(ordering: .relaxed) }
 
-    /// Once for all that a channel has read at a time.
+    /// Once for all that was read at a time.
     func count(_ scratch: inout Scratch) {
         _ = asked.wrappingAdd(scratch.questions, ordering: .relaxed)
         scratch.questions = 0
@@ -52,34 +54,33 @@ final class Responder: Sendable {
     ///   - packet: one DNS message, without TCP's length.
     ///   - client: source address, nil when not IPv4.
     func respond(
-        to packet: ByteBuffer, from client: UInt32?, overTCP: Bool, allocator: ByteBufferAllocator,
-        scratch: inout Scratch
+        to packet: ByteBuffer, from client: UInt32?, overTCP: Bool, scratch: inout Scratch
     ) -> Outcome {
         let query: DNSQuery
         switch DNSQuery.parse(packet, name: &scratch.name) {
         case .ignored: return .drop
         case .malformed(let id, let flags):
             let bare = DNSQuery(id: id, flags: flags, questionLength: 0, type: 0, dnsClass: 0, edns: nil)
-            return .answer(Self.refusal(bare, packet, DNSRcode.formatError, allocator))
+            return .answer(Self.refusal(bare, packet, DNSRcode.formatError))
         case .query(let parsed): query = parsed
         }
         scratch.questions &+= 1
         guard query.flags & DNSFlags.opcode == 0 else {
-            return .answer(Self.refusal(query, packet, DNSRcode.notImplemented, allocator))
+            return .answer(Self.refusal(query, packet, DNSRcode.notImplemented))
         }
         if let edns = query.edns, edns.version != 0 {
             // BADVERS is 16: its upper bits stand in the OPT record.
-            return .answer(Self.refusal(query, packet, DNSRcode.noError, allocator, extendedRcode: 1))
+            return .answer(Self.refusal(query, packet, DNSRcode.noError, extendedRcode: 1))
         }
         guard query.dnsClass == DNSClass.internet || query.dnsClass == DNSClass.any else {
-            return .answer(Self.refusal(query, packet, DNSRcode.refused, allocator))
+            return .answer(Self.refusal(query, packet, DNSRcode.refused))
         }
         guard let table = table.withLock({ $0 }) else {
             // Single labels may be names of services: an upstream's "no such name" would be believed.
             let isOurs = Table.isInZone(scratch.name) || Self.isSingleLabel(scratch.name)
-            return isOurs ? .answer(Self.refusal(query, packet, DNSRcode.serverFailure, allocator)) : .forward(query)
+            return isOurs ? .answer(Self.refusal(query, packet, DNSRcode.serverFailure)) : .forward(query)
         }
-        var answer = Answer(query, packet, allocator, limit: Self.limit(query, overTCP: overTCP))
+        var answer = Answer(query, packet, limit: Self.limit(query, overTCP: overTCP), reusing: scratch.spare.take())
         switch table.findAddress(of: scratch.name) {
         case .foreign: break
         case .noSuchName:
@@ -110,7 +111,7 @@ final class Responder: Sendable {
             case DNSType.soa, DNSType.any: answer.finishZone(serial: table.serial)
             case DNSType.ns: answer.finishNameServer()
             case DNSType.axfr, DNSType.ixfr:
-                return .answer(Self.refusal(query, packet, DNSRcode.refused, allocator))
+                return .answer(Self.refusal(query, packet, DNSRcode.refused))
             default: answer.finishEmpty(DNSRcode.noError, serial: table.serial)
             }
         case .external(let external):
@@ -137,10 +138,9 @@ final class Responder: Sendable {
 
     /// An answer without records: header, question if there is one, OPT if there was one.
     static func refusal(
-        _ query: DNSQuery, _ packet: ByteBuffer, _ rcode: UInt16, _ allocator: ByteBufferAllocator,
-        extendedRcode: UInt8 = 0
+        _ query: DNSQuery, _ packet: ByteBuffer, _ rcode: UInt16, extendedRcode: UInt8 = 0
     ) -> ByteBuffer {
-        var answer = Answer(query, packet, allocator, limit: udpBytesMax)
+        var answer = Answer(query, packet, limit: udpBytesMax)
         answer.finish(rcode: rcode, answers: 0, authorities: 0, flags: 0, extendedRcode: extendedRcode)
         return answer.buffer
     }
@@ -165,10 +165,11 @@ final class Responder: Sendable {
         /// Addresses are answered with these; nil: as they are.
         var twins: IPv6Twins?
 
-        init(_ query: DNSQuery, _ packet: ByteBuffer, _ allocator: ByteBufferAllocator, limit: Int) {
+        init(_ query: DNSQuery, _ packet: ByteBuffer, limit: Int, reusing spare: consuming ByteBuffer? = nil) {
             self.query = query
             self.limit = limit
-            buffer = allocator.buffer(capacity: 128 + query.questionLength)
+            buffer = spare.take() ?? ByteBufferAllocator().buffer(capacity: 128 + query.questionLength)
+            buffer.clear()
             buffer.writeMultipleIntegers(query.id, UInt16(0), UInt16(query.questionLength > 0 ? 1 : 0))
             buffer.writeMultipleIntegers(UInt16(0), UInt16(0), UInt16(query.edns == nil ? 0 : 1))
             let start = packet.readerIndex + DNSQuery.headerLength

@@ -6,7 +6,7 @@ internal import Synchronization
 ///
 /// Names are kept in lower case, in wire form, without the zone: `namespace`, `app.namespace`,
 /// `service.app.namespace`. A lookup allocates nothing.
-struct Table: Sendable {
+final class Table: Sendable {
     /// `hive.internal`.
     static let zone = DNSName(uncheckedWire: [4] + Array("hive".utf8) + [8] + Array("internal".utf8))
     private static let tasks: [UInt8] = [5] + Array("tasks".utf8)

@@ -78,7 +78,7 @@ import Testing
         #expect(host.description == "db.example.org.")
         let answer = Responder.followed(
             query, ByteBuffer(bytes: bytes), to: host, found.map { ByteBuffer(bytes: $0.encoded) },
-            ByteBufferAllocator(), limit: Responder.limit(query, overTCP: false))
+            limit: Responder.limit(query, overTCP: false))
         return try DNSMessage.decode(Array(answer.readableBytesView))
     }
 

@@ -112,8 +112,7 @@ struct Asker {
     func outcome(_ bytes: [UInt8], from client: String? = nil, overTCP: Bool = false) -> Responder.Outcome {
         var scratch = Responder.Scratch()
         return responder.respond(
-            to: ByteBuffer(bytes: bytes), from: client.map { address($0).value }, overTCP: overTCP,
-            allocator: ByteBufferAllocator(), scratch: &scratch)
+            to: ByteBuffer(bytes: bytes), from: client.map { address($0).value }, overTCP: overTCP, scratch: &scratch)
     }
 
     /// Nil when it is forwarded or dropped.

@@ -113,7 +113,7 @@ enum Rules {
         ("Sources/Volumes/", ["Model", "CLinux", "FoundationEssentials", "Glibc", "Synchronization", "Threads"]),
         (
             "Sources/Discovery/",
-            ["Model", "NIOCore", "NIOPosix", "FoundationEssentials", "Glibc", "Synchronization", "Threads"]
+            ["Model", "CLinux", "NIOCore", "NIOPosix", "FoundationEssentials", "Glibc", "Synchronization", "Threads"]
         ),
         (
             "Sources/Daemon/",

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <link.h>
 #include <malloc.h>
+#include <netinet/in.h>
 #include <sched.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -177,4 +178,44 @@ int hm_receive_files(int socket, int *files, int most) {
         }
     }
     return count;
+}
+
+struct datagram_batch {
+    struct mmsghdr messages[HM_DATAGRAMS_MAX];
+    struct iovec data[HM_DATAGRAMS_MAX];
+    struct sockaddr_in peers[HM_DATAGRAMS_MAX];
+};
+
+static void describe(struct datagram_batch *batch, int at, void *bytes, unsigned int length) {
+    batch->data[at] = (struct iovec){bytes, length};
+    batch->messages[at].msg_hdr = (struct msghdr){
+        .msg_name = &batch->peers[at], .msg_namelen = sizeof batch->peers[at], .msg_iov = &batch->data[at], .msg_iovlen = 1};
+}
+
+int hm_receive_datagrams(int socket, hm_datagram *datagrams, int most, unsigned int room) {
+    struct datagram_batch batch;
+    if (most > HM_DATAGRAMS_MAX) most = HM_DATAGRAMS_MAX;
+    for (int at = 0; at < most; at++) describe(&batch, at, datagrams[at].bytes, room);
+    int count = recvmmsg(socket, batch.messages, most, MSG_DONTWAIT, NULL);
+    for (int at = 0; at < count; at++) {
+        datagrams[at].length = batch.messages[at].msg_len;
+        datagrams[at].address = ntohl(batch.peers[at].sin_addr.s_addr);
+        datagrams[at].port = ntohs(batch.peers[at].sin_port);
+    }
+    return count < 0 ? -errno : count;
+}
+
+void hm_send_datagrams(int socket, const hm_datagram *datagrams, int count) {
+    struct datagram_batch batch;
+    if (count > HM_DATAGRAMS_MAX) count = HM_DATAGRAMS_MAX;
+    for (int at = 0; at < count; at++) {
+        batch.peers[at] = (struct sockaddr_in){
+            .sin_family = AF_INET, .sin_port = htons(datagrams[at].port), .sin_addr = {htonl(datagrams[at].address)}};
+        describe(&batch, at, datagrams[at].bytes, datagrams[at].length);
+    }
+    for (int at = 0; at < count;) {
+        // The call ends before the first that fails, and fails itself when that is its first.
+        int sent = sendmmsg(socket, batch.messages + at, count - at, MSG_DONTWAIT);
+        at += sent > 0 ? sent : 1;
+    }
 }

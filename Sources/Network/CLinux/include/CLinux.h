@@ -46,3 +46,16 @@ int hm_bell_open(void);
 int hm_send_files(int socket, const int *files, int count);
 /// Takes them: how many there are, at most `most`, or -errno. No program that is started has them.
 int hm_receive_files(int socket, int *files, int most);
+/// A datagram of IPv4, with the address and port of the other side in host byte order.
+typedef struct {
+    void *bytes;
+    unsigned int length;
+    unsigned int address;
+    unsigned short port;
+} hm_datagram;
+/// The most that one call takes or sends.
+enum { HM_DATAGRAMS_MAX = 32 };
+/// Takes those that wait, each cut to `room` bytes, without waiting for any. How many, or -errno.
+int hm_receive_datagrams(int socket, hm_datagram *datagrams, int most, unsigned int room);
+/// Sends without waiting. One that the kernel does not take is lost, and those after it are not.
+void hm_send_datagrams(int socket, const hm_datagram *datagrams, int count);
