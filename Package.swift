@@ -24,8 +24,19 @@ let quick: [SwiftSetting] = [
 // What runs once for a command, or only carries messages to containerd, is optimised for size.
 let small: [SwiftSetting] = [.unsafeFlags(["-Osize"], .when(configuration: .release))]
 
+// A type that is found by its name has the runtime search all conformances of the program, hundreds of times in a short command.
+// Not for a module with a `Mutex`: on that the compiler of Swift 6.3 crashes.
+let direct: [SwiftSetting] = [
+    .unsafeFlags(
+        ["-Xfrontend", "-disable-concrete-type-metadata-mangled-name-accessors"], .when(configuration: .release))
+]
+
 // The toolchain's own linker, so that equal functions are folded alike on every system.
-let linked: [LinkerSetting] = [.unsafeFlags(["-use-ld=lld"], .when(configuration: .release))]
+let linked: [LinkerSetting] = [
+    .unsafeFlags(
+        ["-use-ld=lld", "-Xlinker", "--script=\(Context.packageDirectory)/packaging/release.ld"],
+        .when(configuration: .release))
+]
 
 // With MemberImportVisibility the compiler takes `struct stat` for CoreFoundation's whenever a dependency loaded that first:
 // whether a file compiles then depends on what was compiled before it. Modules that meet both do without.
@@ -84,7 +95,7 @@ let package = Package(
     ],
     targets: [
         // Values and pure rooms.
-        .target(name: "Model", exclude: ["Programs", "Spelling", "Threads"], swiftSettings: strict + quick),
+        .target(name: "Model", exclude: ["Programs", "Spelling", "Threads"], swiftSettings: strict + quick + direct),
         .target(name: "Spelling", path: "Sources/Model/Spelling", swiftSettings: strict),
         .target(name: "Threads", path: "Sources/Model/Threads", swiftSettings: strict),
         .target(
@@ -138,7 +149,7 @@ let package = Package(
                 logging, nioCore, protobuf, yams,
             ],
             path: "Sources/Runtime/ContainerRuntime",
-            swiftSettings: strictButMembers
+            swiftSettings: strictButMembers + small
         ),
         .executableTarget(
             name: "LogCapture", path: "Sources/Runtime/LogCapture", swiftSettings: strict, linkerSettings: linked),
