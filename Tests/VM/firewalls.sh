@@ -38,9 +38,9 @@ names.recv(512)'
 }
 check() { # WHAT
     # An emulated processor takes its time for firewalls written in Python.
-    eventually 400 "traffic with $1" works
+    eventually 600 "traffic with $1" works
     if ip netns exec outside curl -s --max-time 5 -o /dev/null "http://$one:8080/"; then fail "$1: too much is open"; fi
-    eventually 200 "the doctor is content with $1" hivemind network doctor
+    eventually 600 "the doctor is content with $1" hivemind network doctor
     echo "works with $1"
 }
 
@@ -57,8 +57,10 @@ ufw --force disable
 
 apt-get install -qy --no-download --no-install-recommends firewalld
 systemctl start firewalld
+eventually 600 "firewalld has its rules" firewall-cmd --state
 check "firewalld"
 systemctl restart firewalld
+eventually 600 "firewalld has its rules" firewall-cmd --state
 check "firewalld restarted"
 apt-get purge -qy firewalld
 

@@ -50,9 +50,19 @@ apt-get install -qy --reinstall --no-install-recommends ./hivemind.deb
 if systemctl is-enabled hivemind || systemctl is-active hivemind; then fail "a service that was switched off is on"; fi
 systemctl enable --now hivemind
 
-# Asked, and answered with no: the data stay.
-echo 'hivemind hivemind/purge-data boolean false' | debconf-set-selections
-apt-get purge -qy hivemind
+# Asked at a terminal, and answered with no: the data stay.
+DEBIAN_FRONTEND=teletype python3 -c '
+import os, pty, sys
+said = b""
+def read(terminal):
+    global said
+    piece = os.read(terminal, 1024)
+    was_asked = b"data as well?" in said
+    said += piece
+    if not was_asked and b"data as well?" in said:
+        os.write(terminal, b"no\n")
+    return piece
+sys.exit(pty.spawn(["apt-get", "purge", "-qy", "hivemind"], read) != 0 or b"/var/lib/hivemind holds" not in said)' </dev/null
 [[ -d /var/lib/hivemind/volumes/default/data/data ]]
 if pgrep -a 'hivemind|containerd'; then fail "apps go on after a purge"; fi
 apt-get install -qy --no-install-recommends ./hivemind.deb
@@ -70,6 +80,9 @@ hivemind-*/install.sh
 hash -r
 hivemind image import hello-1.0.tar
 hivemind app deploy web --image hivemind/hello:1.0 --port 8080:8080
+page 8080 | has hello
+says 'installed in /usr/local already' apt-get install -qy --no-install-recommends ./hivemind.deb
+[[ ! -e /usr/bin/hivemind ]] || fail "the package was installed beside a copy that hides it"
 page 8080 | has hello
 hivemind uninstall --yes
 nothing_left
