@@ -100,9 +100,9 @@ class Node:
 
 @contextlib.contextmanager
 def program(name, *words, **options):
-    """Runs meanwhile, with its output in NAME.log."""
+    """Runs meanwhile, with its output in NAME.log. In a session of its own, as the kernel shares processors among those."""
     with open(f"{DIRECTORY}/{name}.log", "wb") as log:
-        process = subprocess.Popen(words, stdout=log, stderr=log, **options)
+        process = subprocess.Popen(words, stdout=log, stderr=log, start_new_session=True, **options)
     try:
         yield process
     finally:

@@ -12,6 +12,7 @@ struct EndpointBench {
 
     private struct Times {
         var leaves = Samples()
+        var forgotten = Samples()
         var comes = Samples()
     }
 
@@ -34,17 +35,24 @@ struct EndpointBench {
                 let place = round * 997 % nodes[index].table.services.count
                 let endpoint = nodes[index].table.services[place].endpoints.removeFirst()
                 let leaves = try program(nodes[index])
+                // Stale flows are forgotten before any further call is served.
+                let networking = nodes[index].networking
+                let forgotten = try Self.time { _ = await networking.twins() }
                 nodes[index].table.services[place].endpoints.insert(endpoint, at: 0)
                 let comes = try program(nodes[index])
                 // The first round only warms up.
                 guard round > 0 else { continue }
                 times[index].leaves.add(leaves)
+                times[index].forgotten.add(leaves + forgotten)
                 times[index].comes.add(comes)
             }
         }
         report.row(
             "an endpoint leaves, of 10,000 services x 3: table -> rules in the kernel", unit: "ms",
             ours: times[0].leaves, peer: ("of 10 services", times[1].leaves), aim: "< 20")
+        report.row(
+            "the same, until its flows are forgotten", unit: "ms", ours: times[0].forgotten,
+            peer: ("of 10 services", times[1].forgotten))
         report.row(
             "an endpoint comes, of 10,000 services x 3: table -> rules in the kernel", unit: "ms",
             ours: times[0].comes, peer: ("of 10 services", times[1].comes), aim: "< 20")

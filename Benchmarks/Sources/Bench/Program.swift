@@ -10,7 +10,10 @@ struct BenchError: Error, CustomStringConvertible {
 struct Program {
     let pid: pid_t
 
-    /// - Parameter output: file for both outputs; nil drops them.
+    /// POSIX_SPAWN_SETSID
+    private static let newSession: Int16 = 0x80
+
+    /// - Parameter output: file for both outputs of a server; nil drops them.
     init(_ arguments: [String], output: String? = nil, descriptor: Int32? = nil) throws {
         var actions = posix_spawn_file_actions_t()
         posix_spawn_file_actions_init(&actions)
@@ -22,10 +25,15 @@ struct Program {
             posix_spawn_file_actions_addopen(&actions, 1, output ?? "/dev/null", O_WRONLY | O_CREAT | O_APPEND, 0o600)
         }
         posix_spawn_file_actions_adddup2(&actions, 1, 2)
+        var attributes = posix_spawnattr_t()
+        posix_spawnattr_init(&attributes)
+        defer { posix_spawnattr_destroy(&attributes) }
+        // The kernel shares processors among sessions first. Nodes have one each: in that of hundreds of clients a peer would starve.
+        if output != nil { posix_spawnattr_setflags(&attributes, Self.newSession) }
         var argv: [UnsafeMutablePointer<CChar>?] = arguments.map { strdup($0) } + [nil]
         defer { for pointer in argv { free(pointer) } }
         var pid = pid_t()
-        let status = posix_spawnp(&pid, arguments[0], &actions, nil, &argv, environ)
+        let status = posix_spawnp(&pid, arguments[0], &actions, &attributes, &argv, environ)
         guard status == 0 else { throw BenchError("\(arguments[0]): \(String(cString: strerror(status)))") }
         self.pid = pid
     }
