@@ -84,6 +84,7 @@ import Testing
             try Self.meaning(others, silent: ["d", "c"]).resolved(without: Self.refusal(.imageNotFound))
         }
         #expect(gone?.reason.code == .imageNotFound && gone?.reason.message.contains("c, d") == true)
+        #expect(gone?.reason.hint?.hasPrefix("try again") == true)
     }
 
     @Test func `an image on its way somewhere is none yet`() {

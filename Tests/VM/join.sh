@@ -24,7 +24,9 @@ if HIVEMIND_JOIN=nonsense apt-get install -qy --no-install-recommends ./hivemind
 joined() {
     on_first node ls | has "$HOSTNAME.*ready"
     hivemind image import hello-1.0.tar
-    on_first app deploy web --image hivemind/hello:1.0 --constraint "node.hostname==$HOSTNAME"
+    # Emulated, a node may be too late with its word that it has the image.
+    eventually 600 "the first node finds the image" \
+        on_first app deploy web --image hivemind/hello:1.0 --constraint "node.hostname==$HOSTNAME"
     [[ $(pids web | wc -w) == 1 ]]
     on_first app delete web --yes
 }

@@ -104,6 +104,8 @@ extension ImageError {
         guard isWithoutAnswer, !sources.isEmpty else { return self }
         var error = self
         error.reason.message += "; nodes that may have it do not give it: \(sources.sorted().joined(separator: ", "))"
+        // A busy node is late with its answer, and the registry's hint alone leads away from that.
+        error.reason.hint = "try again if it is on such a node" + (reason.hint.map { "; else: \($0)" } ?? "")
         return error
     }
 }
