@@ -11,7 +11,7 @@ internal import Synchronization
 public final class DNSServer: NameService, Sendable {
     /// Clients beyond this many TCP connections are hung up on.
     static let connectionsMax = 256
-    /// Of UDP. Each has a thread, and answers some 100,000 questions in a second.
+    /// Of UDP. Each has a thread, which answers some 50,000 questions in a second.
     private static let socketsMax = 4
 
     private let responder = Responder()

@@ -7,7 +7,7 @@ internal import Threads
 
 /// Answers on one socket of UDP, many questions by one system call.
 ///
-/// It has a thread of its own: a channel's pipeline took twice as long for a question as its answer does, and on an event loop
+/// It has a thread of its own: a channel's pipeline takes twice as long for a question as its answer does, and on an event loop
 /// names wait behind whatever the API is doing. Only what is for the upstream goes to `loop`.
 final class DatagramServer: Sendable {
     private static let questionBytesMax: UInt32 = 2048
