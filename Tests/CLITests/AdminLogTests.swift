@@ -86,11 +86,13 @@ struct AdminLogTests {
     @Test func `a log in use is refused`() async throws {
         try await withTemporaryDirectory("adm") { directory in
             try Self.makeLog(in: directory.file("log"))
-            let lock = open(directory.file("lock"), O_RDWR | O_CREAT, 0o600)
+            let lock = open(directory.file("lock"), O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
+            defer { close(lock) }
             try #require(lock >= 0 && flock(lock, LOCK_EX | LOCK_NB) == 0)
             let used = await hivemind("admin", "log", "verify", "--data-dir", directory.path)
             #expect(used.status == 7 && used.err.contains("a daemon uses"))
-            close(lock)
+            // Not by closing: a program that another test starts has a copy of the descriptor for a moment.
+            try #require(flock(lock, LOCK_UN) == 0)
             #expect(await hivemind("admin", "log", "verify", "--data-dir", directory.path).status == 0)
         }
     }

@@ -32,20 +32,20 @@ struct SocketLock: ~Copyable {
     /// The kernel allows no more.
     static let pathBytesMax = 107
 
-    private let descriptor: Int32
+    private let lock: FileLock
 
     /// - Parameter lockPath: nil for `<path>.lock`. Whoever can open that file can hold the lock.
     /// - Throws: `socketInUse` when another process holds it, `socketPath` when no socket can be at `path`.
     init(socketPath path: String, lockPath: String? = nil) throws(APIServerError) {
-        descriptor = try Self.locked(path, lockPath ?? path + ".lock")
+        lock = try Self.locked(path, lockPath ?? path + ".lock")
     }
 
-    deinit { close(descriptor) }
+    deinit { withExtendedLifetime(lock) {} }
 
     /// Ends it; written down so that it cannot end earlier.
     consuming func release() {}
 
-    private static func locked(_ path: String, _ lockPath: String) throws(APIServerError) -> Int32 {
+    private static func locked(_ path: String, _ lockPath: String) throws(APIServerError) -> FileLock {
         guard path.hasPrefix("/") else {
             throw APIServerError(
                 code: .socketPath, message: "socket path `\(path)` is not absolute",
@@ -61,21 +61,15 @@ struct SocketLock: ~Copyable {
             guard let slash = path.lastIndex(of: "/"), slash != path.startIndex else { continue }
             try ensureDirectory(String(path[..<slash]), mode: 0o755)
         }
-        let descriptor = open(lockPath, O_CREAT | O_RDWR | O_CLOEXEC | O_NOFOLLOW, 0o600)
-        guard descriptor >= 0 else { throw .system("open", lockPath, errno) }
-        guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 else {
-            let number = errno
-            close(descriptor)
-            guard number == EWOULDBLOCK else { throw .system("lock", lockPath, number) }
+        let lock: FileLock
+        do { lock = try FileLock(lockPath, followsLink: false) } catch {
+            guard error.isTaken else { throw .system("lock", lockPath, error.errno) }
             throw APIServerError(
                 code: .socketInUse, message: "another daemon serves `\(path)`",
-                hint: "stop it, or start this one with another --socket and --data-dir", errno: number)
+                hint: "stop it, or start this one with another --socket and --data-dir", errno: error.errno)
         }
-        do { try refuseForeignFile(path) } catch {
-            close(descriptor)
-            throw error
-        }
-        return descriptor
+        try refuseForeignFile(path)
+        return lock
     }
 
     /// A file that is not a socket is somebody's data and is never replaced.

@@ -168,7 +168,7 @@ final class NodeIdentity: Sendable {
 
 /// Keeps every other daemon off a data directory, for as long as it lives.
 final class DirectoryLock: Sendable {
-    private let descriptor: Int32
+    private let lock: FileLock
 
     /// Makes the directory when there is none.
     /// - Throws: `DaemonError` when another daemon holds it, or it cannot be used.
@@ -178,19 +178,13 @@ final class DirectoryLock: Sendable {
         } catch {
             throw DaemonError("cannot make the data directory `\(dataDirectory)`: \(error)")
         }
-        descriptor = open(dataDirectory + "/lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else {
-            throw DaemonError("cannot open `\(dataDirectory)/lock`: \(String(cString: strerror(errno)))")
-        }
-        // deinit closes it, also when this throws: a second close could be that of a file another thread just opened.
-        guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 else {
+        do { lock = try FileLock(dataDirectory + "/lock") } catch {
+            guard error.isTaken else { throw DaemonError("cannot lock `\(dataDirectory)/lock`: \(error)") }
             throw DaemonError(
                 "another daemon uses `\(dataDirectory)`",
                 hint: "stop it first, or give this one its own --data-dir and --socket")
         }
     }
-
-    deinit { close(descriptor) }
 }
 
 /// Files that are either whole or absent after a crash.

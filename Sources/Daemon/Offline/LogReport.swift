@@ -95,7 +95,7 @@ public struct LogReport: Encodable, Sendable {
                 hint: "name the one the daemon was started with: --data-dir DIR")
         }
         let lock = try lockShared(dataDirectory)
-        defer { if lock >= 0 { close(lock) } }
+        defer { withExtendedLifetime(lock) {} }
         do {
             let found = try LogInspector.inspect(try POSIXLogDirectory(reading: path), records: records)
             return LogReport(path, found)
@@ -108,24 +108,17 @@ public struct LogReport: Encodable, Sendable {
         }
     }
 
-    /// Keeps a daemon from starting meanwhile, and refuses beside a running one. -1 when there never was a daemon.
-    private static func lockShared(_ dataDirectory: String) throws(Problem) -> Int32 {
-        let lock = open(dataDirectory + "/lock", O_RDONLY | O_CLOEXEC)
-        guard lock >= 0 else {
-            guard errno == ENOENT else {
-                throw Problem(
-                    .internal, "cannot open `\(dataDirectory)/lock`: \(String(cString: strerror(errno)))",
-                    hint: "run as root")
+    /// Keeps a daemon from starting meanwhile, and refuses beside a running one. Nil when there never was a daemon.
+    private static func lockShared(_ dataDirectory: String) throws(Problem) -> FileLock? {
+        do { return try FileLock(dataDirectory + "/lock", isShared: true) } catch {
+            if error.errno == ENOENT { return nil }
+            guard error.isTaken else {
+                throw Problem(.internal, "cannot lock `\(dataDirectory)/lock`: \(error)", hint: "run as root")
             }
-            return -1
-        }
-        guard flock(lock, LOCK_SH | LOCK_NB) == 0 else {
-            close(lock)
             throw Problem(
                 .conflict, "a daemon uses `\(dataDirectory)`", hint: "stop it first, or look at a copy of the directory"
             )
         }
-        return lock
     }
 }
 

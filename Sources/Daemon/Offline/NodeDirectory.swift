@@ -8,7 +8,7 @@ internal import Store
 /// A data directory in the hands of an offline verb: no daemon can start on it meanwhile.
 final class NodeDirectory {
     let path: String
-    private let lock: Int32
+    private let lock: FileLock
 
     /// Written durably before an offline verb changes anything, removed when all of it is done. Run again, the verb goes
     /// on with what is in it; a daemon refuses to start beside it.
@@ -37,18 +37,14 @@ final class NodeDirectory {
                 .notFound, "there is no data directory `\(path)`",
                 hint: "name the one the daemon was started with: --data-dir DIR")
         }
-        lock = open(path + "/lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
-        guard lock >= 0 else {
-            throw Problem(.internal, "cannot open `\(path)/lock`: \(Self.text(errno))", hint: "run as root")
-        }
-        // deinit closes it, also when this throws: a second close could be that of a file another thread just opened.
-        guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
+        do { lock = try FileLock(path + "/lock") } catch {
+            guard error.isTaken else {
+                throw Problem(.internal, "cannot lock `\(path)/lock`: \(error)", hint: "run as root")
+            }
             throw Problem(
                 .conflict, "a daemon uses `\(path)`", hint: "stop it first: what runs must not be changed from outside")
         }
     }
-
-    deinit { close(lock) }
 
     static func text(_ status: Int32) -> String { String(cString: strerror(status)) }
 
