@@ -109,8 +109,8 @@ struct ImageUploadTests {
 
     @Test func `an image is taken from a program of this machine`() async throws {
         try await withTemporaryDirectory("upload") { directory in
-            try directory.write("#!/bin/sh\necho \"$@\" >\"${0%/*}/asked\"\necho image >\"$3\"\n", to: "docker")
-            _ = try await Shell.run(["chmod", "+x", directory.file("docker")]).checked()
+            let script: String = "#!/bin/sh\necho \"$@\" >\"${0%/*}/asked\"\necho image >\"$3\"\n"
+            try await directory.writeProgram(script, to: "docker")
             let daemon = FakeDaemon().on("POST /v1/images/import", Self.sent)
             let result = await hivemind(
                 "image", "import", "app:1", "--from", "docker", daemon: daemon,

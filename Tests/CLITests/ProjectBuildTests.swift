@@ -25,8 +25,7 @@ struct ProjectBuildTests {
         let directory = try TemporaryDirectory("build")
         defer { directory.remove() }
         try directory.write(Self.file, to: "compose.yaml")
-        try directory.write(Self.builder, to: "buildah")
-        chmod("\(directory.path)/buildah", 0o755)
+        try await directory.writeProgram(Self.builder, to: "buildah")
         func run(_ words: String...) async throws -> (result: RunResult, asked: [Substring], sent: [String]) {
             unlink("\(directory.path)/asked")
             let image = ImageSummary(name: "shop:1", digest: "sha256:1", sizeBytes: 1, createdAt: Sample.start)
@@ -54,8 +53,7 @@ struct ProjectBuildTests {
     @Test func `an image gets all its names, or that of its directory`() async throws {
         let directory = try TemporaryDirectory("build")
         defer { directory.remove() }
-        try directory.write(Self.builder, to: "buildah")
-        chmod("\(directory.path)/buildah", 0o755)
+        try await directory.writeProgram(Self.builder, to: "buildah")
         func summary(_ name: String) -> ImageSummary {
             ImageSummary(name: name, digest: "sha256:1", sizeBytes: 1, createdAt: Sample.start)
         }

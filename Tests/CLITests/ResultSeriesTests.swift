@@ -3,6 +3,7 @@ import FoundationEssentials
 import Glibc
 import Model
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import CLI
@@ -46,13 +47,12 @@ import Testing
         #expect(documents.count == 2)
     }
 
-    @Test func `nobody has to write to a pipe to see that it is closed`() {
-        var ends: [Int32] = [-1, -1]
-        let status = pipe(&ends)
-        #expect(status == 0)
+    @Test func `nobody has to write to a pipe to see that it is closed`() async throws {
+        let ends: [Int32] = try ChildProcess.pipe()
         defer { close(ends[1]) }
         #expect(!ResultSeries.hasNoReader(ends[1]))
         close(ends[0])
-        #expect(ResultSeries.hasNoReader(ends[1]))
+        // A child that another test is starting holds a copy for a moment.
+        try await eventually("the pipe has no reader") { ResultSeries.hasNoReader(ends[1]) }
     }
 }
