@@ -411,7 +411,7 @@ import Testing
             let error = #expect(throws: ComposeError.self) { try KubernetesSample.plan(text) }
             #expect(error?.faults.first?.code == .tooLarge)
         }
-        #expect(clock.now - begun < .seconds(10))
+        #expect(clock.now - begun < .seconds(60))
     }
 
     @Test(

@@ -21,7 +21,10 @@ import Testing
             AsyncThrowingStream { continuation in
                 Task {
                     do {
-                        try await eventually("a signal comes") { daemon.log.contains("POST \(Self.path)") }
+                        // It passes several tasks, and each waits its turn behind all other tests.
+                        try await eventually("a signal comes", within: .seconds(1_200)) {
+                            daemon.log.contains("POST \(Self.path)")
+                        }
                         for try await piece in daemon.pieces(request) { continuation.yield(piece) }
                         continuation.finish()
                     } catch { continuation.finish(throwing: error) }

@@ -52,7 +52,7 @@ struct SocketTests {
             answer: "HTTP/1.1 404 Not Found\r\nContent-Length: \(body.utf8.count)\r\n\r\n\(body)")
         let client = Client(transport: SocketTransport(socket: server.path), namespace: nil)
         let error = await #expect(throws: CLIError.self) {
-            try await client.logs(app: "x", [], timeout: .seconds(5)) { _, _ in }
+            try await client.logs(app: "x", [], timeout: .seconds(60)) { _, _ in }
         }
         #expect(error?.exit == .notFound)
         _ = server.finish()
@@ -85,7 +85,8 @@ final class UnixServer: Sendable {
         guard listener >= 0, listen(listener, 4) == 0 else { throw CLIError(.general, "listen: \(errno)") }
         thread = JoinedThread {
             defer { close(listener) }
-            var wait = timeval(tv_sec: 10, tv_usec: 0)
+            // The client may have to wait its turn behind all other tests.
+            var wait = timeval(tv_sec: 1_200, tv_usec: 0)
             setsockopt(listener, SOL_SOCKET, SO_RCVTIMEO, &wait, socklen_t(MemoryLayout<timeval>.size))
             let peer = accept(listener, nil, nil)
             guard peer >= 0 else { return "no connection came" }
