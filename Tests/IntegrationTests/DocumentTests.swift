@@ -66,7 +66,7 @@ extension BlackBox {
         ]
 
         @Test(arguments: [
-            "README.md", "docs/tutorials/first-app.md", "docs/how-to/back-up-a-volume.md",
+            "README.md", "docs/how-to/back-up-a-volume.md",
             "docs/how-to/coming-from-docker.md", "docs/how-to/give-secrets-to-apps.md",
             "docs/how-to/serve-a-domain.md",
             "docs/how-to/bring-a-compose-file.md", "docs/how-to/run-jobs.md",

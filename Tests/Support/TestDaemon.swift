@@ -15,6 +15,8 @@ public final class TestDaemon: Sendable {
     public static let nodeAddress = "198.18.0.1"
     public static let outsideAddress = "198.18.0.2"
     public let arguments: [String]
+    /// The path of the `hivemind` that is its daemon and its command line.
+    private let program: String
     private let process = Mutex<ChildProcess?>(nil)
 
     public var socket: String { directory.file("hivemind.sock") }
@@ -27,9 +29,11 @@ public final class TestDaemon: Sendable {
         self.node = node
         self.outside = outside
         self.arguments = arguments
+        program = Repository.binary
     }
 
-    init(name: String, arguments: [String]) async throws {
+    init(name: String, arguments: [String], program: String = Repository.binary) async throws {
+        self.program = program
         directory = try TemporaryDirectory(name)
         self.arguments = arguments
         let base = String(directory.path.dropFirst("/tmp/".count))
@@ -60,11 +64,11 @@ public final class TestDaemon: Sendable {
 
     /// Starts it and does not wait: a member alone is not ready before it has a leader.
     public func launch() throws {
-        guard access(Repository.binary, X_OK) == 0 else {
-            throw TestFailure("there is no \(Repository.binary); build it with: make debug")
+        guard access(program, X_OK) == 0 else {
+            throw TestFailure("there is no \(program); build it with: make debug")
         }
         let command =
-            node.prefix + [Repository.binary, "daemon", "--data-dir", dataDirectory, "--socket", socket] + arguments
+            node.prefix + [program, "daemon", "--data-dir", dataDirectory, "--socket", socket] + arguments
         let started = try ChildProcess(command, environment: ["SWIFT_BACKTRACE": "enable=no"], log: logFile)
         process.withLock { $0 = started }
     }
@@ -144,7 +148,7 @@ public final class TestDaemon: Sendable {
         _ arguments: [String], input: String? = nil, timeout: Duration = .seconds(120)
     ) async throws -> ShellOutput {
         try await Shell.run(
-            node.prefix + [Repository.binary] + arguments, environment: ["HIVEMIND_SOCKET": socket, "NO_COLOR": "1"],
+            node.prefix + [program] + arguments, environment: ["HIVEMIND_SOCKET": socket, "NO_COLOR": "1"],
             input: input, timeout: timeout)
     }
 
@@ -195,10 +199,11 @@ public final class TestDaemon: Sendable {
 ///   - name: a few letters, part of every name this daemon makes on the machine.
 ///   - arguments: further arguments of `hivemind daemon`.
 public func withTestDaemon<Result>(
-    _ name: String, _ arguments: [String] = [], isolation: isolated (any Actor)? = #isolation,
+    _ name: String, _ arguments: [String] = [], program: String = Repository.binary,
+    isolation: isolated (any Actor)? = #isolation,
     _ body: (TestDaemon) async throws -> Result
 ) async throws -> Result {
-    let daemon = try await TestDaemon(name: name, arguments: ["--node-name", name] + arguments)
+    let daemon = try await TestDaemon(name: name, arguments: ["--node-name", name] + arguments, program: program)
     do {
         try await daemon.start()
         let result = try await body(daemon)
