@@ -273,6 +273,12 @@ extension RealNetwork {
                 let damages: [(String, String)] = [
                     ("nft flush ruleset", node.inside), ("nft flush table inet hivemind", node.inside),
                     ("nft flush chain inet hivemind nat_postrouting", node.inside),
+                    ("nft add table inet hivemind '{ flags dormant; }'", node.inside),
+                    // A rule set that was saved before the port was published is loaded.
+                    (
+                        "nft flush map inet hivemind hostport; saved=$(nft list ruleset); "
+                            + "printf 'flush ruleset\\n%s\\n' \"$saved\" | nft -f -", node.inside
+                    ),
                     ("echo 0 >/proc/sys/net/ipv4/ip_forward", node.inside),
                     ("echo 0 >/proc/sys/net/ipv4/conf/all/route_localnet", node.inside),
                     ("ip route del \(range)", node.inside), ("ip addr del 169.254.20.10/32 dev lo", node.inside),

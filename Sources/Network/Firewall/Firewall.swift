@@ -18,6 +18,8 @@ final class Firewall {
     /// Transactions made since this was last set to 0.
     var transactions: UInt32 = 0
     private var applied: Applied?
+    /// Of the table that was filled last. A copy from a saved rule set has the same rules, and the elements of its time.
+    private var heading: String?
 
     let family: RuleFamily
 
@@ -74,6 +76,7 @@ final class Firewall {
         let there = Set(context.chains().compactMap(BalanceChain.init(name:)))
         let elements = state.elements
         let (transactions, chains) = elements.refill(chains: there)
+        heading = context.tableHeading()
         for transaction in transactions { try run(transaction) }
         applied = Applied(ruleset: ruleset, state: state, chains: chains, chainsNeeded: elements.chains.count)
     }
@@ -92,10 +95,11 @@ final class Firewall {
         try run("add \(element)" + (isSilent ? "" : "delete \(element)"))
     }
 
-    /// Whether somebody removed the table, or rules in it. Elements are not looked at.
+    /// False when somebody removed the table or rules in it, switched it off or put a copy in its place. Elements are not looked at.
     func isIntact(_ ruleset: Ruleset) -> Bool {
         // Until the services are known the table of an earlier run goes on balancing, another version's too.
         guard applied != nil else { return context.hasTable() }
+        guard heading != nil, context.tableHeading() == heading else { return false }
         return context.ruleCounts() == ruleset.ruleCounts && context.hasChain(ruleset.marker)
     }
 
@@ -134,6 +138,7 @@ final class Firewall {
         applied = nil
         let elements = state.elements
         try run(ruleset.replacement(elements))
+        heading = context.tableHeading()
         applied = Applied(ruleset: ruleset, state: state, chains: elements.chains, chainsNeeded: elements.chains.count)
     }
 }
