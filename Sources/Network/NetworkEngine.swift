@@ -23,6 +23,8 @@ actor NetworkEngine {
     var node: NodeNetwork?
     /// Why containers have IPv4 alone although IPv6 is wanted.
     var twinless: Reason?
+    /// What of the host leads into the ranges, as of the last look at its routes.
+    var overlap: Reason?
     /// Nothing is left of a time with IPv6.
     private var isRidOfTwins = false
     /// This node's end of the overlay as `prepare` or `connect` last made it.

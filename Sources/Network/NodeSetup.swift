@@ -35,6 +35,14 @@ struct NodeSetup {
         return RangeConflict.first(ranges, routes)?.error(ranges, routes, linkNames: linkNames, isFixed: isFixed)
     }
 
+    /// A route into the ranges that came while the node runs, as that of a VPN; pure.
+    func lateOverlap(_ routes: [Route], _ links: [Link]) -> Reason? {
+        var names: [Int32: String] = [:]
+        for link in links { names[link.index] = link.name }
+        guard let error = Self.overlap(node.ranges, routes: routes, linkNames: names) else { return nil }
+        return Reason(.networkFailed, error.message, hint: "take that route away: the daemon does not start beside it")
+    }
+
     var wantedRoutes: [Route] {
         [
             // Locally made packets are only translated after they found a route.
@@ -44,12 +52,19 @@ struct NodeSetup {
         ]
     }
 
-    func ensure(_ socket: borrowing NetlinkSocket) throws(NetworkError) {
+    /// - Parameter isRepair: containers have their addresses already, so a route into the ranges stands in the way only where one of
+    ///   ours would take its place.
+    func ensure(_ socket: borrowing NetlinkSocket, isRepair: Bool = false) throws(NetworkError) {
         try validate()
         let routes = try socket.routes()
         let names = Dictionary(try socket.links().map { ($0.index, $0.name) }, uniquingKeysWith: { first, _ in first })
         let isFixed = node.overlay != nil
-        if let error = Self.overlap(node.ranges, routes: routes, linkNames: names, isFixed: isFixed) { throw error }
+        let own: [IPv4Subnet] = wantedRoutes.map { (route: Route) -> IPv4Subnet in route.destination }
+        let rivals: [Route] = routes.filter { (route: Route) -> Bool in !isRepair || own.contains(route.destination) }
+        if let error = Self.overlap(node.ranges, routes: rivals, linkNames: names, isFixed: isFixed) {
+            // The range that the hint calls free has to be so of all routes.
+            throw Self.overlap(node.ranges, routes: routes, linkNames: names, isFixed: isFixed) ?? error
+        }
 
         try Sysctl.set("ipv4/ip_forward", "1")
         try Sysctl.set("ipv4/conf/all/send_redirects", "0")

@@ -299,6 +299,17 @@ extension RealNetwork {
                 let care = try await networking.tend()
                 #expect(care.restored == ["the link hmb of task b"], "\(care)")
                 #expect(try await traffic.failures == [])
+
+                // A route into a range that comes later is named, and holds up no repair.
+                let rival: String = "\(node.vip(200))/32"
+                try node.ip("route add \(rival) via \(TestNode.outsideAddress)")
+                try node.run("/bin/sh", ["-ec", "echo 0 >/proc/sys/net/ipv4/ip_forward"])
+                let beside: NetworkCare = try await networking.tend()
+                #expect(beside.restored.count == 1 && beside.obstacles.count == 1, "\(beside)")
+                let said: String = beside.obstacles.first?.message ?? ""
+                #expect(said.contains("overlaps the route \(rival)"), "\(said)")
+                try node.ip("route del \(rival)")
+                #expect(try await networking.tend() == NetworkCare())
             }
         }
 

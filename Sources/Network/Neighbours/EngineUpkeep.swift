@@ -64,6 +64,7 @@ extension NetworkEngine {
                 Reason(.networkFailed, "flows to endpoints that left go on: \(error.message)", hint: error.hint))
         }
         if let twinless { look.reasons.append(twinless) }
+        if let overlap { look.reasons.append(overlap) }
         // Nothing is asked for before the services are known: what is published decides.
         if let state = handles.firewall.state {
             // What another program had may be free by now.
@@ -91,6 +92,7 @@ extension NetworkEngine {
             let routes = try handles.socket.routes()
             let names = Dictionary(links.map { ($0.name, $0) }, uniquingKeysWith: { first, _ in first })
             missing += NodeSetup(node: node).missing(routes, try handles.socket.addresses())
+            overlap = NodeSetup(node: node).lateOverlap(routes, links)
             var twinRoutes: [Route] = []
             if let twins = node.twins {
                 missing += try TwinSetup(node: node, twins: twins).missing()
@@ -135,7 +137,7 @@ extension NetworkEngine {
     private func repair(_ part: Damage.Part, _ handles: Handles, _ node: NodeNetwork) throws(NetworkError) {
         switch part {
         case .node:
-            try NodeSetup(node: node).ensure(handles.socket)
+            try NodeSetup(node: node).ensure(handles.socket, isRepair: true)
             if let twins = node.twins { try TwinSetup(node: node, twins: twins).ensure() }
         case .table(let family):
             for firewall in handles.firewalls where firewall.family == family {
