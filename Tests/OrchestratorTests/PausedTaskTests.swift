@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Model
 import Orchestrator
+import Raft
 import Store
 import Testing
 
@@ -93,6 +94,36 @@ import Testing
 
     private func tasks(_ ground: Ground) throws -> [TaskRow] {
         try ground.state.read { try $0.tasks(app: key) }.filter { $0.goal == .run }
+    }
+
+    @Test(arguments: [true, false])
+    func `a container frozen from outside is reported with a code that every node knows`(hasRisen: Bool) throws {
+        var cluster: Ground = try hasRisen ? ground() : Ground(nodes: 2)
+        try cluster.deploy(key, [ServiceSpec(name: "web", image: "web:1")])
+        _ = try cluster.settle(key)
+        let task: TaskRow = try #require(try tasks(cluster).first)
+        let meta: MetaRow = try cluster.state.read { try $0.meta() }
+        var core = NodeCore(node: task.node, state: cluster.state, seed: 1, meta: meta)
+        _ = try core.step(.leadership(NodeCore.Leadership(isReady: false, hasLeader: true)), now: now)
+        _ = try core.step(.current(at: meta.appliedIndex), now: now)
+        var container = ObservedContainer(
+            id: ContainerID(task: task.id, attempt: 0), task: task.id, attempt: 0, state: .running(pid: 7),
+            startedAt: now)
+        container.isPaused = true
+        let inventory = Inventory(token: 0, containers: [container], attached: [], logged: [])
+        let effects: [NodeCore.Effect] = try core.step(.observed(.inventory(inventory)), now: now)
+        var codes: [Reason.Code] = []
+        for case .propose(let proposals) in effects {
+            for proposal in proposals {
+                let command: Command = try Command(decoding: proposal.payload)
+                guard case .recordTasks(let body) = command.change else { continue }
+                for report in body.reports {
+                    if let reason = report.status.reason { codes.append(reason.code) }
+                }
+            }
+        }
+        let expected: Reason.Code = hasRisen ? .paused : .waiting
+        #expect(codes == [expected])
     }
 
     @Test func `nothing is started in place of a paused task, and nothing leads to it`() throws {
