@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Glibc
 internal import HTTPClient
+internal import Model
 
 /// HTTP over the daemon's unix socket.
 struct SocketTransport: Transport {
     let socket: String
     /// What it shows there; nil where whoever opens the socket needs nothing.
     private let identity: IdentityFile?
-    private let client = HTTPClient(userAgent: "hivemind", transfersMax: 4)
+    private let client = HTTPClient(userAgent: "hivemind/\(BuildInfo.version)", transfersMax: 4)
 
     init(socket: String, identity: IdentityFile? = nil) {
         self.socket = socket

@@ -126,6 +126,16 @@ extension BlackBox {
                 }
                 try await load.end(cluster)
 
+                // The old command line reads answers with a reason that it does not know.
+                try await first.cli("pause", "hello").checked()
+                try await eventually("it is said to be paused") {
+                    try await first.json("ps", "hello").items.first?["reason"]["code"].string == "paused"
+                }
+                for words in [["ps", "hello"], ["app", "ls"]] {
+                    try await Shell.run([released] + words, environment: ["HIVEMIND_SOCKET": first.socket]).checked()
+                }
+                try await first.cli("unpause", "hello").checked()
+
                 // What it brought: the overlay moves to another port, and containers reach one another as before.
                 try await first.cli("cluster", "set", "--overlay-port", "4790").checked()
                 for node in cluster.nodes {

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import HTTPClient
+internal import Model
 internal import Synchronization
 
 /// HTTP over TLS to the nodes of a context. Only certificates of its authority are trusted. A node that cannot be reached is
 /// passed over for the next one.
 struct RemoteTransport: Transport {
     let context: Context
-    private let client = HTTPClient(userAgent: "hivemind", transfersMax: 4)
+    private let client = HTTPClient(userAgent: "hivemind/\(BuildInfo.version)", transfersMax: 4)
     private let order: AddressOrder
 
     init(_ context: Context) {

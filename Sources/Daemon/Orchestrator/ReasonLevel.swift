@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+public import Model
 
 extension Reason.Code {
     /// Below it there are nodes that cannot decode a command with this code, and stop at it for good.
-    var level: FeatureLevel {
+    public var level: FeatureLevel {
         switch self {
         case .imageNotFound, .imageInvalid, .platformUnavailable, .registryUnreachable, .registryDenied,
             .digestMismatch, .commandNotFound, .commandNotExecutable, .userNotFound, .startFailed, .exited, .killed,
