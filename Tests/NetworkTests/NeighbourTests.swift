@@ -274,9 +274,11 @@ extension RealNetwork {
                     ("nft flush ruleset", node.inside), ("nft flush table inet hivemind", node.inside),
                     ("nft flush chain inet hivemind nat_postrouting", node.inside),
                     ("nft add table inet hivemind '{ flags dormant; }'", node.inside),
-                    // A rule set that was saved before the port was published is loaded.
+                    ("nft flush map inet hivemind hostport", node.inside),
+                    ("nft delete element inet hivemind hairpin '{ \(a.address) . \(a.address) }'", node.inside),
+                    // A saved rule set has the elements of its time.
                     (
-                        "nft flush map inet hivemind hostport; saved=$(nft list ruleset); "
+                        "saved=$(nft list ruleset); "
                             + "printf 'flush ruleset\\n%s\\n' \"$saved\" | nft -f -", node.inside
                     ),
                     ("echo 0 >/proc/sys/net/ipv4/ip_forward", node.inside),
@@ -295,6 +297,15 @@ extension RealNetwork {
                     #expect(try open.exchange("still there").server == "a", "\(command)")
                     #expect(try await networking.tend() == NetworkCare(), "\(command)")
                 }
+                // What others do to their own tables is no damage, also after ours has changed.
+                let second = BalancedService(vip: node.vip(3), endpoints: [a.address, traffic.b.address], ports: [])
+                let port = PublishedPort(hostPort: 8080, containerPort: 80, protocol: .tcp)
+                let first = BalancedService(vip: node.vip(2), endpoints: [a.address], ports: [port])
+                _ = try await networking.program(BalancingTable(index: 2, services: [first, second]))
+                _ = try await networking.program(BalancingTable(index: 3, services: [first]))
+                try node.run("/usr/sbin/nft", ["add table inet other"])
+                #expect(try await networking.tend() == NetworkCare())
+
                 try node.ip("link del hmb")
                 let care = try await networking.tend()
                 #expect(care.restored == ["the link hmb of task b"], "\(care)")

@@ -5,6 +5,10 @@ internal import Model
 final class Firewall {
     /// Every command reads the list of chains: past this many, besides those known to be needed, the spare ones are deleted.
     private static let chainsMax = 256
+    /// Elements of a collection that are counted: the kernel begins anew for each part of a long list.
+    private static let countedMax = 1_000
+    /// How many elements ranges come to is up to nftables and the kernel.
+    private static let ofRanges: Set<RuleElements.Collection> = [.clients, .port_clients, .ranges, .port_ranges]
 
     private struct Applied {
         var ruleset: Ruleset
@@ -19,7 +23,9 @@ final class Firewall {
     var transactions: UInt32 = 0
     private var applied: Applied?
     /// Of the table that was filled last. A copy from a saved rule set has the same rules, and the elements of its time.
-    private var heading: String?
+    private var handle: UInt64?
+    /// How many elements each collection was given.
+    private var sizes: [RuleElements.Collection: Int] = [:]
 
     let family: RuleFamily
 
@@ -68,6 +74,8 @@ final class Firewall {
             chains.formIntersection(needed)
         }
         for transaction in transactions { try run(transaction) }
+        for (collection, list) in gone.elements { sizes[collection, default: 0] -= list.count }
+        for (collection, list) in come.elements { sizes[collection, default: 0] += list.count }
         self.applied = Applied(ruleset: applied.ruleset, state: state, chains: chains, chainsNeeded: chainsNeeded)
     }
 
@@ -76,8 +84,8 @@ final class Firewall {
         let there = Set(context.chains().compactMap(BalanceChain.init(name:)))
         let elements = state.elements
         let (transactions, chains) = elements.refill(chains: there)
-        heading = context.tableHeading()
         for transaction in transactions { try run(transaction) }
+        remember(elements)
         applied = Applied(ruleset: ruleset, state: state, chains: chains, chainsNeeded: elements.chains.count)
     }
 
@@ -95,12 +103,19 @@ final class Firewall {
         try run("add \(element)" + (isSilent ? "" : "delete \(element)"))
     }
 
-    /// False when somebody removed the table or rules in it, switched it off or put a copy in its place. Elements are not looked at.
-    func isIntact(_ ruleset: Ruleset) -> Bool {
+    /// False when somebody removed the table or rules in it, switched it off, put a copy in its place, or left a collection with
+    /// fewer elements than it was given, as far as they are counted. What elements say is not looked at.
+    func isIntact(_ ruleset: Ruleset) throws(NetworkError) -> Bool {
         // Until the services are known the table of an earlier run goes on balancing, another version's too.
         guard applied != nil else { return context.hasTable() }
-        guard heading != nil, context.tableHeading() == heading else { return false }
-        return context.ruleCounts() == ruleset.ruleCounts && context.hasChain(ruleset.marker)
+        let table = KernelTable(family.table)
+        guard let heading = try table.heading(), heading.handle == handle, !heading.isDormant else { return false }
+        for (collection, size) in sizes where size > 0 {
+            let least: Int = Self.ofRanges.contains(collection) ? 1 : min(size, Self.countedMax)
+            guard try table.has(least, in: collection.rawValue) else { return false }
+        }
+        let outline: String = context.outline()
+        return Ruleset.ruleCounts(outline) == ruleset.ruleCounts && outline.contains("chain \(ruleset.marker) {")
     }
 
     /// Puts the table back as it was; connections that were translated go on.
@@ -129,6 +144,15 @@ final class Firewall {
         try run("add table \(family.table)\ndelete table \(family.table)\n")
     }
 
+    /// What the table is known by, now that it was filled.
+    private func remember(_ elements: RuleElements) {
+        // The rules are in force all the same. Without it the next look replaces the table, or tells what fails.
+        let heading: KernelTable.Heading? = try? KernelTable(family.table).heading()
+        handle = heading?.handle
+        sizes = [:]
+        for (collection, list) in elements.elements { sizes[collection] = list.count }
+    }
+
     private func run(_ text: String) throws(NetworkError) {
         try context.run(text)
         transactions &+= 1
@@ -138,7 +162,7 @@ final class Firewall {
         applied = nil
         let elements = state.elements
         try run(ruleset.replacement(elements))
-        heading = context.tableHeading()
+        remember(elements)
         applied = Applied(ruleset: ruleset, state: state, chains: elements.chains, chainsNeeded: elements.chains.count)
     }
 }

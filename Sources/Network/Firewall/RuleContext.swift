@@ -23,7 +23,6 @@ struct RuleContext: ~Copyable {
     }
 
     private static let json = UInt32(NFT_CTX_OUTPUT_JSON)
-    private static let handles = UInt32(NFT_CTX_OUTPUT_HANDLE)
     private static let terse = UInt32(NFT_CTX_OUTPUT_TERSE)
 
     deinit { nft_ctx_free(raw) }
@@ -58,22 +57,11 @@ struct RuleContext: ~Copyable {
         }
     }
 
-    /// Rules in each chain of our table, those that are shared by services left out.
-    func ruleCounts() -> [Substring: Int] {
-        // A context that writes plain text: elements are many, and their number is nobody else's to change.
+    /// Our table without its elements, which are many. For a context that writes plain text.
+    func outline() -> String {
         nft_ctx_output_set_flags(raw, Self.terse)
         defer { nft_ctx_output_set_flags(raw, 0) }
-        return Ruleset.ruleCounts(output(of: "list table \(family.table)"))
-    }
-
-    /// The first line of our table, with a number that the kernel gives to no later one. Nil when it is not there or switched off.
-    func tableHeading() -> String? {
-        nft_ctx_output_set_flags(raw, Self.terse | Self.handles)
-        defer { nft_ctx_output_set_flags(raw, 0) }
-        let text: String = output(of: "list table \(family.table)")
-        let lines: [Substring] = text.split(separator: "\n", maxSplits: 2)
-        guard lines.count > 1, !lines[1].hasPrefix("\tflags dormant") else { return nil }
-        return String(lines[0])
+        return output(of: "list table \(family.table)")
     }
 
     /// Tables that packets meet, by family and name.

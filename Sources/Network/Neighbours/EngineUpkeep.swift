@@ -126,7 +126,8 @@ extension NetworkEngine {
         }
         if !missing.isEmpty { damages.insert(Damage(part: .node, missing: missing), at: 0) }
         if changes.rules || isThorough {
-            for firewall in handles.firewalls where !firewall.isIntact(ruleset(node, firewall.family)) {
+            for firewall in handles.firewalls {
+                if try firewall.isIntact(ruleset(node, firewall.family)) { continue }
                 damages.append(
                     Damage(part: .table(firewall.family), missing: ["rules of the table \(firewall.family.table)"]))
             }

@@ -34,7 +34,7 @@ final class ChangeWatch {
         setsockopt(questions.raw, SOL_SOCKET, SO_RCVTIMEO, &wait, socklen_t(MemoryLayout<timeval>.size))
     }
 
-    private static func open(_ family: Int32, groups: UInt32) throws(NetworkError) -> Descriptor {
+    static func open(_ family: Int32, groups: UInt32) throws(NetworkError) -> Descriptor {
         let socket = Descriptor(raw: socket(AF_NETLINK, Int32(SOCK_RAW.rawValue | SOCK_CLOEXEC.rawValue), family))
         guard socket.raw >= 0 else { throw .system("cannot open netlink \(family)", errno: errno) }
         var address = sockaddr_nl()
@@ -130,6 +130,9 @@ final class ChangeWatch {
     }
 
     /// Every transaction of rules makes it one more. Nil when the kernel does not say.
+    ///
+    /// The news of nftables would tell whose table it was, but while anybody listens the kernel takes 8 KiB for each element of
+    /// everybody's transactions: gigabytes for a neighbour's block list.
     private func readGeneration() -> UInt32? {
         // struct nlmsghdr and struct nfgenmsg: NFT_MSG_GETGEN (16) of subsystem nftables (10), a plain request.
         var request = [UInt8](repeating: 0, count: 20)
