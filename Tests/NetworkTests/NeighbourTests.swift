@@ -216,6 +216,11 @@ extension RealNetwork {
                         "the firewall of this node stops traffic between containers, the way out of containers and "
                             + "the published port 8080/tcp: the policy of chain `forward` of table `inet filter`",
                     ])
+                // A table that is switched off stops nothing.
+                try node.run("/usr/sbin/nft", ["add table inet filter { flags dormant; }"])
+                #expect(try await networking.tend() == NetworkCare())
+                try node.run("/usr/sbin/nft", ["add table inet filter"])
+                #expect(try await networking.tend().obstacles == care.obstacles)
                 for reason in care.obstacles { try node.run("/bin/sh", ["-ec", reason.hint ?? "false"]) }
                 #expect(try await traffic.failures == [] && !traffic.isOpen)
                 #expect(try await networking.tend() == NetworkCare())

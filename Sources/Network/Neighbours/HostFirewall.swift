@@ -125,7 +125,12 @@ actor HostFirewall {
     private func readRules() throws(NetworkError) -> PacketFilter {
         let context = try RuleContext(isJSON: true)
         var filter = PacketFilter()
+        var dormant: Set<String> = []
         for table in try context.tables() where !table.hasSuffix(" \(Ruleset.name)") {
+            if let heading = try KernelTable(table).heading(), heading.isDormant {
+                dormant.insert(table)
+                continue
+            }
             guard let text = context.list(table) else { continue }
             filter.chains.merge(try NftablesJSON.parse(text)) { $1 }
         }
@@ -141,6 +146,8 @@ actor HostFirewall {
             let tables = Set(own.chains.keys.map(\.table))
             filter.chains = filter.chains.filter { !tables.contains($0.key.table) }.merging(own.chains) { $1 }
         }
+        // iptables lists them like any other.
+        filter.chains = filter.chains.filter { !dormant.contains($0.key.table) }
         if LegacyTables.hasFilter, let program = HostProgram("iptables-legacy-save") {
             let own = IptablesText.parse(try program.checked([]), family: LegacyTables.family)
             filter.chains.merge(own.chains) { $1 }
