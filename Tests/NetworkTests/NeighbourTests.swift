@@ -288,6 +288,7 @@ extension RealNetwork {
                     ),
                     ("echo 0 >/proc/sys/net/ipv4/ip_forward", node.inside),
                     ("echo 0 >/proc/sys/net/ipv4/conf/all/route_localnet", node.inside),
+                    ("echo 0 >/proc/sys/net/ipv4/conf/hma/forwarding", node.inside),
                     ("ip route del \(range)", node.inside), ("ip addr del 169.254.20.10/32 dev lo", node.inside),
                     ("ip route del \(a.address)", node.inside), ("ip link set hma down", node.inside),
                     ("ip route del default", a.namespace), ("ip addr del \(a.address)/32 dev eth0", a.namespace),
@@ -315,6 +316,14 @@ extension RealNetwork {
                 let care = try await networking.tend()
                 #expect(care.restored == ["the link hmb of task b"], "\(care)")
                 #expect(try await traffic.failures == [])
+
+                // The uplink is not ours to set.
+                try node.run("/bin/sh", ["-ec", "echo 0 >/proc/sys/net/ipv4/conf/up0/forwarding"])
+                let named: NetworkCare = try await networking.tend()
+                #expect(named.restored.isEmpty && named.obstacles.count == 1, "\(named)")
+                #expect(named.obstacles.first?.hint == "sysctl -w net/ipv4/conf/up0/forwarding=1")
+                try node.run("/bin/sh", ["-ec", "echo 1 >/proc/sys/net/ipv4/conf/up0/forwarding"])
+                #expect(try await networking.tend() == NetworkCare())
 
                 // A route into a range that comes later is named, and holds up no repair.
                 let rival: String = "\(node.vip(200))/32"

@@ -71,6 +71,7 @@ struct Attachment {
 
     /// Of the node's end. The kernel uses the stricter of the link's and the general value for most of these.
     private func settings() throws(NetworkError) {
+        try Sysctl.set("ipv4/conf/\(name)/forwarding", "1")
         try Sysctl.set("ipv4/conf/\(name)/rp_filter", "1")
         try Sysctl.set("ipv4/conf/\(name)/send_redirects", "0")
         try Sysctl.setIPv6(name.description, twins != nil)

@@ -78,6 +78,14 @@ extension NetworkEngine {
                 situation = try makeSituation(handles, node, state)
             }
             look.situation = situation
+            // Not our link: whoever set it so may have had a reason.
+            if let link = situation?.uplink, let setting = NodeSetup.missingForwarding(link) {
+                look.reasons.append(
+                    Reason(
+                        .networkFailed,
+                        "forwarding is off on the link \(link), which stops published ports and the way out of containers",
+                        hint: "sysctl -w \(setting)"))
+            }
         }
         return look
     }
@@ -121,6 +129,8 @@ extension NetworkEngine {
                 } else if !broken.isEmpty {
                     let ways = remotes.filter { broken.contains($0.id) }.map { "the way to node \($0.name)" }
                     damages.append(Damage(part: .overlay, missing: ways))
+                } else if let setting = NodeSetup.missingForwarding(OverlayDevice.name) {
+                    damages.append(Damage(part: .overlay, missing: ["the setting \(setting)"]))
                 }
             }
         }

@@ -39,6 +39,15 @@ extension NodeSetup {
         return missing
     }
 
+    /// The setting by which this one link passes on nothing that comes in by it; nil when it does, or is gone.
+    static func missingForwarding(_ link: String) -> String? {
+        let name: String = "ipv4/conf/\(link)/forwarding"
+        // The general setting changes that of every link, and so does its repair.
+        guard (try? Sysctl.read(name)) == "0", (try? Sysctl.read("ipv4/ip_forward")) == "1" else { return nil }
+        // With slashes: names of links may have dots.
+        return "net/\(name)=1"
+    }
+
     /// Addresses and routes of the node itself that are not there.
     func missing(_ routes: [Route], _ addresses: [LinkAddress]) -> [String] {
         let own = Set(addresses.filter { $0.link == NetlinkSocket.loopback }.map(\.address))
@@ -71,6 +80,7 @@ extension Attachment {
         if !routes.contains(where: { $0.destination == IPv4Subnet(address, prefix: 32) && $0.target == target }) {
             return "the route to \(family.text(address))"
         }
+        if twins == nil, let setting = NodeSetup.missingForwarding(link.name) { return "the setting \(setting)" }
         guard insideToo, NetworkNamespace.exists(path) else { return nil }
         let inside = try NetworkNamespace.run(in: path) { () throws(NetworkError) in try Inside.look(twins) }
         guard inside.interface?.isUp == true else { return "the interface \(Self.interface) in the container" }

@@ -8,7 +8,7 @@ internal import Glibc
 /// to the namespace of the thread that makes it.
 final class ChangeWatch {
     struct Changes: Equatable {
-        /// Links, addresses or routes here.
+        /// Links, their settings, addresses or routes here.
         var here = false
         /// Namespaces of containers where they changed, as this one numbers them.
         var inside: Set<Int32> = []
@@ -25,7 +25,10 @@ final class ChangeWatch {
     private var buffer = [UInt8](repeating: 0, count: 1 << 15)
 
     init() throws(NetworkError) {
-        news = try Self.open(NETLINK_ROUTE, groups: UInt32(RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV4_ROUTE))
+        // RTNLGRP_IPV4_NETCONF (24), which has no mask of its own: settings of links.
+        let settings: UInt32 = 1 << 23
+        let groups: UInt32 = UInt32(RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV4_ROUTE)
+        news = try Self.open(NETLINK_ROUTE, groups: groups | settings)
         questions = try Self.open(NETLINK_NETFILTER, groups: 0)
         var one: Int32 = 1
         // Without it (before Linux 4.2) changes inside of containers are found by the next thorough look.

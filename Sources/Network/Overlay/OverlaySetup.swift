@@ -83,6 +83,7 @@ struct OverlaySetup {
 
     /// The kernel uses the stricter of the link's and the general value for most of these.
     private func settings() throws(NetworkError) {
+        try Sysctl.set("ipv4/conf/\(OverlayDevice.name)/forwarding", "1")
         // Nobody can speak for containers of a node that are not reached through the overlay.
         try Sysctl.set("ipv4/conf/\(OverlayDevice.name)/rp_filter", "1")
         try Sysctl.set("ipv4/conf/\(OverlayDevice.name)/send_redirects", "0")
