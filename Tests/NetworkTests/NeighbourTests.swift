@@ -293,6 +293,8 @@ extension RealNetwork {
                     ("ip route del \(a.address)", node.inside), ("ip link set hma down", node.inside),
                     ("ip route del default", a.namespace), ("ip addr del \(a.address)/32 dev eth0", a.namespace),
                     ("ip link set eth0 down", a.namespace),
+                    // The address has the container looked at before the next thorough look.
+                    ("ip neigh flush dev eth0 nud all; ip addr add 127.0.0.2/8 dev lo", a.namespace),
                 ]
                 for (command, namespace) in damages {
                     try node.run("/bin/sh", ["-ec", "PATH=/usr/sbin:/usr/bin:/bin; \(command)"], in: namespace)

@@ -101,6 +101,15 @@ struct Attachment {
             return Inside(interface: interface, addresses: addresses, hasWayOut: ways.count >= 2 && hasDefault)
         }
 
+        /// Nobody answers who asks for the gateway's hardware address.
+        static func knowsGateway(_ link: Int32, _ twins: IPv6Twins?) throws(NetworkError) -> Bool {
+            let socket = try NetlinkSocket(twins: twins)
+            let entries: [NeighbourEntry] = try socket.neighbours(AF_INET, link: link)
+            return entries.contains { (entry: NeighbourEntry) -> Bool in
+                entry.isPermanent && entry.hardware == HardwareAddress.gateway
+            }
+        }
+
         static func clear() throws(NetworkError) {
             let socket = try NetlinkSocket()
             if let interface = try socket.link(named: Attachment.interface) { try socket.deleteLink(interface) }

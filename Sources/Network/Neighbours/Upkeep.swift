@@ -68,7 +68,7 @@ extension Route {
 extension Attachment {
     /// What of the container's interface is not there, on either side; nil when all is.
     /// - Parameters:
-    ///   - insideToo: looks into its namespace, which costs a thread and three requests.
+    ///   - insideToo: looks into its namespace, which costs two threads and four requests.
     ///   - twins: whose routes these are; nil for those of IPv4.
     func missing(
         _ links: [String: Link], _ routes: [Route], insideToo: Bool, _ twins: IPv6Twins? = nil
@@ -85,7 +85,13 @@ extension Attachment {
         let inside = try NetworkNamespace.run(in: path) { () throws(NetworkError) in try Inside.look(twins) }
         guard inside.interface?.isUp == true else { return "the interface \(Self.interface) in the container" }
         if !inside.addresses.contains(address) { return "the address \(family.text(address)) in the container" }
-        return inside.hasWayOut ? nil : "the route in the container"
+        guard inside.hasWayOut else { return "the route in the container" }
+        // The kernel's news of neighbours are too many to listen to: the next thorough look finds this.
+        let index: Int32 = inside.interface?.index ?? 0
+        let knowsGateway: Bool = try NetworkNamespace.run(in: path) { () throws(NetworkError) -> Bool in
+            try Inside.knowsGateway(index, twins)
+        }
+        return knowsGateway ? nil : "the gateway's neighbour entry in the container"
     }
 
     /// The daemon was started with IPv6, or without, when it was not so before.
