@@ -9,6 +9,8 @@
 # daemon does not start or join.
 set -eu
 cd "$(dirname "$0")"
+# Everybody is to read and run it, whatever root keeps to itself.
+umask 022
 prefix=${PREFIX:-/usr/local}
 fail() { # CODE MESSAGE HINT
     echo "error: $2" >&2
@@ -17,6 +19,11 @@ fail() { # CODE MESSAGE HINT
 }
 [ "$(id -u)" = 0 ] || fail 1 "only root can install and run a node" "run it with sudo"
 case $prefix in /*) ;; *) fail 1 "PREFIX \`$prefix\` is not an absolute path" "for example PREFIX=/usr/local" ;; esac
+# systemd starts no program with quotes in its path, and gives the others a meaning; so does sed.
+case $prefix in
+*[\"\'\\%\$\&\|]*) fail 1 "PREFIX has one of \" ' % \$ & | or a backslash in it" "for example PREFIX=/usr/local" ;;
+esac
+prefix=$(echo "$prefix" | sed 's|//*|/|g; s|/$||')
 [ -x bin/hivemind ] && [ -x lib/hivemind/check ] || fail 1 "the programs are not beside install.sh" "unpack the whole archive"
 # dpkg also knows a package that it has refused. One that is only removed counts: its purge would end this node.
 case $(dpkg-query -W -f '${db:Status-Status}' hivemind 2>/dev/null || true) in
@@ -34,11 +41,18 @@ missing=$(ldd bin/hivemind bin/hivemind-log | sed -n 's/^[[:space:]]*\(.*\) => n
 [ -z "$missing" ] || fail 2 "libraries are missing: $missing" \
     "install them: libnl3 (with route and nf), libnftables, libseccomp, libsqlite3, libcurl"
 
+started=$prefix/bin/hivemind
+case $started in *' '*) started=\"$started\" ;; esac
 # Each file comes in one step into the place of the old one, which may be running.
-find bin lib share -type d -exec sh -c 'for d; do mkdir -p "$0/$d"; done' "$prefix" {} +
 find bin lib share -type f | while read -r file; do
-    cp "$file" "$prefix/$file.new"
-    case $file in *.service) sed -i "s|=/usr/local/bin/|=$prefix/bin/|" "$prefix/$file.new" ;; esac
+    # Not the modes that the archive was unpacked with.
+    mode=644
+    [ ! -x "$file" ] || mode=755
+    if ! { mkdir -p "$prefix/${file%/*}" && install -m $mode "$file" "$prefix/$file.new"; }; then
+        rm -f "$prefix/$file.new"
+        fail 1 "cannot write \`$prefix/$file\`" "make room there, or give another PREFIX"
+    fi
+    case $file in *.service) sed -i "s|=/usr/local/bin/hivemind|=$started|" "$prefix/$file.new" ;; esac
     mv "$prefix/$file.new" "$prefix/$file"
 done
 # A program of that name that is there already stays.
@@ -52,7 +66,10 @@ if [ ! -d /run/systemd/system ]; then
 fi
 units=$prefix/lib/systemd/system
 # Elsewhere systemd does not look for units.
-[ "$prefix" = /usr/local ] || [ "$prefix" = /usr ] || systemctl link -q "$units/hivemind.service" "$units/hivemind-containers.service"
+if [ "$prefix" != /usr/local ] && [ "$prefix" != /usr ]; then
+    systemctl link -q "$units/hivemind.service" "$units/hivemind-containers.service" ||
+        fail 4 "systemd does not take the service" "remove another one of that name from /etc/systemd/system, then install again"
+fi
 systemctl daemon-reload
-systemctl enable -q hivemind
+systemctl enable -q hivemind || fail 4 "the service cannot be switched on" "systemctl status hivemind"
 PATH=$prefix/bin:$PATH "$prefix/lib/hivemind/start" || exit 4

@@ -61,6 +61,70 @@ extension BlackBox {
             }
         }
 
+        @Test func `relative paths, blanks, linked directories and a strict umask do an installation no harm`()
+            async throws
+        {
+            try await withTemporaryDirectory("places") { directory in
+                // Scripts stand for the programs, and for systemd, which is to start nothing here.
+                let script: String = #"""
+                    cd "$1"
+                    mkdir -p built mocks "stage/a b/share" "stage/a b/man"
+                    chmod 700 "stage/a b"
+                    ln -s ../man "stage/a b/share/man"
+                    mock() { printf '#!/bin/sh\n%s\n' "$2" >"$1" && chmod +x "$1"; }
+                    mock built/hivemind 'echo "{\"command\": {\"commandName\": \"hivemind\", \"abstract\": \"\"}}"'
+                    mock built/hivemind-log true
+                    mock mocks/objdump 'echo GLIBC_2.17'
+                    for name in systemctl dpkg-query; do mock mocks/$name true; done
+                    PATH=$1/mocks:$PATH
+                    umask 077
+                    "$2/packaging/tree" built stage "/a b/"
+                    stat -c %a "stage/a b" "stage/a b/man/man1/hivemind.1.gz"
+                    grep ^ExecStart "stage/a b/lib/systemd/system/hivemind.service"
+                    "$2/packaging/tree" built stage relative 2>/dev/null || echo refused
+
+                    "$2/packaging/tree" built archive /usr/local
+                    cp "$2/packaging/install.sh" archive/usr/local
+                    chmod -R go= archive
+                    PREFIX="$1/c d/" sh archive/usr/local/install.sh >/dev/null
+                    stat -c %a "c d/bin" "c d/bin/hivemind" "c d/share/man/man1/hivemind.1.gz"
+                    grep -cxF "ExecStart=\"$1/c d/bin/hivemind\" daemon" "c d/lib/systemd/system/hivemind.service"
+
+                    # A daemon that runs from there is found to be ended.
+                    . "$2/packaging/uninstall"
+                    cp /bin/sleep "c d/bin/hivemind"
+                    "c d/bin/hivemind" 20 >lock 2>&1 &
+                    for _ in $(seq 100); do
+                        found=$(hm_processes "$(pwd -P)" hivemind || true)
+                        [ -z "$found" ] || break
+                        sleep 0.1
+                    done
+                    kill $!
+                    [ "$found" != $! ] || echo found
+                    """#
+                let words: [String] = ["sh", "-ec", script, "sh", directory.path, "\(Repository.root)"]
+                let said = try await Shell.run(words, timeout: .seconds(60)).checked().stdout
+                let made: String = "700\n644\nExecStart=\"/a b/bin/hivemind\" daemon\nrefused\n"
+                let unpacked: String = "755\n755\n644\n1\nfound\n"
+                #expect(said == made + unpacked)
+            }
+        }
+
+        @Test func `setup takes libcurl4t64 for libcurl4`() async throws {
+            try await withTemporaryDirectory("setup") { directory in
+                let script: String = #"""
+                    cd "$1"
+                    printf '#!/bin/sh\nshift 3\nfor name; do [ $name = libcurl4 ] || echo installed; done\n' >dpkg-query
+                    printf '#!/bin/sh\nexit 1\n' >apt-get
+                    chmod +x dpkg-query apt-get
+                    PATH=$1:$PATH "$2" run
+                    """#
+                let words: [String] = ["sh", "-ec", script, "sh", directory.path, Repository.script("setup")]
+                let said = try await Shell.run(words).checked().stdout
+                #expect(said.isEmpty)
+            }
+        }
+
         @Test func `a demo image runs whatever busybox the machine has`() async throws {
             try await withTemporaryDirectory("busybox") { directory in
                 // It answers `--list`, and loads libraries as the busybox of Debian's installer does.
