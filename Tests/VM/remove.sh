@@ -71,6 +71,10 @@ eventually 300 "apps are back" runs web 2
 apt-get purge -qy hivemind
 nothing_left
 
+# A program that was copied by hand, as 0.1.0 was, would hide that of the package. The archive replaces it.
+install /bin/true /usr/local/bin/hivemind
+says 'would hide the program' apt-get install -qy --no-install-recommends ./hivemind.deb
+
 # The archive, for systems without apt.
 tar -xzf hivemind.tar.gz
 echo 'HIVEMIND_CONTAINER_SUBNET=nonsense' >/etc/default/hivemind
