@@ -373,7 +373,9 @@ struct ContainerdPartsTests {
         #expect(throws: RuntimeError.self) {
             try ContainerdConfigFile(dataDirectory: "/" + String(repeating: "long/", count: 20))
         }
-        #expect(throws: RuntimeError.self) { try ContainerdConfigFile(dataDirectory: "relative") }
+        for path in ["relative", "/disk/pci-0000:00:1f.2/data", "/a,b"] {
+            #expect(throws: RuntimeError.self) { try ContainerdConfigFile(dataDirectory: path) }
+        }
     }
 
     @Test
@@ -450,6 +452,16 @@ struct ContainerdPartsTests {
         #expect(ProcessIdentity(text: own.text) == own)
         var other = own
         other.startTicks += 1
-        #expect(!other.isRunning)
+        #expect(!other.isRunning && other.hasEnded)
+
+        // Without descriptors nothing is known of it.
+        let files = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
+        var limit = rlimit()
+        try #require(getrlimit(files, &limit) == 0)
+        var none = rlimit(rlim_cur: 0, rlim_max: limit.rlim_max)
+        try #require(setrlimit(files, &none) == 0)
+        let (isRunning, hasEnded) = (own.isRunning, own.hasEnded)
+        setrlimit(files, &limit)
+        #expect(!isRunning && !hasEnded)
     }
 }

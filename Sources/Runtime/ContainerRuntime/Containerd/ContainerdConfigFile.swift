@@ -15,10 +15,12 @@ struct ContainerdConfigFile: Hashable, Sendable {
 
     init(dataDirectory: String) throws(RuntimeError) {
         directory = "\(dataDirectory)/containerd"
-        guard dataDirectory.hasPrefix("/"), !dataDirectory.contains(where: { $0 == "\"" || $0 == "\\" || $0.isNewline })
+        // The first two end a text in this file, the others a directory in the options of an overlay.
+        guard dataDirectory.hasPrefix("/"), !dataDirectory.contains(where: { "\"\\:,".contains($0) || $0.isNewline })
         else {
             throw RuntimeError(
-                .runtimeUnavailable, "data directory `\(dataDirectory)` is not an absolute path of plain characters",
+                .runtimeUnavailable,
+                "data directory `\(dataDirectory)` is not an absolute path without quote, backslash, colon and comma",
                 hint: "choose another --data-dir")
         }
         // containerd adds a suffix for its second socket.

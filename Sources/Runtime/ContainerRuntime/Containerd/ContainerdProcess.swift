@@ -162,7 +162,7 @@ actor ContainerdProcess {
         let deadline = ContinuousClock.now + timeout
         while ContinuousClock.now < deadline {
             if Self.accepts(files.socket) { return true }
-            if let process, !process.isRunning { return false }
+            if let process, process.hasEnded { return false }
             try? await Task.sleep(for: .milliseconds(3))
             if Task.isCancelled { return false }
         }
@@ -225,7 +225,7 @@ actor ContainerdProcess {
         while !Task.isCancelled {
             do { try await Task.sleep(for: .milliseconds(200)) } catch { return }
             boundLog()
-            guard let current = process, !current.isRunning else {
+            guard let current = process, current.hasEnded else {
                 if process != nil { continue }
                 return
             }

@@ -31,6 +31,14 @@ struct ProcessIdentity: Hashable, Sendable {
     var text: String { "\(pid) \(startTicks)\n" }
     var isRunning: Bool { ProcessIdentity(pid: pid) == self }
 
+    /// Unlike `!isRunning` it is false while that cannot be found out, for want of descriptors or memory.
+    var hasEnded: Bool {
+        errno = 0
+        if let now = ProcessIdentity(pid: pid) { return now != self }
+        let failure = errno
+        return failure != EMFILE && failure != ENFILE && failure != ENOMEM
+    }
+
     /// Words of the command line.
     static func arguments(of pid: pid_t) -> [String] {
         guard let text = HostFacts.text("/proc/\(pid)/cmdline") else { return [] }
