@@ -5,6 +5,11 @@ internal import Model
 enum Hints {
     static let startDaemon =
         "start it with `sudo hivemind daemon`, or name the right socket with --socket (HIVEMIND_SOCKET)"
+    /// A daemon makes its socket only when it starts.
+    static let noSocket: String = startDaemon + "; if it runs and its socket was deleted: `systemctl restart hivemind`"
+    static let loopbackCluster: String =
+        "for other machines to join, begin at an address that they reach: `hivemind cluster leave`, which deletes "
+        + "the apps, then `hivemind cluster init --advertise ADDRESS`"
     static let generic = "see `hivemind status` and the daemon's log"
 
     /// Used when a problem came without a hint.

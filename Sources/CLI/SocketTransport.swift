@@ -128,7 +128,7 @@ enum SocketProbe {
                 hint: "run as root: `sudo hivemind …`")
         case ENOENT:
             CLIError(
-                .connection, "the daemon does not run: there is no socket \(path)", hint: Hints.startDaemon)
+                .connection, "the daemon does not run: there is no socket \(path)", hint: Hints.noSocket)
         case ECONNREFUSED:
             CLIError(
                 .connection, "the daemon does not run: nothing listens on \(path)", hint: Hints.startDaemon)

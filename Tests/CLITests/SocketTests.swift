@@ -21,7 +21,7 @@ struct SocketTests {
             }
             #expect(error?.exit == .connection)
             #expect(error?.message.contains(path) == true)
-            #expect(error?.hint == Hints.startDaemon)
+            #expect(error?.hint == (path == stale ? Hints.startDaemon : Hints.noSocket))
         }
     }
 
