@@ -51,6 +51,9 @@ struct ClusterInit: AsyncParsableCommand {
 
             """
         }
+        if made.value.address.hasPrefix("127.") {
+            output.note("warning: no other machine reaches \(made.value.address); \(Hints.loopbackCluster)")
+        }
         output.next("node ls", "cluster token create")
     }
 

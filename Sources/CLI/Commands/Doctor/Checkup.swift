@@ -67,8 +67,9 @@ struct Checkup: Sendable {
                     remedy: "start nodes that are down: a majority has to answer"))
         }
         return found
-            + status.conditions.map { condition in
-                let hint = status.obstacles?.first { $0.message == condition }?.hint
+            + status.conditions.map { (condition: String) -> Finding in
+                var hint: String? = status.obstacles?.first { $0.message == condition }?.hint
+                if hint == nil, condition.contains("is an address of `lo` only") { hint = Hints.loopbackCluster }
                 return Finding(about: about, problem: condition, remedy: hint)
             }
     }
