@@ -16,6 +16,7 @@ final class ActRecorder: Service {
     private let core: CoreOwner
     private let log: Logger
     private let waiting = Mutex<[Act]>([])
+    private let hasLeft = Mutex<Bool>(false)
 
     init(core: CoreOwner, log: Logger) {
         self.core = core
@@ -23,6 +24,9 @@ final class ActRecorder: Service {
     }
 
     func record(_ act: Act) { waiting.withLock { Self.add(act, to: &$0) } }
+
+    /// The node has left its cluster: there is no log any more that its acts belong in.
+    func end() { hasLeft.withLock { $0 = true } }
 
     /// Pure.
     static func add(_ act: Act, to acts: inout [Act]) {
@@ -58,7 +62,7 @@ final class ActRecorder: Service {
             defer { acts = [] }
             return acts
         }
-        guard !acts.isEmpty else { return }
+        guard !acts.isEmpty, !hasLeft.withLock({ $0 }) else { return }
         // An older cluster keeps none.
         do { try await core.require(.level5) } catch { return }
         do { try await core.propose(.recordActs(RecordActs(acts: acts)), deadline: .seconds(5)) } catch {

@@ -207,6 +207,7 @@ extension NodeBackend {
             if others > 0 { _ = try await removeNode(identity.id.raw) }
         }
         try IdentityChange(kind: .leave, node: nil).write(membership.dataDirectory)
+        acts.end()
         log.notice("this node leaves its cluster", metadata: ["cluster": "\(cluster.clusterID)"])
         membership.restart()
     }
