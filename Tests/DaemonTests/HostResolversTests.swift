@@ -15,4 +15,15 @@ import Testing
         }
         #expect(told == [second, third])
     }
+
+    @Test func `a file without name servers is told once, also at the first look`() {
+        let looks: [[String]] = [[], [], ["192.0.2.1"], []]
+        var resolvers = HostResolvers()
+        var told: [Bool] = []
+        for servers in looks {
+            _ = resolvers.change(to: HostResolvers.Settings(servers: servers, searchDomains: []))
+            told.append(resolvers.becameEmpty())
+        }
+        #expect(told == [true, false, false, true])
+    }
 }

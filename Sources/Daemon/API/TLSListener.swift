@@ -22,6 +22,13 @@ struct TLSListener: Service {
     var onListening: @Sendable (Int) async -> Void = { _ in }
 
     func run() async throws {
+        let host: String = address.host
+        if HostAddresses.lacks(host) {
+            // The rest of the node runs meanwhile.
+            logger.warning("the API over TLS waits for this machine's address", metadata: ["address": "\(host)"])
+            let hasCome: Bool = await cancelWhenGracefulShutdown { await HostAddresses.wait(for: host) }
+            guard hasCome else { return }
+        }
         let spool = Spool(dataDirectory: dataDirectory, limits: limits)
         let responder = Responder(
             routes: APIServer.routes(version: version), authentication: .remote(RateLimitedLogger(logger)),

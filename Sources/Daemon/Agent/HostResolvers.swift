@@ -9,6 +9,7 @@ struct HostResolvers: Sendable {
     }
 
     private var known: Settings?
+    private var wasEmpty = false
 
     init() {}
 
@@ -17,6 +18,13 @@ struct HostResolvers: Sendable {
     mutating func change(_ names: any NameService) async -> Settings? {
         let domains: [String] = await names.searchDomains()
         return change(to: Settings(servers: names.lookups().upstreams, searchDomains: domains))
+    }
+
+    /// True once each time that the file has come to name no server, also at the first look.
+    mutating func becameEmpty() -> Bool {
+        let before: Bool = wasEmpty
+        wasEmpty = known?.servers.isEmpty ?? false
+        return wasEmpty && !before
     }
 
     mutating func change(to settings: Settings) -> Settings? {

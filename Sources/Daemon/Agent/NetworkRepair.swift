@@ -13,15 +13,32 @@ final class NetworkRepair: Service {
     private let names: any NameService
     private let log: Logger
     private let found = Mutex<[Reason]>([])
+    /// By which other nodes know this one; nil for a node that is alone.
+    private let address: String?
 
-    init(networking: any Networking, names: any NameService, log: Logger) {
+    init(networking: any Networking, names: any NameService, address: String?, log: Logger) {
+        self.address = address
         self.names = names
         self.networking = networking
         self.log = log
     }
 
-    /// What the last look found.
-    var obstacles: [Reason] { found.withLock { $0 } }
+    /// What the last look found, after an address that is missing now.
+    var obstacles: [Reason] {
+        let known: [Reason] = found.withLock { $0 }
+        guard let missing = missingAddress else { return known }
+        return [missing] + known
+    }
+
+    /// Nil while the machine has the address that other nodes know it by.
+    var missingAddress: Reason? {
+        guard let address, HostAddresses.lacks(address) else { return nil }
+        return Reason(
+            .networkFailed, "this machine does not have the address \(address), which its cluster knows it by",
+            hint: "give it back (`ip address add \(address)/PREFIX dev LINK`) and keep it by a fixed lease; "
+                + "or let the node leave and join again; the only node of a cluster keeps its apps by "
+                + "`hivemind admin backup` and `hivemind admin restore --advertise ADDRESS`")
+    }
 
     func run() async throws {
         await cancelWhenGracefulShutdown { [self] in
@@ -43,6 +60,11 @@ final class NetworkRepair: Service {
                 }
                 // Every other time is soon enough.
                 if looksAtResolvers, let settings = await resolvers.change(names) { tell(settings) }
+                // Simulated names never have any.
+                if resolvers.becameEmpty(), !(names is SimulatedNames) {
+                    log.warning(
+                        "the host's resolv.conf names no name server: containers find no names outside the cluster")
+                }
                 looksAtResolvers.toggle()
                 try? await Task.sleep(for: Self.interval)
             }

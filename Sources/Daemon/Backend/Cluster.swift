@@ -40,7 +40,13 @@ extension NodeBackend {
                     + "again", at: 0)
         }
         if let condition = core.scheduledSnapshots.condition { conditions.append(condition) }
-        if let condition = membership.overlayCondition() { conditions.append(condition) }
+        // A missing address is among the obstacles, with what helps.
+        if let condition = membership.overlayCondition(), networkRepair.missingAddress == nil {
+            conditions.append(condition)
+        }
+        if let host = membership.listen?.host, HostAddresses.lacks(host) {
+            conditions.append("this machine does not have the address \(host) of --listen: the API waits for it")
+        }
         if let halted = status.state.halted { conditions.insert("this node applies no more changes: \(halted)", at: 0) }
         var told: Set<String> = []
         conditions.removeAll { !told.insert($0).inserted }

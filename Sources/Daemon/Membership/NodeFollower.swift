@@ -119,6 +119,10 @@ final class NodeFollower: Service {
                 }
                 group.addTask { [self] in await follow() }
                 group.addTask { [self] in
+                    // The overlay is made as soon as an address that was missing at the start is there.
+                    if await HostAddresses.wait(for: cluster.listen.host) { nodesChanged() }
+                }
+                group.addTask { [self] in
                     while !Task.isCancelled {
                         newsInput.yield()
                         try? await Task.sleep(for: Self.reportInterval)
@@ -170,6 +174,8 @@ final class NodeFollower: Service {
                         if !leaving.isEmpty { dismiss(after: Self.farewell) }
                     }
                 }
+                // Until the address comes the network stays that of a node alone, which can be looked after without it.
+                if prepared == nil, HostAddresses.lacks(cluster.listen.host) { continue }
                 var network = network
                 // A state that does not know this node yet is behind.
                 if nodes.contains(where: { $0.id == own }) { network.overlay?.port = known.settings.overlayPort }

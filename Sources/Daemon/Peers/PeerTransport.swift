@@ -125,7 +125,7 @@ final class PeerTransport: Service {
             state.withLock { $0.isRunning = false }
             throw DaemonError(
                 "cannot listen for members on \(listen): \(error)",
-                hint: "see that the address is on this node and that nothing else has the port")
+                hint: "see that nothing else has the port")
         }
         environment.log.info("listens for members", metadata: ["address": "\(listen)"])
         connectLinks()
@@ -328,7 +328,10 @@ final class PeerTransport: Service {
     // MARK: - Accepting
 
     private func bind() async throws -> any Channel {
-        try await ServerBootstrap(group: group)
+        // IP_FREEBIND: a node starts, and with it its apps, while the machine lacks the address.
+        let freeBind = ChannelOptions.Types.SocketOption(level: .ip, name: .init(rawValue: 15))
+        return try await ServerBootstrap(group: group)
+            .serverChannelOption(freeBind, value: 1)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .serverChannelOption(.backlog, value: 256)
             .childChannelInitializer { [weak self] channel in

@@ -55,12 +55,6 @@ public enum DaemonMain {
         effects.load { try await NodeEffects.start(configuration, nodeName: identity.name, log) }
         let (state, core) = try await openCore(configuration, identity, cluster, log)
         defer { core.stop() }
-        if let address = cluster?.listen.host, IPv4Address(address) != nil {
-            await HostAddresses.wait(for: address, log)
-        }
-        if let address = configuration.listen?.host, !address.hasPrefix("127.") {
-            await HostAddresses.wait(for: address, log)
-        }
         return try await Services(
             configuration, cluster, identity, state, core, try await effects.value(), readers: readers, log: log
         ).run()

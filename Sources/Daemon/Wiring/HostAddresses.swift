@@ -1,23 +1,84 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ContainerNetwork
 internal import Glibc
-internal import Logging
 internal import Model
 
 /// IPv4 addresses of this machine.
 enum HostAddresses {
-    /// A machine that boots may have its address only after a while. What needs it says why when it does not come.
-    static func wait(for address: String, _ log: Logger) async {
-        func isHere() -> Bool { address == "0.0.0.0" || all().contains(address) }
-        guard !isHere() else { return }
-        log.warning("waits for this machine's address", metadata: ["address": "\(address)"])
-        SystemdNotice.send("STATUS=waits for this machine's address \(address)")
-        let deadline = ContinuousClock.now + .seconds(60)
-        while !isHere(), ContinuousClock.now < deadline { try? await Task.sleep(for: .milliseconds(100)) }
+    /// One address of a link that is up.
+    struct Held: Sendable {
+        var link: String
+        var address: String
+        var isLoopback: Bool
+        /// A bridge that nothing is plugged into has none.
+        var hasCarrier: Bool
     }
 
-    /// First IPv4 address of an interface that is up, not loopback and not ours.
-    static func primary() -> String { ofInterfaces().first { !$0.isLoopback }?.address ?? loopback }
+    /// Whether the kernel would refuse to listen there; false for what is no IPv4 address. Cheap however many links there are.
+    static func lacks(_ host: String) -> Bool {
+        guard let wanted = IPv4Address(host) else { return false }
+        let descriptor: Int32 = Glibc.socket(AF_INET, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
+        guard descriptor >= 0 else { return false }
+        defer { _ = Glibc.close(descriptor) }
+        // IP_BIND_ADDRESS_NO_PORT: asking takes no port from anybody.
+        var isOn: Int32 = 1
+        _ = setsockopt(descriptor, Int32(IPPROTO_IP), 24, &isOn, socklen_t(MemoryLayout<Int32>.size))
+        var address = sockaddr_in()
+        address.sin_family = sa_family_t(AF_INET)
+        address.sin_addr.s_addr = wanted.value.bigEndian
+        let size = socklen_t(MemoryLayout<sockaddr_in>.size)
+        let status: Int32 = withUnsafePointer(to: &address) { pointer in
+            pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { Glibc.bind(descriptor, $0, size) }
+        }
+        return status != 0 && errno == EADDRNOTAVAIL
+    }
+
+    /// A machine that boots may have its address only after a while, or never.
+    /// - Returns: false when the task was cancelled before it came.
+    static func wait(for host: String) async -> Bool {
+        while lacks(host) {
+            do { try await Task.sleep(for: .milliseconds(250)) } catch { return false }
+        }
+        return true
+    }
+
+    /// The address at which others most likely reach this machine.
+    static func primary() -> String { primary(among: ofInterfaces(), uplinks: uplinks(in: routeTable())) }
+
+    /// That of a default route's link, else of the first link with a carrier, else of any. Pure.
+    static func primary(among held: [Held], uplinks: [String]) -> String {
+        let outer: [Held] = held.filter { !$0.isLoopback }
+        let running: [Held] = outer.filter { $0.hasCarrier }
+        for uplink in uplinks {
+            if let found = running.first(where: { $0.link == uplink }) { return found.address }
+        }
+        let first: Held? = running.first ?? outer.first
+        return first?.address ?? loopback
+    }
+
+    /// Links of the default routes, the preferred one first, as the kernel lists them. Pure.
+    /// - Parameter table: as in `/proc/net/route`.
+    static func uplinks(in table: String) -> [String] {
+        var links: [String] = []
+        for line in table.split(separator: "\n") {
+            let fields: [Substring] = line.split(separator: "\t")
+            // Destination and mask.
+            if fields.count > 7, fields[1] == "00000000", fields[7] == "00000000" { links.append(String(fields[0])) }
+        }
+        return links
+    }
+
+    /// Its beginning, where the default routes are; empty when it cannot be read.
+    private static func routeTable() -> String {
+        let descriptor: Int32 = Glibc.open("/proc/thread-self/net/route", O_RDONLY | O_CLOEXEC)
+        guard descriptor >= 0 else { return "" }
+        defer { _ = Glibc.close(descriptor) }
+        let size: Int = 4096
+        var bytes = [UInt8](repeating: 0, count: size)
+        let count: Int = Glibc.read(descriptor, &bytes, size)
+        return String(decoding: bytes.prefix(max(0, count)), as: UTF8.self)
+    }
+
     static let loopback = "127.0.0.1"
 
     /// IPv4 addresses of this machine, those of loopback last.
@@ -45,11 +106,11 @@ enum HostAddresses {
         return found
     }
 
-    private static func ofInterfaces() -> [(address: String, isLoopback: Bool)] {
+    private static func ofInterfaces() -> [Held] {
         var first: UnsafeMutablePointer<ifaddrs>?
         guard getifaddrs(&first) == 0 else { return [] }
         defer { freeifaddrs(first) }
-        var found: [(address: String, isLoopback: Bool)] = []
+        var found: [Held] = []
         var next = first
         while let entry = next {
             next = entry.pointee.ifa_next
@@ -61,7 +122,9 @@ enum HostAddresses {
             let own = IPv4Address(value: UInt32(bigEndian: value))
             // Ours are on `lo`, too: gateway and name server of the containers.
             if own == AddressRanges.nameServer || own == AddressRanges.gateway { continue }
-            found.append((own.description, entry.pointee.ifa_flags & UInt32(IFF_LOOPBACK) != 0))
+            let isLoopback: Bool = entry.pointee.ifa_flags & UInt32(IFF_LOOPBACK) != 0
+            let hasCarrier: Bool = entry.pointee.ifa_flags & UInt32(IFF_RUNNING) != 0
+            found.append(Held(link: name, address: own.description, isLoopback: isLoopback, hasCarrier: hasCarrier))
         }
         return found
     }

@@ -55,7 +55,8 @@ struct Services {
         let overlayFault = try await prepare(network)
 
         let files = ClusterFiles(dataDirectory: configuration.dataDirectory)
-        let networkRepair = NetworkRepair(networking: effects.networking, names: effects.names, log: log)
+        let networkRepair = NetworkRepair(
+            networking: effects.networking, names: effects.names, address: cluster?.listen.host, log: log)
         let history = MetricStore(dataDirectory: configuration.dataDirectory, log: log)
         let webObstacles = WebObstacles(ports: configuration.webPorts)
         let requests = RequestLog(dataDirectory: configuration.dataDirectory)

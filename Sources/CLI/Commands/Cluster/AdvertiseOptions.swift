@@ -5,7 +5,7 @@ internal import ArgumentParser
 struct AdvertiseOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "IPv4 address of this machine at which the other nodes reach it; without it that of its first interface.",
+            "IPv4 address of this machine at which the other nodes reach it; without it that of its default route.",
             valueName: "addr"))
     var advertise: String?
     @Option(help: ArgumentHelp("TCP port for other nodes (4484).", valueName: "port"))
