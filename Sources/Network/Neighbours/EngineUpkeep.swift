@@ -99,7 +99,8 @@ extension NetworkEngine {
             let links = try handles.socket.links()
             let routes = try handles.socket.routes()
             let names = Dictionary(links.map { ($0.name, $0) }, uniquingKeysWith: { first, _ in first })
-            missing += NodeSetup(node: node).missing(routes, try handles.socket.addresses())
+            let addresses = try handles.socket.addresses()
+            missing += NodeSetup(node: node).missing(routes, addresses)
             overlap = NodeSetup(node: node).lateOverlap(routes, links)
             var twinRoutes: [Route] = []
             if let twins = node.twins {
@@ -120,7 +121,8 @@ extension NetworkEngine {
                     damages.append(Damage(part: .container(name), missing: ["\(found) of task \(name.task)"]))
                 }
             }
-            if let end = node.overlay {
+            // Without its address there is no overlay to put back, and the rest is still to be looked after.
+            if let end = node.overlay, addresses.contains(where: { $0.address == end.address }) {
                 let broken = try OverlaySetup(node: node).examine(handles.socket, remotes).broken
                 let needed = (end.encryption == nil ? [] : [EncryptedLink.name]) + [OverlayDevice.name]
                 let gone = needed.filter { names[$0] == nil }
@@ -182,7 +184,9 @@ extension NetworkEngine {
         let links = try handles.socket.links()
         if let index = main.min(by: { $0.metric < $1.metric })?.link { return links.first { $0.index == index }?.name }
         guard let end = node.overlay else { return nil }
-        return try OverlayDevice.underlay(end.address, links: links, addresses: try handles.socket.addresses()).name
+        let addresses = try handles.socket.addresses()
+        guard addresses.contains(where: { $0.address == end.address }) else { return nil }
+        return try OverlayDevice.underlay(end.address, links: links, addresses: addresses).name
     }
 
     /// That of the default route of IPv6; nil also while containers have IPv4 alone.
