@@ -12,7 +12,7 @@ struct RestoreOptions: ParsableArguments {
     var node: String?
     @Option(
         help: ArgumentHelp(
-            "Address of this machine for the others (default its first one); of a cluster formed from tokens.",
+            "Address of this machine for the others (default that of its default route); of a cluster formed from tokens.",
             valueName: "address"))
     var advertise: String?
     @Option(help: ArgumentHelp("TCP port between nodes (default 4484).", valueName: "port"))
