@@ -31,7 +31,7 @@ debug: ## Build everything for debugging, tests included
 
 test: ## Run every test (as root; what cannot run is named with its reason)
 	@scripts/setup test
-	@scripts/test unit simulate rooms integration clusters
+	@BUILD_ONCE=1 scripts/test unit simulate rooms integration clusters
 
 unit: ## Run the tests that need neither root nor containerd
 	@scripts/setup build
@@ -108,4 +108,4 @@ model-test: ## Install, serve, promote and remove a real model on three nodes (a
 
 clean: ## Remove what was built
 	swift package clean
-	rm -rf out
+	rm -rf out .build/once
