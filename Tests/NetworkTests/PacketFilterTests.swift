@@ -82,6 +82,13 @@ import Testing
                 #"rule family="ipv6" source address="::/0" port port="8080" protocol="tcp" accept"#), "\(rules)")
     }
 
+    @Test(arguments: [("filter_FORWARD_POLICIES_pre", false), ("filter_FORWARD_POLICIES", true)])
+    func `our links get a zone from firewalld 2 on`(chain: String, isNeeded: Bool) {
+        var filter = PacketFilter()
+        filter.chains[PacketFilter.ChainKey(table: "inet firewalld", name: chain)] = PacketFilter.Chain()
+        #expect(FirewalldRules.needsZone(filter) == isNeeded)
+    }
+
     @Test func `a reload of firewalld is only safe when it forgets nothing`() {
         let permanent = "public\n  target: default\n  interfaces: \n  services: ssh\n"
         #expect(

@@ -241,6 +241,14 @@ actor HostFirewall {
             }
             needsReload = needsReload || !isInForce
         }
+        for list in FirewalldRules.needsZone(filter) ? [[], ["--permanent"]] : [[String]]() {
+            let zone = try program.run(list + ["--get-zone-of-interface=\(FirewalldRules.links)"])
+            if zone.status != 0, !wanted.isEmpty {
+                try change(list + ["--add-interface=\(FirewalldRules.links)"])
+            } else if zone.status == 0, wanted.isEmpty, let name = zone.text.split(separator: "\n").last {
+                try change(list + ["--zone=\(name)", "--remove-interface=\(FirewalldRules.links)"])
+            }
+        }
         guard needsReload else { return done }
         // What a person set for now only must outlive our reload.
         let settings = try program.checked(["--list-all-zones"])

@@ -154,6 +154,14 @@ enum FirewalldRules {
     }
 
     static let names = ["\(Keeper.mark)-node", "\(Keeper.mark)-out"]
+    /// All our links, as firewalld writes it.
+    static let links = "\(LinkName.prefix)+"
+
+    /// From version 2 on, which has this chain, no policy holds between two links that are both in no zone. Ours are then put into the
+    /// default zone, whose rules held for them anyway.
+    static func needsZone(_ filter: PacketFilter) -> Bool {
+        filter.chains.keys.contains { $0.name.hasSuffix("FORWARD_POLICIES") }
+    }
 
     /// Ports published by IPv4 need none: firewalld lets through what was translated.
     static func wanted(_ situation: NeededTraffic.Situation) -> [Policy] {
