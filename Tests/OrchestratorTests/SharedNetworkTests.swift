@@ -120,6 +120,20 @@ import Testing
         #expect(try fewest == 0 && places(ground, "vpn").count == 1, "the old host ends first")
     }
 
+    @Test(arguments: ["a:1", "a:2"])
+    func `a guest ends before the next one begins, which would listen at its ports`(host: String) throws {
+        var ground = try ground(services(), nodes: 1)
+        var next = services(image: host)
+        next[1].image = "b:2"
+        try ground.deploy(key, next)
+        var most = 0
+        _ = try ground.settle(key) { tasks in
+            most = max(most, tasks.count { $0.service == "client" && !$0.status.state.isTerminal })
+        }
+        #expect(most == 1)
+        #expect(try ground.state.read { try $0.rollout(app: key) }?.state == .succeeded)
+    }
+
     @Test func `a container begins once its network is there, and again when that is another one`() throws {
         let ground = try ground(services())
         let rows = try ground.state.read { try $0.tasks(app: key) }.filter { $0.goal == .run }.map { row in

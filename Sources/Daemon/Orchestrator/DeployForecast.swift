@@ -243,7 +243,9 @@ private struct Maker {
         case .stopFirst?: return "its update rules have old tasks end first"
         case .startFirst?: return nil
         case nil where spec.writesExport: return "it writes an NFS export, and its update rules name no order"
-        case nil: return spec.resources.reservedDevices == nil ? nil : "a device is for one task alone"
+        case nil:
+            if let host = spec.options?.networkOf { return "two cannot listen at one port in the network of `\(host)`" }
+            return spec.resources.reservedDevices == nil ? nil : "a device is for one task alone"
         }
     }
 }

@@ -12,13 +12,14 @@ extension Rollout {
     }
 
     /// Old tasks end before new ones begin: their rules say so, or nothing else, and they have devices that the next ones need, or
-    /// the network of guests, who can only be with one of both, or write an NFS export.
+    /// the network of guests, who can only be with one of both, or are guests, who would listen at the same ports, or write an NFS
+    /// export.
     func stopsFirst(_ service: ServiceRow) -> Bool {
         switch rules(of: service)?.order {
         case .stopFirst?: true
         case .startFirst?: false
         case nil:
-            service.spec.resources.reservedDevices != nil || picture.hasGuests(service) || service.spec.writesExport
+            service.spec.resources.reservedDevices != nil || !picture.isAlone(service) || service.spec.writesExport
         }
     }
 
