@@ -4,7 +4,7 @@
 
 /// `POST /v1/cluster/init`.
 public struct ClusterInitRequest: Hashable, Codable, Sendable {
-    /// IPv4 address of this machine at which the others reach it; nil takes that of its first interface.
+    /// IPv4 address of this machine at which the others reach it; nil takes that of its default route.
     public var advertise: String?
     /// Nil: 4484.
     public var peerPort: Int?
