@@ -1,0 +1,8 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The endpoints for Compose files.
+public enum ComposeAPI {
+    // A check changes nothing, so it requires only read access.
+    public static let check = Endpoint<ComposeCheckRequest, ComposeCheckView>(
+        .post, "/v1/compose/check", access: .read(.app), group: .apps, summary: "Say what a Compose file becomes")
+}

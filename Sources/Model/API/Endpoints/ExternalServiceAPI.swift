@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The endpoints for external services.
+public enum ExternalServiceAPI {
+    public static let list = Endpoint<NoBody, ItemList<ExternalServiceView>>(
+        .get, "/v1/external-services", access: .read(.service), group: .network,
+        summary: "List names that lead out of the cluster")
+    public static let put = Endpoint<ExternalServiceRequest, ExternalServiceView>(
+        .put, "/v1/external-services/{name}", access: .write(.service), group: .network,
+        summary: "Let a name lead out of the cluster", statuses: [200, 201])
+    public static let delete = Endpoint<NoBody, NoBody>(
+        .delete, "/v1/external-services/{name}", access: .write(.service), group: .network,
+        summary: "Let a name lead nowhere", statuses: [204])
+}

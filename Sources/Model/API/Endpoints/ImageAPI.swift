@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The endpoints for images.
+public enum ImageAPI {
+    public static let list = Endpoint<NoBody, ItemList<ImageSummary>>(
+        .get, "/v1/images", access: .read(.image), group: .images, summary: "List images of this node")
+    public static let pulls = Endpoint<NoBody, ItemList<PullProgress>>(
+        .get, "/v1/images/pulls", access: .read(.image), group: .images, summary: "List images on their way",
+        query: ["all"])
+    public static let pull = Endpoint<PullImageRequest, ImageSummary>(
+        .post, "/v1/images/pull", access: .write(.image), group: .images, summary: "Pull an image")
+    public static let importArchive = Endpoint<RawBody, ItemList<ImageSummary>>(
+        .post, "/v1/images/import", access: .write(.image), group: .images, summary: "Import images from an archive",
+        query: ["name"], bodyType: "application/x-tar")
+    public static let blobs = Endpoint<NoBody, ItemList<String>>(
+        .get, "/v1/images/blobs", access: .read(.image), group: .images,
+        summary: "List which of these blobs this node has", query: ["digest"], requiredQuery: ["digest"])
+    public static let pushes = Endpoint<NoBody, ItemList<PullProgress>>(
+        .get, "/v1/images/pushes", access: .read(.image), group: .images,
+        summary: "List images on their way to registries")
+    public static let details = Endpoint<NoBody, ImageDetails>(
+        .get, "/v1/images/details", access: .read(.image), group: .images, summary: "Show what an image is made of",
+        query: ["name"], requiredQuery: ["name"])
+    // An archive has all files of an image. Reading a container's files requires an operator too.
+    public static let archive = Endpoint<NoBody, RawBody>(
+        .get, "/v1/images/archive", access: .write(.image), group: .images, summary: "Save images as an archive",
+        query: ["name"], requiredQuery: ["name"], replyType: "application/x-tar")
+    public static let tag = Endpoint<TagImageRequest, ImageSummary>(
+        .post, "/v1/images/tag", access: .write(.image), group: .images, summary: "Give an image another name")
+    public static let push = Endpoint<PushImageRequest, PushedImage>(
+        .post, "/v1/images/push", access: .write(.image), group: .images, summary: "Push an image to a registry")
+    public static let delete = Endpoint<NoBody, NoBody>(
+        .delete, "/v1/images", access: .write(.image), group: .images, summary: "Remove an image", query: ["name"],
+        requiredQuery: ["name"], statuses: [204])
+}

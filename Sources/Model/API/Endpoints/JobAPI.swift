@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The endpoints for jobs.
+public enum JobAPI {
+    public static let list = Endpoint<NoBody, ItemList<JobView>>(
+        .get, "/v1/jobs", access: .read(.job), group: .jobs, summary: "List jobs",
+        query: ["name", "state", "limit", "installations"])
+    public static let create = Endpoint<JobRequest, JobView>(
+        .post, "/v1/jobs", access: .write(.job), group: .jobs, summary: "Run a job", statuses: [201])
+    public static let get = Endpoint<NoBody, JobView>(
+        .get, "/v1/jobs/{name}", access: .read(.job), group: .jobs, summary: "Show a job")
+    public static let results = Endpoint<NoBody, JobResults>(
+        .get, "/v1/jobs/{name}/results", access: .read(.job), group: .jobs,
+        summary: "Show what the copies of a job gave as their results")
+    public static let delete = Endpoint<NoBody, NoBody>(
+        .delete, "/v1/jobs/{name}", access: .write(.job), group: .jobs, summary: "Forget a job that is over",
+        statuses: [204])
+    public static let cancel = Endpoint<NoBody, JobView>(
+        .post, "/v1/jobs/{name}/cancel", access: .write(.job), group: .jobs, summary: "End a job")
+    public static let retry = Endpoint<JobParameters, JobView>(
+        .post, "/v1/jobs/{name}/retry", access: .write(.job), group: .jobs, summary: "Run a job again",
+        isBodyOptional: true, statuses: [201, 202])
+}

@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The endpoints for metrics.
+public enum MetricsAPI {
+    public static let range = Endpoint<NoBody, MetricsRangeView>(
+        .get, "/v1/metrics/range", access: .read(.task), group: .apps,
+        summary: "Show what was used in the last 30 days", query: ["name", "target", "from", "to", "step"],
+        requiredQuery: ["name"])
+    public static let prometheus = Endpoint<NoBody, RawBody>(
+        .get, "/metrics", access: .read(.metrics), group: .events, summary: "Show numbers for Prometheus",
+        replyType: "text/plain")
+}

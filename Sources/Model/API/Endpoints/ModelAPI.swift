@@ -1,0 +1,11 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The endpoints for served models.
+public enum ModelAPI {
+    public static let list = Endpoint<NoBody, ItemList<ServedModelView>>(
+        .get, "/v1/models", access: .read(.app), group: .models, summary: "List served models")
+    // A check changes nothing, so it requires only read access.
+    public static let check = Endpoint<ServedModelCheckRequest, ServedModelReport>(
+        .post, "/v1/models/check", access: .read(.app), group: .models,
+        summary: "Say what is wrong in the definition of a model")
+}

@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The endpoints for OpenAI-compatible inference.
+public enum OpenAIAPI {
+    // Inference does not change a model, so it requires only read access.
+    public static let chatCompletions = Endpoint<RawBody, RawBody>(
+        .post, "/openai/v1/chat/completions", access: .read(.app), group: .models,
+        summary: "Have a model go on with a conversation", bodyType: "application/json", replyType: "application/json")
+    public static let completions = Endpoint<RawBody, RawBody>(
+        .post, "/openai/v1/completions", access: .read(.app), group: .models, summary: "Have a model go on with a text",
+        bodyType: "application/json", replyType: "application/json")
+    public static let embeddings = Endpoint<RawBody, RawBody>(
+        .post, "/openai/v1/embeddings", access: .read(.app), group: .models,
+        summary: "Have a model make vectors of texts", bodyType: "application/json", replyType: "application/json")
+}

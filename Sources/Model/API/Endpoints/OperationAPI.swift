@@ -1,0 +1,7 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The endpoints for the progress of deploys.
+public enum OperationAPI {
+    public static let get = Endpoint<NoBody, OperationView>(
+        .get, "/v1/operations/{id}", access: .read(.operation), group: .apps, summary: "Show how a deploy goes")
+}

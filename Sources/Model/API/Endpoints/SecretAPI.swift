@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The endpoints for secrets.
+public enum SecretAPI {
+    public static let list = Endpoint<NoBody, ItemList<SecretView>>(
+        .get, "/v1/secrets", access: .read(.secret), group: .data, summary: "List secrets, without what they say")
+    public static let get = Endpoint<NoBody, SecretView>(
+        .get, "/v1/secrets/{name}", access: .read(.secret), group: .data, summary: "Show a secret, without what it says"
+    )
+    public static let put = Endpoint<PutSecretRequest, SecretView>(
+        .put, "/v1/secrets/{name}", access: .write(.secret), group: .data, summary: "Write a secret",
+        statuses: [200, 201])
+    public static let delete = Endpoint<NoBody, NoBody>(
+        .delete, "/v1/secrets/{name}", access: .write(.secret), group: .data, summary: "Delete a secret",
+        statuses: [204])
+}

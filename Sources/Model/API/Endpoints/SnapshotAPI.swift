@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The endpoints for snapshots and backups of the cluster state.
+public enum SnapshotAPI {
+    public static let list = Endpoint<NoBody, ItemList<SnapshotView>>(
+        .get, "/v1/snapshots", access: .read(.snapshot), group: .cluster, summary: "List snapshots of the state")
+    public static let create = Endpoint<NoBody, SnapshotView>(
+        .post, "/v1/snapshots", access: .write(.snapshot), group: .cluster, summary: "Take a snapshot of the state",
+        statuses: [201])
+    public static let backup = Endpoint<NoBody, RawBody>(
+        .post, "/v1/backup", access: .write(.snapshot), group: .cluster, summary: "Back the cluster up",
+        query: ["consistency"], replyType: "application/octet-stream")
+}

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The endpoints for installed model weights.
+public enum WeightsAPI {
+    public static let list = Endpoint<NoBody, ItemList<WeightsView>>(
+        .get, "/v1/weights", access: .read(.volume), group: .data, summary: "List installed models")
+    public static let install = Endpoint<InstallWeightsRequest, WeightsView>(
+        .post, "/v1/weights", access: .write(.volume), group: .data, summary: "Install a model", statuses: [200, 202])
+    public static let get = Endpoint<NoBody, WeightsView>(
+        .get, "/v1/weights/{name}", access: .read(.volume), group: .data, summary: "Show an installed model")
+    public static let delete = Endpoint<NoBody, NoBody>(
+        .delete, "/v1/weights/{name}", access: .write(.volume), group: .data,
+        summary: "Remove a model with its volumes", query: ["unfinished"], statuses: [204])
+    public static let verify = Endpoint<NoBody, WeightsView>(
+        .post, "/v1/weights/{name}/verify", access: .write(.volume), group: .data,
+        summary: "Read all files of a model again", statuses: [202])
+    public static let diskUsage = Endpoint<NoBody, ItemList<WeightsRoomView>>(
+        .get, "/v1/weights-rooms", access: .read(.volume), group: .data, summary: "Show what models take of each disk")
+}
