@@ -76,7 +76,7 @@ public enum DaemonMain {
 
     /// - Parameter cluster: nil for a node that is alone.
     /// - Throws: `DaemonError` when state and log do not go together. A damaged log of a cluster's member is put into quarantine.
-    private static func openCore(
+    static func openCore(
         _ configuration: DaemonConfiguration, _ identity: NodeIdentity, _ cluster: PeerConfiguration?, _ log: Logger
     ) async throws -> (StateMachine, CoreOwner) {
         do {

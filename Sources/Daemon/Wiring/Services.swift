@@ -46,12 +46,29 @@ struct Services {
         self.log = log
     }
 
+    /// The parts of a node, connected to each other. Its services have not started yet.
+    struct Assembly {
+        let backend: NodeBackend
+        let network: NodeNetwork
+        /// In start order.
+        let services: [any Service]
+    }
+
+    /// Runs the node as the only one in this process: it handles the signals and sets the proxy exceptions.
     /// - Returns: whether the node is to start again.
     func run() async throws -> Bool {
+        try await assemble { node in
+            ProxyExceptions.keep(node.network)
+            try await serve(node.services)
+        }
+        return restart.isRequested
+    }
+
+    /// Connects the parts of the node, passes them to `body`, and disconnects them when it returns.
+    func assemble(_ body: (Assembly) async throws -> Void) async throws {
         let addresses = try await AddressPlan(configuration, cluster, identity, state, log)
         try await addresses.checkFixedRanges(effects.networking)
         let network = addresses.network(nameServerPort: nameServerPort)
-        ProxyExceptions.keep(network)
         let overlayFault = try await prepare(network)
 
         let files = ClusterFiles(dataDirectory: configuration.dataDirectory)
@@ -156,8 +173,7 @@ struct Services {
             services += tlsServers(backend, metrics, certificates)
         }
         services += peerServices(peers)
-        try await serve(services)
-        return restart.isRequested
+        try await body(Assembly(backend: backend, network: network, services: services))
     }
 
     /// Another program may have the overlay's port. Only the cluster can choose another one, and this node hears of that only if
