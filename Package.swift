@@ -95,7 +95,10 @@ let package = Package(
     ],
     targets: [
         // Values and pure rooms.
-        .target(name: "Model", exclude: ["Programs", "Spelling", "Threads"], swiftSettings: strict + quick + direct),
+        .target(
+            name: "Model", dependencies: ["JSONTree"], exclude: ["JSONTree", "Programs", "Spelling", "Threads"],
+            swiftSettings: strict + quick + direct),
+        .target(name: "JSONTree", path: "Sources/Model/JSONTree", swiftSettings: strict + quick),
         .target(name: "Spelling", path: "Sources/Model/Spelling", swiftSettings: strict),
         .target(name: "Threads", path: "Sources/Model/Threads", swiftSettings: strict),
         .target(
@@ -168,7 +171,7 @@ let package = Package(
         ),
         .target(
             name: "ContainerNetwork",
-            dependencies: ["Model", "Programs", "Threads", "CLinux", "CNetlink", "CNftables"],
+            dependencies: ["Model", "JSONTree", "Programs", "Threads", "CLinux", "CNetlink", "CNftables"],
             path: "Sources/Network",
             exclude: ["CLinux", "CNetlink", "CNftables"],
             swiftSettings: strict
@@ -183,7 +186,7 @@ let package = Package(
             name: "Daemon",
             dependencies: [
                 "Model", "Raft", "Store", "Orchestrator", "ContainerRuntime", "ContainerNetwork", "Volumes",
-                "Discovery", "CLinux", "HTTPClient", "PageFiles", "Programs", "Spelling", "Threads",
+                "Discovery", "CLinux", "HTTPClient", "JSONTree", "PageFiles", "Programs", "Spelling", "Threads",
                 certificates, crypto, hummingbird, hummingbirdCore, httpTypes, lifecycle, logging, nioCore, nioPosix,
                 nioSSL, nioTLS, signals,
             ],
@@ -196,13 +199,13 @@ let package = Package(
             name: "PageFiles", path: "Sources/Daemon/Page", exclude: ["Assets"], linkerSettings: [.linkedLibrary("z")]),
         .target(name: "CICUData", path: "Sources/CLI/CICUData"),
         .target(
-            name: "Compose", dependencies: ["Spelling", yams], path: "Sources/CLI/Compose",
+            name: "Compose", dependencies: ["JSONTree", "Spelling", yams], path: "Sources/CLI/Compose",
             swiftSettings: strict + quick),
         .executableTarget(
             name: "CLI",
             dependencies: [
                 "Model", "HTTPClient", "Archive", "Compose", "Spelling", "Threads", "Daemon", "PageFiles", "CICUData",
-                "Programs", argumentParser, crypto, yams,
+                "JSONTree", "Programs", argumentParser, crypto, yams,
             ],
             exclude: ["CICUData", "Compose"],
             swiftSettings: strict + small,
@@ -218,7 +221,7 @@ let package = Package(
             path: "Tests/Simulation",
             swiftSettings: strict + quick
         ),
-        .testTarget(name: "ModelTests", dependencies: ["Model", "Programs"], swiftSettings: strict),
+        .testTarget(name: "ModelTests", dependencies: ["JSONTree", "Model", "Programs"], swiftSettings: strict),
         .testTarget(
             name: "RaftTests",
             dependencies: ["Raft", "TestSupport"],

@@ -17,7 +17,10 @@ let package = Package(
         .executableTarget(
             name: "Bench", dependencies: ["Model", "ContainerNetwork"], path: "Sources/Bench",
             swiftSettings: [.unsafeFlags(["-warnings-as-errors"])]),
-        .target(name: "Model", path: "Rooms/Model", exclude: ["Programs", "Threads"], swiftSettings: strict),
+        .target(
+            name: "Model", dependencies: ["JSONTree"], path: "Rooms/Model",
+            exclude: ["JSONTree", "Programs", "Threads"], swiftSettings: strict),
+        .target(name: "JSONTree", path: "Rooms/Model/JSONTree", swiftSettings: strict),
         .target(name: "Threads", path: "Rooms/Model/Threads", swiftSettings: strict),
         .target(name: "Programs", dependencies: ["CLinux"], path: "Rooms/Model/Programs", swiftSettings: strict),
         .target(name: "CLinux", path: "Rooms/Network/CLinux"),
@@ -25,7 +28,7 @@ let package = Package(
         .systemLibrary(name: "CNftables", path: "Rooms/Network/CNftables", pkgConfig: "libnftables"),
         .target(
             name: "ContainerNetwork",
-            dependencies: ["Model", "Programs", "Threads", "CLinux", "CNetlink", "CNftables"],
+            dependencies: ["Model", "JSONTree", "Programs", "Threads", "CLinux", "CNetlink", "CNftables"],
             path: "Rooms/Network", exclude: ["CLinux", "CNetlink", "CNftables"], swiftSettings: strict),
     ],
     swiftLanguageModes: [.v6]

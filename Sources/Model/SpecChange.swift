@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
+internal import JSONTree
 
 /// One thing that is different between two definitions of an app.
 public struct SpecChange: Hashable, Codable, Sendable {
@@ -81,7 +82,7 @@ private enum SpecFields {
 
     static func of(_ spec: ServiceSpec) throws -> [String: String] {
         var fields: [String: String] = [:]
-        guard case .object(var top) = try JSONDecoder().decode(Tree.self, from: try JSON.encode(spec)) else {
+        guard case .object(var top) = try JSONDecoder().decode(JSONValue.self, from: try JSON.encode(spec)) else {
             return fields
         }
         for key in ["name", "environment", "labels", "ports", "mounts"] { top[key] = nil }
@@ -106,11 +107,11 @@ private enum SpecFields {
         return fields
     }
 
-    private static func add(_ tree: Tree, _ path: String, to fields: inout [String: String]) {
+    private static func add(_ tree: JSONValue, _ path: String, to fields: inout [String: String]) {
         switch tree {
         case .object(let members):
             for (key, value) in members { add(value, path.isEmpty ? key : "\(path).\(key)", to: &fields) }
-        case .list(let items):
+        case .array(let items):
             let texts = items.map { item in
                 var inner: [String: String] = [:]
                 add(item, "", to: &inner)
@@ -119,33 +120,9 @@ private enum SpecFields {
             }
             if !texts.isEmpty { fields[path] = texts.joined(separator: " ") }
         case .text(let text): fields[path] = text
-        case .nothing: break
-        }
-    }
-
-    private indirect enum Tree: Decodable {
-        case object([String: Tree])
-        case list([Tree])
-        case text(String)
-        case nothing
-
-        init(from decoder: any Decoder) throws {
-            let value = try decoder.singleValueContainer()
-            if value.decodeNil() {
-                self = .nothing
-            } else if let flag = try? value.decode(Bool.self) {
-                self = .text(flag ? "yes" : "no")
-            } else if let number = try? value.decode(Int64.self) {
-                self = .text(String(number))
-            } else if let number = try? value.decode(Double.self) {
-                self = .text(String(number))
-            } else if let text = try? value.decode(String.self) {
-                self = .text(text)
-            } else if let items = try? value.decode([Tree].self) {
-                self = .list(items)
-            } else {
-                self = .object(try value.decode([String: Tree].self))
-            }
+        case .bool(let flag): fields[path] = flag ? "yes" : "no"
+        case .integer, .unsigned, .real: fields[path] = tree.jsonText
+        case .null: break
         }
     }
 }

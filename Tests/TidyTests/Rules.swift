@@ -69,7 +69,8 @@ enum Rules {
 
     /// design: allowed imports. The longest prefix that fits decides.
     static let rooms: [(prefix: String, modules: Set<String>)] = [
-        ("Sources/Model/", ["FoundationEssentials"]),
+        ("Sources/Model/", ["FoundationEssentials", "JSONTree"]),
+        ("Sources/Model/JSONTree/", []),
         ("Sources/Model/Spelling/", []),
         ("Sources/Model/Threads/", ["Glibc"]),
         ("Sources/Model/Programs/", ["CLinux", "Glibc"]),
@@ -105,7 +106,7 @@ enum Rules {
         (
             "Sources/Network/",
             [
-                "Model", "CNetlink", "CNftables", "CLinux", "FoundationEssentials", "Glibc", "Programs",
+                "Model", "JSONTree", "CNetlink", "CNftables", "CLinux", "FoundationEssentials", "Glibc", "Programs",
                 "Synchronization",
                 "Threads",
             ]
@@ -122,19 +123,20 @@ enum Rules {
                 "Discovery",
                 "CLinux", "Hummingbird", "HummingbirdCore", "HTTPTypes", "ServiceLifecycle", "Logging", "NIOCore",
                 "NIOPosix", "NIOHTTPTypes", "NIOSSL", "NIOTLS", "UnixSignals", "X509", "SwiftASN1", "Crypto",
-                "FoundationEssentials", "Glibc", "HTTPClient", "PageFiles", "Programs", "Spelling", "Synchronization",
+                "FoundationEssentials", "Glibc", "HTTPClient", "JSONTree", "PageFiles", "Programs", "Spelling",
+                "Synchronization",
                 "Threads",
             ]
         ),
         ("Sources/Daemon/Metrics/", ["Model", "FoundationEssentials", "Glibc", "Synchronization", "Threads"]),
-        ("Sources/CLI/Compose/", ["Spelling", "Yams"]),
+        ("Sources/CLI/Compose/", ["JSONTree", "Spelling", "Yams"]),
         // Dispatch: Ctrl-C as an event, in one file; a signal handler may call nothing of ours.
         (
             "Sources/CLI/",
             [
                 "Model", "Archive", "Compose", "HTTPClient", "Daemon", "PageFiles", "ArgumentParser", "Crypto", "Yams",
                 "FoundationEssentials",
-                "Dispatch", "Glibc", "Programs", "Spelling",
+                "Dispatch", "Glibc", "JSONTree", "Programs", "Spelling",
                 "Synchronization",
                 "Threads",
             ]

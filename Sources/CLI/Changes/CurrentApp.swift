@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
+internal import JSONTree
 internal import Model
 
 /// An app as it is, to be changed and written back whole.

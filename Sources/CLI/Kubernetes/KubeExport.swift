@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import JSONTree
 internal import Model
 
 /// An app as manifests of Kubernetes, for those who go there. What has no word there is named.

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import JSONTree
 internal import Model
 
 /// An app as a Compose file, for those who go elsewhere or keep it in a repository. What Compose has no word for is named.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Compose
+internal import JSONTree
 internal import Model
 
 /// Devices that a Compose file asks for by what they can do, as devices that are reserved.

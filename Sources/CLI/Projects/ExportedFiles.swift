@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import JSONTree
 internal import Model
 
 /// Secrets and configs of services, as a Compose file declares them. What a config says is written there; what a secret says nobody is

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Compose
+internal import JSONTree
 internal import Model
 
 /// A domain that leads to a service, as `x-hivemind: {routes: [...]}` of the service in a Compose file says it.

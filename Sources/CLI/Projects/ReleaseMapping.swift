@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Compose
+internal import JSONTree
 internal import Model
 
 /// How releases of one service come in, connections to it, and its checks, as far as Compose has no word for it:

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import JSONTree
 internal import Model
 
 /// An object of the API under the names that `docker ps --format` and its like have for what it says. Pure.

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import JSONTree
 
 /// Where something is in JSON, in the words of kubectl. Pure.
 ///

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import JSONTree
 
 /// `-o jsonpath=…`, as kubectl has it: text, and in braces what is taken from the JSON.
 ///

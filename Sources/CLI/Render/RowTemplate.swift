@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import JSONTree
 internal import Model
 
 /// `--format '{{.Names}}: {{.Status}}'`, as docker has it: a line for each thing of an answer. Pure.

@@ -13,13 +13,13 @@ public struct OpenAIBody: Sendable {
     /// - Throws: `badRequest` for what is no object, or names no model.
     /// - Complexity: linear, without recursion.
     public init(_ bytes: [UInt8]) throws(Problem) {
-        var reader = JSONReader(bytes: bytes)
+        var reader = MemberScanner(bytes: bytes)
         guard let place = reader.value(of: "model") else {
             throw Problem(
                 .badRequest, reader.isBroken ? "the body is not a JSON object" : "the body names no `model`",
                 hint: "`GET /openai/v1/models` lists them")
         }
-        guard bytes[place.lowerBound] == JSONReader.quote, let model = JSONReader.text(bytes[place]) else {
+        guard bytes[place.lowerBound] == MemberScanner.quote, let model = MemberScanner.text(bytes[place]) else {
             throw Problem(.badRequest, "`model` is not a text", hint: "`GET /openai/v1/models` lists them")
         }
         self.bytes = bytes
@@ -39,7 +39,7 @@ public struct OpenAIBody: Sendable {
 }
 
 /// Finds its way through an object without building it.
-private struct JSONReader {
+private struct MemberScanner {
     static let quote = UInt8(ascii: "\"")
 
     let bytes: [UInt8]

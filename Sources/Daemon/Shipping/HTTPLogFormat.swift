@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import JSONTree
 internal import Model
 
 /// Lines as Loki's push API and OTLP/HTTP take them, in JSON. Pure.
@@ -8,7 +9,7 @@ enum HTTPLogFormat {
     /// Labels have few values: Loki keeps a stream for each combination. The replica's number is among them, as the lines of a
     /// stream have to come in about the order of their times.
     static func loki(_ batch: LogBatch) -> [UInt8] {
-        var json = JSONText("{\"streams\":[", reserving: batch.bytes)
+        var json = JSONWriter("{\"streams\":[", reserving: batch.bytes)
         var hasStreams = false
         for part in batch.parts {
             for stream in TaskLogLine.Stream.allCases {
@@ -44,7 +45,7 @@ enum HTTPLogFormat {
     /// An `ExportLogsServiceRequest`: numbers of 64 bits are strings in it. Names of attributes are those of OpenTelemetry's
     /// conventions where there are some.
     static func otlp(_ batch: LogBatch) -> [UInt8] {
-        var json = JSONText("{\"resourceLogs\":[", reserving: batch.bytes * 2)
+        var json = JSONWriter("{\"resourceLogs\":[", reserving: batch.bytes * 2)
         for (number, part) in batch.parts.enumerated() {
             let source = part.source
             var attributes = [
@@ -79,7 +80,7 @@ enum HTTPLogFormat {
 
     /// An `ExportTraceServiceRequest`.
     static func otlp(spans: [TraceSpan], of node: String) -> [UInt8] {
-        var json = JSONText("{\"resourceSpans\":[{\"resource\":{\"attributes\":[", reserving: spans.count * 500)
+        var json = JSONWriter("{\"resourceSpans\":[{\"resource\":{\"attributes\":[", reserving: spans.count * 500)
         json.put(attribute: "service.name", "hivemind")
         json.put(",")
         json.put(attribute: "host.name", node)
@@ -109,23 +110,8 @@ enum HTTPLogFormat {
     }
 }
 
-private struct JSONText {
-    private(set) var bytes: [UInt8] = []
-
-    init(_ text: String, reserving count: Int) {
-        bytes.reserveCapacity(count)
-        put(text)
-    }
-
-    mutating func put(_ text: String) { bytes.append(contentsOf: text.utf8) }
-
-    mutating func put(quoted text: String) {
-        bytes.append(UInt8(ascii: "\""))
-        PlainJSON.append(text, to: &bytes)
-        bytes.append(UInt8(ascii: "\""))
-    }
-
-    mutating func put(attribute name: String, _ value: String) {
+extension JSONWriter {
+    fileprivate mutating func put(attribute name: String, _ value: String) {
         put("{\"key\":\"\(name)\",\"value\":{\"stringValue\":")
         put(quoted: value)
         put("}}")

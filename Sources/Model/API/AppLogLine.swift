@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
+internal import JSONTree
 
 /// One line of `GET /v1/logs`, `GET /v1/apps/{name}/logs` and `GET /v1/route-logs` (newline-delimited JSON).
 public struct AppLogLine: Hashable, Codable, Sendable {
@@ -62,9 +63,7 @@ extension AppLogLine {
         func string(_ key: StaticString, _ value: String?) {
             guard let value else { return }
             name(key)
-            json.append(UInt8(ascii: "\""))
-            PlainJSON.append(value, to: &json)
-            json.append(UInt8(ascii: "\""))
+            JSONWriter.append(quoted: value, to: &json)
         }
         string("\"app\":", app)
         name("\"at\":\"")
@@ -90,7 +89,7 @@ extension AppLogLine {
 
     /// Reads what `append(to:)` writes. Nil says nothing about the bytes but that the general decoder must judge them.
     public init?(plain json: UnsafeRawBufferPointer) {
-        var reader = PlainJSON.Reader(bytes: json)
+        var reader = JSONReader(bytes: json)
         /// Nil for a member that is not there; false when there is one that cannot be read.
         func optional(_ name: StaticString, _ value: inout String?) -> Bool {
             guard reader.takeMember(name) else { return true }

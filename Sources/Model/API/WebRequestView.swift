@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import JSONTree
 
 /// What a line of `GET /v1/route-logs` says of a request, besides who answered it.
 public struct WebRequestView: Hashable, Codable, Sendable {
@@ -43,9 +44,7 @@ extension WebRequestView {
         func string(_ key: String, _ value: String?) {
             guard let value else { return }
             name(key)
-            json.append(UInt8(ascii: "\""))
-            PlainJSON.append(value, to: &json)
-            json.append(UInt8(ascii: "\""))
+            JSONWriter.append(quoted: value, to: &json)
         }
         func number(_ key: String, _ value: Int64?) {
             guard let value else { return }

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import JSONTree
 internal import Model
 
 /// Reads rules as libnftables writes them (libnftables-json(5)). Pure.
 enum NftablesJSON {
     /// - Returns: the chains of tables that packets of IPv4 or IPv6 meet.
     static func parse(_ text: String) throws(NetworkError) -> [PacketFilter.ChainKey: PacketFilter.Chain] {
-        guard let document = RuleValue(parsing: text) else {
+        guard let document = JSONValue(parsing: text) else {
             throw NetworkError(.invalid, "nftables lists its rules in a form that cannot be read")
         }
         var chains: [PacketFilter.ChainKey: PacketFilter.Chain] = [:]
-        for item in document["nftables"]?.list ?? [] {
+        for item in document["nftables"]?.array ?? [] {
             guard let (kind, value) = item.only, kind == "chain" || kind == "rule", let family = value["family"]?.text,
                 ["ip", "ip6", "inet"].contains(family), let name = value["table"]?.text
             else { continue }
@@ -20,15 +21,15 @@ enum NftablesJSON {
                 chains[key] = PacketFilter.Chain(
                     hook: hook.flatMap { PacketFilter.Hook(rawValue: $0) }, drops: value["policy"]?.text == "drop")
             } else {
-                let name = "handle \(value["handle"]?.number ?? 0)"
-                chains[key]?.rules += rules(value["expr"]?.list ?? [], name: name, value["comment"]?.text)
+                let name = "handle \(value["handle"]?.integer ?? 0)"
+                chains[key]?.rules += rules(value["expr"]?.array ?? [], name: name, value["comment"]?.text)
             }
         }
         return chains
     }
 
     /// Several for one with a verdict map.
-    private static func rules(_ parts: [RuleValue], name: String, _ comment: String?) -> [PacketFilter.Rule] {
+    private static func rules(_ parts: [JSONValue], name: String, _ comment: String?) -> [PacketFilter.Rule] {
         var conditions: [PacketFilter.Condition] = []
         for part in parts {
             guard let (kind, value) = part.only else { continue }
@@ -39,8 +40,8 @@ enum NftablesJSON {
             case "match": conditions += self.conditions(value)
             case "xt": conditions.append(PacketFilter.Condition(test: .unknown))
             case "vmap":
-                return (value["data"]?["set"]?.list ?? []).compactMap { entry in
-                    guard let pair = entry.list, pair.count == 2, let (kind, value2) = pair[1].only,
+                return (value["data"]?["set"]?.array ?? []).compactMap { entry in
+                    guard let pair = entry.array, pair.count == 2, let (kind, value2) = pair[1].only,
                         let verdict = verdict(kind, value2), let key = value["key"]
                     else { return nil }
                     return PacketFilter.Rule(
@@ -53,7 +54,7 @@ enum NftablesJSON {
         return [PacketFilter.Rule(conditions: conditions, verdict: .next, name: name, comment: comment)]
     }
 
-    private static func verdict(_ kind: String, _ value: RuleValue) -> PacketFilter.Verdict? {
+    private static func verdict(_ kind: String, _ value: JSONValue) -> PacketFilter.Verdict? {
         switch kind {
         case "accept": .accept
         case "drop", "reject": .drop
@@ -64,7 +65,7 @@ enum NftablesJSON {
         }
     }
 
-    private static func conditions(_ match: RuleValue) -> [PacketFilter.Condition] {
+    private static func conditions(_ match: JSONValue) -> [PacketFilter.Condition] {
         let operation = match["op"]?.text ?? ""
         guard ["==", "!=", "in"].contains(operation), let left = match["left"], let right = match["right"] else {
             return [PacketFilter.Condition(test: .unknown)]
@@ -76,7 +77,7 @@ enum NftablesJSON {
     }
 
     /// The first is about the value, others about what it takes to have one.
-    private static func tests(_ left: RuleValue, _ right: RuleValue) -> [PacketFilter.Test] {
+    private static func tests(_ left: JSONValue, _ right: JSONValue) -> [PacketFilter.Test] {
         let values = members(right)
         func words() -> [String]? {
             let words = values.compactMap(\.text)
@@ -115,20 +116,20 @@ enum NftablesJSON {
         if let key = left["ct"]?["key"]?.text, key == "state" || key == "status" {
             return [words().map { .state($0) } ?? .unknown]
         }
-        if left["fib"]?["result"]?.text == "type", left["fib"]?["flags"]?.list?.contains(.text("daddr")) == true {
+        if left["fib"]?["result"]?.text == "type", left["fib"]?["flags"]?.array?.contains(.text("daddr")) == true {
             return [words() == ["local"] ? .isForThisNode : .unknown]
         }
         return [.unknown]
     }
 
-    private static func members(_ right: RuleValue) -> [RuleValue] {
-        right["set"].map { $0.list ?? [$0] } ?? right.list ?? [right]
+    private static func members(_ right: JSONValue) -> [JSONValue] {
+        right["set"].map { $0.array ?? [$0] } ?? right.array ?? [right]
     }
 
-    private static func subnets(_ values: [RuleValue]) -> [IPSubnet]? {
+    private static func subnets(_ values: [JSONValue]) -> [IPSubnet]? {
         let found = values.compactMap { value -> IPSubnet? in
             if let text = value.text { return IPSubnet(text) }
-            guard let address = value["prefix"]?["addr"]?.text, let length = value["prefix"]?["len"]?.number else {
+            guard let address = value["prefix"]?["addr"]?.text, let length = value["prefix"]?["len"]?.integer else {
                 return nil
             }
             return IPSubnet("\(address)/\(length)")
@@ -136,11 +137,19 @@ enum NftablesJSON {
         return found.count == values.count ? found : nil
     }
 
-    private static func range(_ value: RuleValue) -> ClosedRange<UInt16>? {
-        if let number = value.number.flatMap({ UInt16(exactly: $0) }) { return number...number }
-        guard let ends = value["range"]?.list?.compactMap({ $0.number.flatMap { UInt16(exactly: $0) } }),
+    private static func range(_ value: JSONValue) -> ClosedRange<UInt16>? {
+        if let number = value.integer.flatMap({ UInt16(exactly: $0) }) { return number...number }
+        guard let ends = value["range"]?.array?.compactMap({ $0.integer.flatMap { UInt16(exactly: $0) } }),
             ends.count == 2, ends[0] <= ends[1]
         else { return nil }
         return ends[0]...ends[1]
+    }
+}
+
+extension JSONValue {
+    /// The member of an object that has exactly one, which is how libnftables tags the kind of an item.
+    fileprivate var only: (name: String, value: JSONValue)? {
+        guard case .object(let members) = self, members.count == 1 else { return nil }
+        return members.first.map { ($0.key, $0.value) }
     }
 }

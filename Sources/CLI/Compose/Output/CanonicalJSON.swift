@@ -1,11 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import JSONTree
 
 extension Project {
     /// The project as `docker compose config --format json` writes it: same keys, same order, `$` as `$$`.
     public var canonicalJSON: String {
-        var text = JSONText()
-        text.write(Value(.map(shown), at: Place(file: "", line: 1)), indent: 0)
-        return text.text
+        var json = JSONWriter()
+        json.put(Value(.map(shown), at: Place(file: "", line: 1)))
+        var text = ""
+        // These characters occur only inside strings. Go escapes them so that JSON is safe in HTML.
+        for scalar in String(decoding: JSONWriter.indented(json.bytes), as: UTF8.self).unicodeScalars {
+            switch scalar {
+            case "$": text += "$$"
+            case "<", ">", "&": text += "\\u00" + String(scalar.value, radix: 16)
+            case "\u{2028}", "\u{2029}": text += "\\u" + String(scalar.value, radix: 16)
+            default: text.unicodeScalars.append(scalar)
+            }
+        }
+        return text
     }
 
     /// Services by name: a project has them in the order of its files.
@@ -98,64 +109,17 @@ extension Value {
     }
 }
 
-/// JSON with the indentation and the escapes of Go.
-private struct JSONText {
-    private(set) var bytes: [UInt8] = []
-    var text: String { String(decoding: bytes, as: UTF8.self) }
-
-    mutating func write(_ value: Value, indent: Int) {
+extension JSONWriter {
+    fileprivate mutating func put(_ value: Value) {
         switch value.content {
-        case .null: bytes += "null".utf8
-        case .bool(let bool): bytes += (bool ? "true" : "false").utf8
-        case .integer(let integer): bytes += String(integer).utf8
-        case .number(let number) where !number.isFinite: write(NumberText.general(number))
-        case .number(let number): bytes += NumberText.json(number).utf8
-        case .text(let text), .plain(let text): write(text)
-        case .list(let list) where list.isEmpty: bytes += "[]".utf8
-        case .map(let map) where map.isEmpty: bytes += "{}".utf8
-        case .list(let list):
-            for (index, value) in list.enumerated() {
-                separate(index == 0 ? "[" : ",", indent + 1)
-                write(value, indent: indent + 1)
-            }
-            separate("", indent)
-            bytes.append(UInt8(ascii: "]"))
-        case .map(let map):
-            for (index, entry) in map.entries.enumerated() {
-                separate(index == 0 ? "{" : ",", indent + 1)
-                write(entry.key)
-                bytes += ": ".utf8
-                write(entry.value, indent: indent + 1)
-            }
-            separate("", indent)
-            bytes.append(UInt8(ascii: "}"))
+        case .null: put("null")
+        case .bool(let bool): put(String(bool))
+        case .integer(let integer): put(String(integer))
+        case .number(let number) where !number.isFinite: put(quoted: NumberText.general(number))
+        case .number(let number): put(NumberText.json(number))
+        case .text(let text), .plain(let text): put(quoted: text)
+        case .list(let list): put(array: list) { $0.put($1) }
+        case .map(let map): put(object: map.entries) { $0.put($1) }
         }
-    }
-
-    private mutating func separate(_ sign: StaticString, _ indent: Int) {
-        sign.withUTF8Buffer { bytes += $0 }
-        bytes.append(UInt8(ascii: "\n"))
-        bytes += repeatElement(UInt8(ascii: " "), count: indent * 2)
-    }
-
-    private mutating func write(_ text: String) {
-        bytes.append(UInt8(ascii: "\""))
-        for scalar in text.unicodeScalars {
-            switch scalar {
-            case "\"": bytes += "\\\"".utf8
-            case "\\": bytes += "\\\\".utf8
-            case "\n": bytes += "\\n".utf8
-            case "\r": bytes += "\\r".utf8
-            case "\t": bytes += "\\t".utf8
-            case "\u{8}": bytes += "\\b".utf8
-            case "\u{c}": bytes += "\\f".utf8
-            case "$": bytes += "$$".utf8
-            case _ where scalar.value < 0x20 || ["<", ">", "&", "\u{2028}", "\u{2029}"].contains(scalar):
-                let digits = String(scalar.value, radix: 16)
-                bytes += "\\u\(String(repeating: "0", count: 4 - digits.count))\(digits)".utf8
-            default: bytes += String(scalar).utf8
-            }
-        }
-        bytes.append(UInt8(ascii: "\""))
     }
 }
