@@ -31,11 +31,11 @@ struct AppWords: Sendable {
         let services = LocalProject.services(terminal)
         let open = words.filter { $0.contains(".") || IdentifierMaker.mayMean($0) || services[$0] != nil }
         guard !open.isEmpty else { return words }
-        let apps: Answer<ItemList<AppView>> = try await client.get("/v1/apps")
+        let apps = try await client.call(AppAPI.list)
         let namespace = client.namespace ?? ObjectKey.defaultNamespace
         let names = Set(apps.value.items.filter { $0.namespace == namespace }.map(\.name))
         guard !names.isSuperset(of: open) else { return words }
-        let tasks: Answer<TaskListView> = try await client.get("/v1/tasks", [("all", "true")])
+        let tasks = try await client.call(TaskAPI.list, query: [("all", "true")])
         let found = try AppWords(
             verb: verb, apps: apps.value.items, tasks: tasks.value.items, services: services, namespace: namespace
         ).find(words)
@@ -48,12 +48,12 @@ struct AppWords: Sendable {
         let word = try await KindName.meant([word], client).first ?? word
         guard IdentifierMaker.mayMean(word) else { return word }
         do {
-            let app: Answer<AppView> = try await client.get("/v1/apps/\(Client.escape(word))")
+            let app = try await client.call(AppAPI.get, word)
             return app.value.name
         } catch let error as CLIError where error.exit == .notFound {
             let task: Answer<TaskView>
-            do { task = try await client.get("/v1/tasks/\(Client.escape(word))") } catch is CLIError { throw error }
-            let app: Answer<AppView> = try await client.get("/v1/apps/\(Client.escape(task.value.app))")
+            do { task = try await client.call(TaskAPI.get, word) } catch is CLIError { throw error }
+            let app = try await client.call(AppAPI.get, task.value.app)
             guard app.value.services.count == 1, app.value.namespace == task.value.namespace else {
                 throw CLIError(
                     .conflict, "`\(word)` is one of the tasks of `\(task.value.app)`, and this is about all of it",

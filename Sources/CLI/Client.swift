@@ -32,6 +32,9 @@ final class Staleness: Sendable {
 
 /// Typed calls of the API.
 struct Client: Sendable {
+    /// Query parameters in order. A nil value leaves the parameter out.
+    typealias Query = [(String, String?)]
+
     let transport: any Transport
     /// Nil leaves the choice to the daemon.
     let namespace: String?
@@ -49,32 +52,57 @@ struct Client: Sendable {
         return client
     }
 
-    func get<Value: Decodable & Sendable>(
-        _ path: String, _ query: [(String, String?)] = [], as type: Value.Type = Value.self
-    ) async throws -> Answer<Value> {
-        try decode(try await call("GET", path, query))
+    /// Calls an endpoint without a request body and decodes the reply.
+    /// - Parameters:
+    ///   - parameters: one for each `{name}` in the endpoint's path, not yet percent-encoded.
+    ///   - query: pairs with a nil value are left out.
+    /// - Throws: `CLIError` if the daemon cannot be reached, rejects the request or sends a reply of another type.
+    func call<Reply: Codable & Sendable>(
+        _ endpoint: Endpoint<some Decodable & Sendable, Reply>, _ parameters: any PathParameter...,
+        query: Query = [], headers: [String: String] = [:], timeout: Duration? = .seconds(60)
+    ) async throws -> Answer<Reply> {
+        try decode(
+            try await send(request(endpoint.description, parameters, query: query, headers: headers, timeout: timeout)))
     }
 
-    func send<Value: Decodable & Sendable>(
-        _ method: String, _ path: String, _ query: [(String, String?)] = [], body: some Encodable & Sendable,
-        headers: [String: String] = [:], timeout: Duration = .seconds(60), as type: Value.Type = Value.self
-    ) async throws -> Answer<Value> {
-        let bytes = APIRequest.Body.bytes(Array(try JSON.encode(body)))
-        return try decode(
-            try await call(method, path, query, body: bytes, headers: headers, timeout: timeout))
-    }
-
-    /// A request whose 2xx answer may be empty.
-    /// - Throws: `CLIError` made of the problem for any other status.
-    func call(
-        _ method: String, _ path: String, _ query: [(String, String?)] = [], body: APIRequest.Body = .none,
+    /// Calls an endpoint with a JSON body and decodes the reply.
+    func call<Body: Codable & Sendable, Reply: Codable & Sendable>(
+        _ endpoint: Endpoint<Body, Reply>, _ parameters: any PathParameter..., query: Query = [], body: Body,
         headers: [String: String] = [:], timeout: Duration? = .seconds(60)
+    ) async throws -> Answer<Reply> {
+        let request = request(
+            endpoint.description, parameters, query: query, body: try .json(body), headers: headers, timeout: timeout)
+        return try decode(try await send(request))
+    }
+
+    /// Like `call`, but does not decode the reply, which may be empty.
+    func send(
+        _ endpoint: Endpoint<some Decodable & Sendable, some Decodable & Sendable>, _ parameters: any PathParameter...,
+        query: Query = [], body: APIRequest.Body = .none, headers: [String: String] = [:],
+        timeout: Duration? = .seconds(60)
     ) async throws -> APIReply {
-        let request = self.request(method, path, query, body: body, headers: headers, timeout: timeout)
+        try await send(
+            request(endpoint.description, parameters, query: query, body: body, headers: headers, timeout: timeout))
+    }
+
+    /// Like `call` with a JSON body, but does not decode the reply, which may be empty.
+    func send<Body: Codable & Sendable>(
+        _ endpoint: Endpoint<Body, some Decodable & Sendable>, _ parameters: any PathParameter...,
+        query: Query = [], body: Body, headers: [String: String] = [:], timeout: Duration? = .seconds(60)
+    ) async throws -> APIReply {
+        try await send(
+            request(
+                endpoint.description, parameters, query: query, body: try .json(body), headers: headers,
+                timeout: timeout))
+    }
+
+    /// Sends a request that `request` built.
+    /// - Throws: `CLIError` for any status outside 2xx.
+    func send(_ request: APIRequest) async throws -> APIReply {
         let reply = try await transport.send(request)
         guard reply.isSuccess else { throw Self.error(reply, request) }
         staleness.note(reply)
-        if method != "GET", let run = DryRun.current {
+        if request.method != "GET", let run = DryRun.current {
             try run.note(reply)
             return DryRun.reply
         }
@@ -96,16 +124,17 @@ struct Client: Sendable {
     /// Log lines as they come, with the JSON they came as.
     /// - Parameters:
     ///   - app: nil for those that the query names.
-    ///   - path: where lines are that are of no single app.
+    ///   - endpoint: where lines are that are of no single app.
     ///   - pause: called when each line that has come was handed over.
     func logs(
-        app: String?, path: String = "/v1/logs", _ query: [(String, String?)], timeout: Duration?,
+        app: String?, from endpoint: Endpoint<NoBody, RawBody> = TaskAPI.logs, _ query: Query, timeout: Duration?,
         pause: () -> Void = {},
         each: (AppLogLine, UnsafeRawBufferPointer) throws -> Void
     ) async throws {
         var cutter = LogLineCutter()
-        let path = app.map { "/v1/apps/\(Self.escape($0))/logs" } ?? path
-        try await pieces("GET", path, query, timeout: timeout) { piece in
+        let request = request(
+            (app == nil ? endpoint : AppAPI.logs).description, app.map { [$0] } ?? [], query: query, timeout: timeout)
+        try await pieces(request) { piece in
             defer { pause() }
             try cutter.take(piece, each: each)
         }
@@ -115,10 +144,14 @@ struct Client: Sendable {
 
     /// The body of an answer in pieces.
     func pieces(
-        _ method: String, _ path: String, _ query: [(String, String?)], timeout: Duration?,
+        _ endpoint: Endpoint<NoBody, RawBody>, _ parameters: any PathParameter..., query: Query = [],
+        timeout: Duration?,
         each: ([UInt8]) throws -> Void
     ) async throws {
-        let request = self.request(method, path, query, timeout: timeout)
+        try await pieces(request(endpoint.description, parameters, query: query, timeout: timeout), each: each)
+    }
+
+    private func pieces(_ request: APIRequest, each: ([UInt8]) throws -> Void) async throws {
         do {
             for try await piece in transport.pieces(request) { try each(piece) }
         } catch let refused as RefusedReply {
@@ -128,9 +161,9 @@ struct Client: Sendable {
 
     /// Frames of the event stream as they come, until the daemon ends it.
     func events(
-        after position: String?, _ query: [(String, String?)], each: (EventFrame) throws -> Void
+        after position: String?, _ query: Query, each: (EventFrame) throws -> Void
     ) async throws {
-        var request = self.request("GET", "/v1/events", [("after", position)] + query, timeout: nil)
+        var request = self.request(EventAPI.stream.description, query: [("after", position)] + query, timeout: nil)
         request.silence = EventWatch.silence
         var reader = EventFrame.Reader()
         do {
@@ -142,10 +175,13 @@ struct Client: Sendable {
         }
     }
 
-    private func request(
-        _ method: String, _ path: String, _ query: [(String, String?)], body: APIRequest.Body = .none,
-        headers: [String: String] = [:], timeout: Duration?
+    /// Builds a request, for callers that choose the endpoint at run time or change the request before they send it.
+    func request(
+        _ endpoint: EndpointDescription, _ parameters: [any PathParameter] = [], query: Query = [],
+        body: APIRequest.Body = .none,
+        headers: [String: String] = [:], timeout: Duration? = .seconds(60)
     ) -> APIRequest {
+        let method = endpoint.method.rawValue, path = endpoint.path(with: parameters)
         let dry: [(String, String?)] = method == "GET" ? [] : DryRun.current?.query ?? []
         let pairs = ([("namespace", namespace)] + query + dry).compactMap { name, value in
             value.map { "\(name)=\(Self.escape($0))" }

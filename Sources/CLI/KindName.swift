@@ -32,7 +32,7 @@ enum KindName {
 
     private static func isApp(_ name: String, _ client: Client) async throws -> Bool {
         do {
-            let _: Answer<AppView> = try await client.get("/v1/apps/\(Client.escape(name))")
+            _ = try await client.call(AppAPI.get, name)
             return true
         } catch let error as CLIError where error.exit == .notFound {
             return false

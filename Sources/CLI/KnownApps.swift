@@ -10,7 +10,7 @@ struct KnownApps: Sendable {
     init(_ given: [String], _ client: Client) async throws {
         for name in given {
             do {
-                let _: Answer<AppView> = try await client.get("/v1/apps/\(Client.escape(name))")
+                _ = try await client.call(AppAPI.get, name)
                 names.append(name)
             } catch let error as CLIError where error.exit == .notFound && given.count > 1 {
                 missing.append(error)

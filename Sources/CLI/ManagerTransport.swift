@@ -6,7 +6,11 @@ internal import Model
 struct ManagerTransport: Transport {
     let inner: any Transport
 
-    private static let install = "/weights/install"
+    private static let install = ManagerAPI.installWeights.description.path
+    private static let aliases = [
+        ManagerAPI.jobs.description, ManagerAPI.job.description, ManagerAPI.cancelJob.description,
+        ManagerAPI.retryJob.description, ManagerAPI.installWeights.description,
+    ]
 
     private struct Installation: Decodable {
         struct Job: Decodable { var id: String }
@@ -23,13 +27,15 @@ struct ManagerTransport: Transport {
     /// - Parameter path: of `/v1`, with its query.
     static func path(_ method: String, _ path: String) -> String {
         let end = path.firstIndex(of: "?") ?? path.endIndex
-        let words = path[..<end].split(separator: "/").map(String.init)
-        guard words.count > 1, words[0] == "v1" else { return path }
-        switch (method, words[1], words.count) {
-        case ("GET", "jobs", 2), ("GET", "jobs", 3), ("POST", "jobs", 4): return String(path.dropFirst("/v1".count))
-        case ("POST", "weights", 2): return install + String(path[end...])
-        default: return path
+        let words = path[..<end].split(separator: "/")
+        for alias in aliases where alias.method.rawValue == method {
+            let pattern = alias.original.path.split(separator: "/")
+            guard words.elementsEqual(pattern, by: { $0 == $1 || $1.hasPrefix("{") }) else { continue }
+            var names = zip(words, pattern).filter { $1.hasPrefix("{") }.map(\.0)[...]
+            let parts = alias.path.split(separator: "/").map { $0.hasPrefix("{") ? names.removeFirst() : $0 }
+            return "/" + parts.joined(separator: "/") + String(path[end...])
         }
+        return path
     }
 
     func send(_ request: APIRequest) async throws -> APIReply {

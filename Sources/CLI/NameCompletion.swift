@@ -8,19 +8,24 @@ enum NameCompletion {
     /// What names an object.
     private enum Field { case name, id, namespace, address }
 
-    private static let lists: [String: (path: String, field: Field)] = [
-        "app": ("/v1/apps", .name), "rollout": ("/v1/apps", .name), "service": ("/v1/services", .name),
-        "volume": ("/v1/volumes", .name), "node": ("/v1/nodes", .name), "secret": ("/v1/secrets", .name),
-        "config": ("/v1/configs", .name), "image": ("/v1/images", .name), "job": ("/v1/jobs", .id),
-        "cron": ("/v1/crons", .name), "log-target": ("/v1/log-targets", .name), "notify": ("/v1/notify", .name),
-        "model": ("/v1/weights", .name), "route": ("/v1/routes", .address), "quota": ("/v1/quotas", .namespace),
-        "alert": ("/v1/alerts", .id), "network": ("/v1/networks", .name),
-        "network-policy": ("/v1/network-policies", .name),
-        "task": ("/v1/tasks", .id),
+    private static let lists: [String: (endpoint: EndpointDescription, field: Field)] = [
+        "app": (AppAPI.list.description, .name), "rollout": (AppAPI.list.description, .name),
+        "service": (ServiceAPI.list.description, .name),
+        "volume": (VolumeAPI.list.description, .name), "node": (NodeAPI.list.description, .name),
+        "secret": (SecretAPI.list.description, .name),
+        "config": (ConfigAPI.list.description, .name), "image": (ImageAPI.list.description, .name),
+        "job": (JobAPI.list.description, .id),
+        "cron": (CronAPI.list.description, .name), "log-target": (LogTargetAPI.list.description, .name),
+        "notify": (NotifyAPI.list.description, .name),
+        "model": (WeightsAPI.list.description, .name), "route": (RouteAPI.list.description, .address),
+        "quota": (QuotaAPI.list.description, .namespace),
+        "alert": (AlertAPI.list.description, .id), "network": (NetworkAPI.list.description, .name),
+        "network-policy": (NetworkPolicyAPI.list.description, .name),
+        "task": (TaskAPI.list.description, .id),
         // Of apps there are others.
-        "service rm": ("/v1/external-services", .name),
+        "service rm": (ExternalServiceAPI.list.description, .name),
         // Of both it is the tokens that are named.
-        "auth": ("/v1/tokens", .id), "cluster": ("/v1/cluster/tokens", .id),
+        "auth": (TokenAPI.list.description, .id), "cluster": (JoinTokenAPI.list.description, .id),
     ]
 
     private struct Named: Codable, Hashable, Sendable {
@@ -49,7 +54,7 @@ enum NameCompletion {
 
     static func names(of noun: String, words: [String]) async -> [String] {
         guard let list = lists[noun] else { return [] }
-        return await items(list.path, Named.self, words: words).compactMap { $0.text(list.field) }
+        return await items(list.endpoint, Named.self, words: words).compactMap { $0.text(list.field) }
     }
 
     private static func contexts() -> [String] {
@@ -58,7 +63,7 @@ enum NameCompletion {
     }
 
     static func items<Item: Codable & Hashable & Sendable>(
-        _ path: String, _: Item.Type, words: [String]
+        _ endpoint: EndpointDescription, _: Item.Type, words: [String]
     ) async -> [Item] {
         func value(of option: String) -> String? {
             words.firstIndex(of: option).flatMap { $0 + 1 < words.count ? words[$0 + 1] : nil }
@@ -68,7 +73,7 @@ enum NameCompletion {
             let target = try? Target.chosen(socket: value(of: "--socket"), context: value(of: "--context"), terminal)
         else { return [] }
         let client = Client(transport: terminal.transport(target), namespace: value(of: "--namespace"))
-        guard let reply = try? await client.call("GET", path, timeout: .seconds(1)),
+        guard let reply = try? await client.send(client.request(endpoint, timeout: .seconds(1))),
             let list: Answer<ItemList<Item>> = try? client.decode(reply)
         else { return [] }
         return list.value.items
@@ -89,7 +94,7 @@ func completeNodeNames(words: [String], index: Int, prefix: String) async -> [St
 @Sendable
 func completeTargets(words: [String], index: Int, prefix: String) async -> [String] {
     async let apps = NameCompletion.names(of: "app", words: words)
-    let tasks = await NameCompletion.items("/v1/tasks", TaskView.self, words: words)
+    let tasks = await NameCompletion.items(TaskAPI.list.description, TaskView.self, words: words)
     var names = Set(await apps)
     for task in tasks {
         if task.service != task.app { names.insert("\(task.app)/\(task.service)") }
@@ -103,7 +108,7 @@ func completeTargets(words: [String], index: Int, prefix: String) async -> [Stri
 @Sendable
 func completeServices(words: [String], index: Int, prefix: String) async -> [String] {
     var names: [String] = []
-    for app in await NameCompletion.items("/v1/apps", AppView.self, words: words) {
+    for app in await NameCompletion.items(AppAPI.list.description, AppView.self, words: words) {
         names.append(app.name)
         for service in app.services where service.name != app.name { names.append("\(app.name)/\(service.name)") }
     }

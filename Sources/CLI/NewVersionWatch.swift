@@ -16,7 +16,7 @@ struct NewVersionWatch: Sendable {
     ///   - first: the operation that the write answered; it may have begun others.
     func apps(with version: UInt64, in namespace: String, _ first: String) async throws -> [String] {
         let prefix = "deploy-\(version)-"
-        let list: Answer<ItemList<AppView>> = try await client.get("/v1/apps")
+        let list = try await client.call(AppAPI.list)
         var names: Set<String> = []
         for app in list.value.items where app.namespace == namespace && app.rollout?.id == prefix + app.name {
             names.insert(app.name)

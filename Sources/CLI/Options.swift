@@ -196,7 +196,7 @@ private func requireName(_ positional: String?, _ option: String?, _ what: Strin
 /// Names for the shell's completion. Silent when the daemon is away: an error would end up in the line being typed.
 @Sendable
 func completeAppNames(words: [String], index: Int, prefix: String) async -> [String] {
-    await NameCompletion.items("/v1/apps", AppView.self, words: words).map(\.name)
+    await NameCompletion.items(AppAPI.list.description, AppView.self, words: words).map(\.name)
 }
 
 /// On verbs that start something and wait for its end.

@@ -6,7 +6,6 @@ struct PullWatch: Sendable {
     typealias Line = (key: String, text: String)
 
     private static let interval = Duration.milliseconds(300)
-    private static let pulls = "/v1/images/pulls"
 
     let client: Client
     let terminal: Terminal
@@ -16,10 +15,8 @@ struct PullWatch: Sendable {
     func pull(
         _ image: String, timeout: Duration, show: ([Line]) -> Void
     ) async throws -> Answer<ImageSummary> {
-        try await follow(Self.pulls, image, show) { [client] in
-            try await client.send(
-                "POST", "/v1/images/pull", body: PullImageRequest(image: image), timeout: timeout, as: ImageSummary.self
-            )
+        try await follow(ImageAPI.pulls, image, show) { [client] in
+            try await client.call(ImageAPI.pull, body: PullImageRequest(image: image), timeout: timeout)
         }
     }
 
@@ -27,13 +24,13 @@ struct PullWatch: Sendable {
     func push(
         _ request: PushImageRequest, timeout: Duration, show: ([Line]) -> Void
     ) async throws -> Answer<PushedImage> {
-        try await follow("/v1/images/pushes", request.image, show) { [client] in
-            try await client.send("POST", "/v1/images/push", body: request, timeout: timeout, as: PushedImage.self)
+        try await follow(ImageAPI.pushes, request.image, show) { [client] in
+            try await client.call(ImageAPI.push, body: request, timeout: timeout)
         }
     }
 
     private func follow<Value: Sendable>(
-        _ path: String, _ image: String, _ show: ([Line]) -> Void,
+        _ endpoint: Endpoint<NoBody, ItemList<PullProgress>>, _ image: String, _ show: ([Line]) -> Void,
         _ work: @escaping @Sendable () async throws -> Answer<Value>
     ) async throws -> Answer<Value> {
         try await withThrowingTaskGroup(of: Answer<Value>?.self) { [terminal] group in
@@ -49,7 +46,7 @@ struct PullWatch: Sendable {
             while let ended = try await group.next() {
                 if let answer = ended { return answer }
                 // A daemon of 0.1.0 does not know it: then there is nothing more to show.
-                guard let progress = await progress(path, []) else { continue }
+                guard let progress = await progress(endpoint, []) else { continue }
                 if let own = progress.first(where: { $0.image == image }) { show(Self.lines(own)) }
                 wait()
             }
@@ -60,7 +57,7 @@ struct PullWatch: Sendable {
     /// Images that tasks wait for, a line for each node that fetches one. It changes on a terminal alone.
     func lines(for tasks: [TaskView]) async -> [Line] {
         let waiting = tasks.filter { $0.state == TaskState.preparing.rawValue }
-        guard !waiting.isEmpty, let pulls = await progress(Self.pulls, [("all", "true")]) else {
+        guard !waiting.isEmpty, let pulls = await progress(ImageAPI.pulls, [("all", "true")]) else {
             return []
         }
         return pulls.compactMap { pull in
@@ -83,8 +80,9 @@ struct PullWatch: Sendable {
     }
 
     /// Nil when the daemon does not answer this: progress is not worth an error.
-    private func progress(_ path: String, _ query: [(String, String?)]) async -> [PullProgress]? {
-        let answer: Answer<ItemList<PullProgress>>? = try? await client.silent.get(path, query)
-        return answer?.value.items
+    private func progress(_ endpoint: Endpoint<NoBody, ItemList<PullProgress>>, _ query: [(String, String?)]) async
+        -> [PullProgress]?
+    {
+        try? await client.silent.call(endpoint, query: query).value.items
     }
 }

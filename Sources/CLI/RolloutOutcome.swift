@@ -46,7 +46,7 @@ struct RolloutOutcome: Sendable {
                 hint: "watch it with `hivemind app info \(app)\(output.context)`")
         }
         if let ended { try await check(ended) }
-        let view: Answer<AppView> = try await client.get("/v1/apps/\(Client.escape(app))")
+        let view = try await client.call(AppAPI.get, app)
         if isUnchanged, doubts.isEmpty { output.note("`\(app)` is as asked for already: nothing to change") }
         try output.show(json: view.body, names: [app]) { AppText.summary(view.value).rendered($0) }
         for service in view.value.services {
@@ -82,7 +82,7 @@ struct RolloutOutcome: Sendable {
     func tellUnjudgedCanary(_ view: AppView) async {
         guard !output.format.isForPrograms else { return }
         do {
-            let routes: Answer<ItemList<WebRouteView>> = try await client.get("/v1/routes")
+            let routes = try await client.call(RouteAPI.list)
             for route in routes.value.items where route.namespace == view.namespace && route.spec.redirect == nil {
                 if route.spec.goals.contains(where: { $0.app == view.name }) { return }
             }
@@ -101,7 +101,7 @@ struct RolloutOutcome: Sendable {
         let services = CurrentApp.specs(of: view)
         guard !output.format.isForPrograms, services.contains(where: \.hasReplicaVolumes) else { return }
         do {
-            let volumes: Answer<ItemList<VolumeView>> = try await client.get("/v1/volumes")
+            let volumes = try await client.call(VolumeAPI.list)
             let kept = KeptVolumes(of: services, in: view.namespace, among: volumes.value.items)
             guard let text = kept.text else { return }
             output.note("\(text) \(kept.names.count == 1 ? "stays" : "stay"), for when it is scaled up again")
@@ -125,7 +125,7 @@ struct RolloutOutcome: Sendable {
             try output.show(json: answer.body, names: [app]) { AppText.summary(answer.value).rendered($0) }
             return output.next("app info \(app)")
         }
-        let view: Answer<OperationView> = try await client.get("/v1/operations/\(Client.escape(operation))")
+        let view = try await client.call(OperationAPI.get, operation)
         try output.show(json: view.body, names: [operation]) { style in
             var block = Block()
             block.add("operation", view.value.id)
@@ -151,7 +151,7 @@ struct RolloutOutcome: Sendable {
         case .succeeded, .running: return
         case .rolledBack where isWayBack: return
         case .superseded:
-            let now: Answer<AppView> = try await client.get("/v1/apps/\(Client.escape(app))")
+            let now = try await client.call(AppAPI.get, app)
             guard now.value.status != .stopped else {
                 throw CLIError(
                     .conflict, "the \(verb) of `\(app)` was interrupted: the app was stopped",
@@ -204,7 +204,7 @@ enum ImageProblem {
     static func deployError(_ refusal: CLIError, app: String, client: Client) async -> CLIError {
         guard let code = refusal.code, codes.contains(code) else { return refusal }
         do {
-            let _: Answer<AppView> = try await client.get("/v1/apps/\(Client.escape(app))")
+            _ = try await client.call(AppAPI.get, app)
             return CLIError(
                 .rolledBack, "the deploy of `\(app)` was refused, the previous release runs on: \(refusal.message)",
                 hint: refusal.hint, code: code)

@@ -33,10 +33,9 @@ struct RolloutWatch: Sendable {
         var progress = Progress(terminal: terminal)
         var tasks = TaskLines()
         return try await poll(&progress) { progress in
-            let view: Answer<OperationView> = try await client.get("/v1/operations/\(Client.escape(id))")
+            let view = try await client.call(OperationAPI.get, id)
             let rollout = view.value.rollout
-            let listed: Answer<ItemList<TaskView>> = try await client.get(
-                "/v1/tasks", [("app", app), ("all", "true")])
+            let listed = try await client.call(TaskAPI.list, query: [("app", app), ("all", "true")])
             let pulls = await PullWatch(client: client, terminal: terminal).lines(for: listed.value.items)
             progress.update(
                 [("", "\(app): \(Format.progress(of: rollout))")]
@@ -49,7 +48,7 @@ struct RolloutWatch: Sendable {
     func settled() async throws -> AppView {
         var progress = Progress(terminal: terminal)
         return try await poll(&progress) { progress in
-            let view: Answer<AppView> = try await client.get("/v1/apps/\(Client.escape(app))")
+            let view = try await client.call(AppAPI.get, app)
             // Services that were stopped one by one are not waited for.
             let stopped = view.value.services.reduce(0) { $0 + ($1.stopped == true ? $1.replicas.desired : 0) }
             // What runs once and has ended well does not answer any more.
@@ -70,7 +69,7 @@ struct RolloutWatch: Sendable {
     func stopped() async throws -> Answer<AppView> {
         var progress = Progress(terminal: terminal)
         return try await poll(&progress) { progress in
-            let view: Answer<AppView> = try await client.get("/v1/apps/\(Client.escape(app))")
+            let view = try await client.call(AppAPI.get, app)
             progress.update([("", "\(app): \(view.value.reason?.message.printable ?? view.value.status.rawValue)")])
             return view.value.status == .stopped && view.value.reason?.code == .waiting ? nil : view
         }
@@ -95,10 +94,10 @@ struct RolloutWatch: Sendable {
     func stopped(service: String) async throws -> Answer<AppView> {
         var progress = Progress(terminal: terminal)
         return try await poll(&progress) { progress in
-            let tasks: Answer<TaskListView> = try await client.get("/v1/tasks", [("app", app)])
+            let tasks = try await client.call(TaskAPI.list, query: [("app", app)])
             let left = tasks.value.items.filter { $0.service == service && $0.state != "unknown" }.count
             progress.update([("", "\(app)/\(service): \(left) still ending")])
-            return left > 0 ? nil : try await client.get("/v1/apps/\(Client.escape(app))")
+            return left > 0 ? nil : try await client.call(AppAPI.get, app)
         }
     }
 
@@ -108,7 +107,7 @@ struct RolloutWatch: Sendable {
         var progress = Progress(terminal: terminal)
         let _: Bool = try await poll(&progress) { progress in
             do {
-                let view: Answer<AppView> = try await client.get("/v1/apps/\(Client.escape(app))")
+                let view = try await client.call(AppAPI.get, app)
                 let count = view.value.replicas.running
                 progress.update([("", "\(app): \(view.value.status.rawValue), \(count) running")])
                 return nil
@@ -121,7 +120,7 @@ struct RolloutWatch: Sendable {
     /// What the app waits for, when that is known.
     private func reason() async -> String? {
         do {
-            let view: Answer<AppView> = try await client.get("/v1/apps/\(Client.escape(app))")
+            let view = try await client.call(AppAPI.get, app)
             return view.value.reason?.message.printable
         } catch {
             // The timeout is reported in any case, then without a reason.

@@ -49,7 +49,7 @@ struct ServiceLife: Sendable {
         if parts.count > 1 {
             // A name that is wrong leaves the others as they are.
             for app in Set(parts.map(\.app)).sorted() {
-                let _: Answer<AppView> = try await client.get("/v1/apps/\(Client.escape(app))")
+                _ = try await client.call(AppAPI.get, app)
             }
         }
         // What one of them meets comes before any wait.
@@ -57,9 +57,7 @@ struct ServiceLife: Sendable {
             var action = self.action
             if action == .start { action = await .starting(part.app, service: part.service, client) }
             answers.append(
-                try client.decode(
-                    try await client.call(
-                        "POST", "/v1/apps/\(Client.escape(part.app))/\(action.rawValue)", [("service", part.service)])))
+                try await client.call(AppAPI.endpoint(for: action), part.app, query: [("service", part.service)]))
         }
         for (index, (part, answer)) in zip(parts, answers).enumerated() {
             guard action == .stop else {

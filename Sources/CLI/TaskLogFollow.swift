@@ -10,7 +10,7 @@ struct TaskLogFollow {
     let query: [(String, String?)]
     let terminal: Terminal
     /// Of lines that are of no single app.
-    var path = "/v1/logs"
+    var endpoint = TaskAPI.logs
 
     /// Lines of other nodes may come so much later than they were written.
     private static let lateMilliseconds: Int64 = 5_000
@@ -51,7 +51,8 @@ struct TaskLogFollow {
         while true {
             do {
                 var isLastWord = false, isEmpty = true
-                try await client.logs(app: app, path: path, query + range, timeout: nil, pause: pause) { line, json in
+                try await client.logs(app: app, from: endpoint, query + range, timeout: nil, pause: pause) {
+                    line, json in
                     isLastWord = line.notice != nil
                     (hasBegun, lostAt) = (true, nil)
                     if isNew(line) {
@@ -93,7 +94,8 @@ struct TaskLogFollow {
     ) async throws {
         repeated = shown
         let since = shown.values.map(\.at).max().map { ($0 + -Self.lateMilliseconds).description }
-        try await client.logs(app: app, path: path, query + [("since", since)], timeout: .seconds(60), pause: pause) {
+        try await client.logs(app: app, from: endpoint, query + [("since", since)], timeout: .seconds(60), pause: pause)
+        {
             line, json in
             let isKnown = line.notice.map { !notices.insert($0).inserted } ?? false
             if !isKnown, isNew(line) { try each(line, json) }

@@ -21,8 +21,7 @@ struct TaskPause: Sendable {
         }
         guard !tasks.isEmpty else { throw idle(targets.joined(separator: "`, `")) }
         for index in tasks.indices {
-            let path = "/v1/tasks/\(Client.escape(tasks[index].id.raw))/\(isPausing ? "pause" : "unpause")"
-            let answer: Answer<TaskView> = try client.decode(try await client.call("POST", path))
+            let answer = try await client.call(isPausing ? TaskAPI.pause : TaskAPI.unpause, tasks[index].id.raw)
             tasks[index] = answer.value
         }
         if waits {
@@ -53,8 +52,7 @@ struct TaskPause: Sendable {
     private func finished(_ task: TaskView, _ client: Client, _ terminal: Terminal) async throws -> TaskView {
         let begun = terminal.elapsed()
         while true {
-            let now: Answer<TaskView> = try await client.get(
-                "/v1/tasks/\(Client.escape(task.id.raw))", [("consistency", "local")])
+            let now = try await client.call(TaskAPI.get, task.id.raw, query: [("consistency", "local")])
             if now.value.state == (isPausing ? "paused" : "running") { return now.value }
             guard now.value.state == (isPausing ? "pausing" : "paused") || now.value.state == "running" else {
                 throw CLIError(

@@ -53,7 +53,7 @@ struct TaskTarget: Hashable, Sendable {
         {
             return try await TaskTarget("\(own)\(replica.map { ".\($0)" } ?? "")").tasks(client, all: all)
         }
-        let list: Answer<TaskListView> = try await client.get("/v1/tasks", [("app", app), ("all", all ? "true" : nil)])
+        let list = try await client.call(TaskAPI.list, query: [("app", app), ("all", all ? "true" : nil)])
         let found = list.value.items.filter(names)
         if !found.isEmpty { return found.sorted { Self.rank($0) < Self.rank($1) } }
         if !list.value.items.isEmpty {
@@ -70,12 +70,12 @@ struct TaskTarget: Hashable, Sendable {
         }
         if service == nil, replica == nil {
             do {
-                let task: Answer<TaskView> = try await client.get("/v1/tasks/\(Client.escape(text))")
+                let task = try await client.call(TaskAPI.get, text)
                 return [task.value]
             } catch let error as CLIError where error.exit == .notFound {}
         }
         // Says whether there is such an app.
-        let view: Answer<AppView> = try await client.get("/v1/apps/\(Client.escape(app))")
+        let view = try await client.call(AppAPI.get, app)
         throw CLIError(
             .notFound, "app `\(view.value.name)` has no running task",
             hint: "see why: hivemind why app \(view.value.name)")

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import FoundationEssentials
+internal import Model
 
 /// One request to the API.
 struct APIRequest: Sendable, Hashable {
@@ -7,6 +9,9 @@ struct APIRequest: Sendable, Hashable {
         case bytes([UInt8])
         /// Streamed from disk.
         case file(String)
+
+        /// The JSON encoding of a value.
+        static func json(_ value: some Encodable) throws -> Body { .bytes(Array(try JSON.encode(value))) }
     }
 
     var method: String

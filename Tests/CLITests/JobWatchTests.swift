@@ -128,12 +128,12 @@ import Testing
             let daemon = FakeDaemon().on("GET /v1/jobs/work/results", APIReply(status: 200, body: Array(body.utf8)))
             return await hivemind("job", "result", "work", daemon: daemon)
         }
-        let first = #"{"copy":1,"result":"a b","truncated":false}"#
+        let first = #"{"copy":1,"task":"t1","result":"a b","truncated":false}"#
         let one = await printed(copies: 1, first)
         #expect(one.status == 0 && one.out == "a b\n", "\(one)")
-        let part = await printed(copies: 2, first, #"{"copy":2,"exit_code":3,"truncated":false}"#)
+        let part = await printed(copies: 2, first, #"{"copy":2,"task":"t2","exit_code":3,"truncated":false}"#)
         #expect(part.status == 1 && part.out == "1\ta b\n" && part.err.contains("1 of its 2 copies"), "\(part)")
-        let cut = await printed(copies: 1, #"{"copy":1,"result":"a","truncated":true}"#)
+        let cut = await printed(copies: 1, #"{"copy":1,"task":"t1","result":"a","truncated":true}"#)
         #expect(cut.status == 1 && cut.err.contains("was cut"), "\(cut)")
     }
 

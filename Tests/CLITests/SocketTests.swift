@@ -35,7 +35,8 @@ struct SocketTests {
                 "HTTP/1.1 202 Accepted\r\nLocation: /v1/operations/op7\r\nContent-Length: \(body.utf8.count)\r\n\r\n\(body)"
         )
         let client = Client(transport: SocketTransport(socket: server.path), namespace: "blue")
-        let view: Answer<VersionView> = try await client.send("PUT", "/version", body: QueryRequest(sql: "x"))
+        let endpoint = Endpoint<QueryRequest, VersionView>(.put, "/version", access: .public, group: nil, summary: "")
+        let view = try await client.call(endpoint, body: QueryRequest(sql: "x"))
         #expect(view.value.version == "9.9.9")
         #expect(view.status == 202 && view.operation == "op7")
         let request = server.finish()

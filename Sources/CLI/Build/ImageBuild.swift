@@ -116,8 +116,7 @@ struct ImageBuild: Hashable, Sendable {
         var images: Answer<ItemList<ImageSummary>> = try client.decode(reply)
         guard !tags.isEmpty else { return images }
         for tag in tags {
-            let tagged = try await client.send(
-                "POST", "/v1/images/tag", body: TagImageRequest(image: image, target: tag), as: ImageSummary.self)
+            let tagged = try await client.call(ImageAPI.tag, body: TagImageRequest(image: image, target: tag))
             images.value.items.append(tagged.value)
         }
         images.body = Array(try JSON.encode(images.value))

@@ -46,7 +46,7 @@ struct ImageUpload {
     }
 
     private func post(_ path: String, _ name: String?, _ timeout: Duration) async throws -> APIReply {
-        try await client.call("POST", "/v1/images/import", [("name", name)], body: .file(path), timeout: timeout)
+        try await client.send(ImageAPI.importArchive, query: [("name", name)], body: .file(path), timeout: timeout)
     }
 
     /// - Returns: nil when nothing can be left out.
@@ -62,7 +62,7 @@ struct ImageUpload {
         // Of files with the same name the last one counts, which the node could not tell any more.
         guard !layers.isEmpty, Set(members.map(\.path)).count == members.count else { return nil }
         let digests = layers.map(\.digest).joined(separator: ",")
-        let answer: Answer<ItemList<String>> = try await client.get("/v1/images/blobs", [("digest", digests)])
+        let answer = try await client.call(ImageAPI.blobs, query: [("digest", digests)])
         let held = Set(answer.value.items)
         let leftOut = layers.filter { held.contains($0.digest) }
         guard !leftOut.isEmpty else { return nil }

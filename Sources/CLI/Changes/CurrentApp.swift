@@ -19,7 +19,7 @@ struct CurrentApp: Sendable {
     static func find(_ name: String, _ client: Client) async throws -> CurrentApp? {
         let answer: Answer<AppView>
         do {
-            answer = try await client.get("/v1/apps/\(Client.escape(name))")
+            answer = try await client.call(AppAPI.get, name)
         } catch let error as CLIError where error.exit == .notFound {
             return nil
         }
@@ -54,8 +54,7 @@ struct CurrentApp: Sendable {
         else { return spec }
         var rules: [AutoscaleView] = []
         do {
-            let answer: Answer<ItemList<AutoscaleView>> = try await client.get(
-                "/v1/apps/\(Client.escape(name))/autoscale")
+            let answer = try await client.call(AppAPI.getAutoscale, name)
             rules = answer.value.items
         } catch let error as CLIError where error.exit == .notFound {}  // An older daemon has none.
         guard let rule = rules.first(where: { $0.service == spec.name }) else { return spec }

@@ -10,7 +10,7 @@ struct DeployPlan: Sendable {
 
     /// - Parameter id: of an earlier plan; the daemon refuses when that does not hold any more.
     func ask(_ client: Client, holding id: String? = nil) async throws -> Answer<AppPlanView> {
-        try await client.send("POST", "/v1/apps/\(Client.escape(app))/plan", [("plan", id)], body: request)
+        try await client.call(AppAPI.plan, app, query: [("plan", id)], body: request)
     }
 
     /// - Parameter command: does it, without `hivemind` and the plan's id; nil for a verb that takes none.

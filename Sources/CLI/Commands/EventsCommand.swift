@@ -88,7 +88,7 @@ struct EventsCommand: AsyncParsableCommand {
         let query: [(String, String?)] = [
             ("app", app), ("since", from?.description), ("until", end?.description), ("limit", "\(Self.pastMax)"),
         ]
-        let past: Answer<ItemList<TimelineView>> = try await client.get("/v1/timeline", query + read.query)
+        let past = try await client.call(EventAPI.timeline, query: query + read.query)
         if past.value.items.count == Self.pastMax {
             output.note("note: these are the last \(Self.pastMax); `hivemind timeline` shows others")
         }

@@ -55,7 +55,7 @@ struct InspectCommand: AsyncParsableCommand {
             // `web.2`
             id = try await TaskTarget(name).tasks(client, all: true).first?.id.raw ?? name
         }
-        let answer: Answer<TaskView> = try await client.get("/v1/tasks/\(Client.escape(id))", read.query)
+        let answer = try await client.call(TaskAPI.get, id, query: read.query)
         let task = answer.value
         var block = Block()
         block.add("task", task.id.raw)
@@ -94,7 +94,7 @@ struct InspectCommand: AsyncParsableCommand {
 
     private func showImage(_ name: String) async throws {
         let output = try global.result()
-        let images: Answer<ItemList<ImageSummary>> = try await global.client().get("/v1/images")
+        let images = try await global.client().call(ImageAPI.list)
         guard let image = images.value.items.first(where: { Self.isNamed($0, name) }) else {
             throw CLIError(.notFound, "no image `\(name)` on this node")
         }

@@ -38,7 +38,7 @@ struct KillCommand: AsyncParsableCommand {
         }
         guard !tasks.isEmpty else { throw Self.idle(targets.joined(separator: "`, `")) }
         for task in tasks {
-            _ = try await client.send(task.id, SignalRequest(signal: name))
+            _ = try await client.send(TaskAPI.kill, task.id.raw, body: SignalRequest(signal: name))
         }
         try output.show(json: Array(try JSON.encode(tasks.map(\.id))), names: tasks.map(\.id.raw)) { _ in
             tasks.map { task in
@@ -50,12 +50,5 @@ struct KillCommand: AsyncParsableCommand {
 
     private static func idle(_ targets: String) -> CLIError {
         CLIError(.conflict, "no container of `\(targets)` runs", hint: "`hivemind ps --all` shows what there is")
-    }
-}
-
-extension Client {
-    fileprivate func send(_ task: TaskID, _ request: SignalRequest) async throws -> APIReply {
-        try await call(
-            "POST", "/v1/tasks/\(Client.escape(task.raw))/kill", body: .bytes(Array(try JSON.encode(request))))
     }
 }

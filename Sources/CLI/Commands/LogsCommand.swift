@@ -110,7 +110,7 @@ struct LogsCommand: AsyncParsableCommand {
                 apps.append(target.text)
             }
         }
-        if isAll { tasks = try await client.get("/v1/tasks", as: TaskListView.self).value.items }
+        if isAll { tasks = try await client.call(TaskAPI.list).value.items }
         let names = Set(
             tasks.map { AppLogLine.name(app: $0.app, service: $0.service, replica: $0.replica, task: $0.id) })
         func list(_ names: [String]) -> String? { names.isEmpty ? nil : names.joined(separator: ",") }

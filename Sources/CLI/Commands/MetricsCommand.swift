@@ -49,8 +49,8 @@ struct MetricsCommand: AsyncParsableCommand {
         let names =
             name
             ?? (target == nil ? Self.usualOfNodes.map { "hivemind_node_\($0)" } : Self.usual).joined(separator: ",")
-        let answer: Answer<MetricsRangeView> = try await global.client(namespace: scope.namespace).get(
-            "/v1/metrics/range", [("name", names), ("target", target), ("from", from?.description)])
+        let answer = try await global.client(namespace: scope.namespace).call(
+            MetricsAPI.range, query: [("name", names), ("target", target), ("from", from?.description)])
         let shown = all ? answer.value : answer.value.present
         let text = MetricsText(shown)
         try output.show(json: answer.body, names: text.names) { text.table.rendered($0) }

@@ -62,7 +62,7 @@ struct PortCommand: AsyncParsableCommand {
     private func ports(of word: String, _ client: Client) async throws -> (name: String, ports: [PortView]) {
         let parts = word.split(separator: "/", maxSplits: 1).map(String.init)
         let app: Answer<AppView>
-        do { app = try await client.get("/v1/apps/\(Client.escape(parts.first ?? word))") } catch let error as CLIError
+        do { app = try await client.call(AppAPI.get, parts.first ?? word) } catch let error as CLIError
             where error.exit == .notFound && parts.count == 1
         {
             guard let own = LocalProject.service(word, .current) else { throw error }

@@ -43,14 +43,14 @@ struct PsCommand: AsyncParsableCommand {
             return try await show(named, filter, client, output)
         }
         let name = named.first
-        let tasks: Answer<TaskListView> = try await client.get(
-            "/v1/tasks", [("app", name), ("all", all ? "true" : nil)] + read.query)
+        let tasks = try await client.call(
+            TaskAPI.list, query: [("app", name), ("all", all ? "true" : nil)] + read.query)
         let unplaced = tasks.value.unplaced ?? []
         if let name, tasks.value.items.isEmpty, unplaced.isEmpty {
             // An app without tasks and no app at all look the same in this list.
             do {
-                let _: Answer<AppView> = try await client.get(
-                    "/v1/apps/\(Client.escape(name))", [("consistency", read.consistency?.rawValue ?? "local")])
+                _ = try await client.call(
+                    AppAPI.get, name, query: [("consistency", read.consistency?.rawValue ?? "local")])
             } catch let error as CLIError where error.exit == .notFound {
                 // Scripts look with `compose ps -q` whether it is up.
                 let isWholeProject = targets.isEmpty && output.terminal.project != nil
@@ -63,7 +63,7 @@ struct PsCommand: AsyncParsableCommand {
         }
         if let name, Set(tasks.value.items.map(\.release)).count > 1, !output.format.isForPrograms {
             // Two releases at once: on the way, or resting until somebody decides.
-            let app: Answer<AppView> = try await client.get("/v1/apps/\(Client.escape(name))")
+            let app = try await client.call(AppAPI.get, name)
             let outcome = RolloutOutcome(client: client, output: output, app: name, verb: "release")
             if outcome.tellRest(app.value) { return }
         }
@@ -82,9 +82,8 @@ struct PsCommand: AsyncParsableCommand {
         let isAll = all || filter.wantsEnded
         var chosen = Chosen()
         if names.isEmpty {
-            chosen.items = try await client.get(
-                "/v1/tasks", [("all", isAll ? "true" : nil)] + read.query, as: TaskListView.self
-            ).value.items
+            chosen.items = try await client.call(TaskAPI.list, query: [("all", isAll ? "true" : nil)] + read.query)
+                .value.items
         }
         for target in try names.map({ try TaskTarget($0) }) {
             let known = Set(chosen.items.map(\.id))
@@ -107,7 +106,7 @@ struct PsCommand: AsyncParsableCommand {
         let mixed: Set<String> = Set(releases.filter { $0.value.count > 1 }.keys)
         guard !mixed.isEmpty else { return }
         do {
-            let apps: Answer<ItemList<AppView>> = try await client.get("/v1/apps", read.query)
+            let apps = try await client.call(AppAPI.list, query: read.query)
             let meant: [AppView] = apps.value.items.filter { mixed.contains("\($0.namespace)/\($0.name)") }
             for line in AppText.standings(meant) { output.note(line) }
         } catch {
@@ -137,7 +136,7 @@ struct PsCommand: AsyncParsableCommand {
             let app = LocalProject.services(.current)[target.text] ?? target.text
             let parts = app.split(separator: "/").map(String.init)
             guard parts.count == 2 else { throw error }
-            let view: Answer<AppView> = try await client.get("/v1/apps/\(Client.escape(parts[0]))")
+            let view = try await client.call(AppAPI.get, parts[0])
             guard view.value.services.contains(where: { $0.name == parts[1] }) else { throw error }
             return []
         }

@@ -22,8 +22,7 @@ struct QueryCommand: AsyncParsableCommand {
         let output = try global.result()
         let input = InputSource.standardInput
         let text = sql == "-" ? try TextFile.text(try output.terminal.readFile(input), name: input.name) : sql
-        let answer: Answer<QueryView> = try await global.client().send(
-            "POST", "/v1/query", read.query, body: QueryRequest(sql: text))
+        let answer = try await global.client().call(SystemAPI.query, query: read.query, body: QueryRequest(sql: text))
         let view = answer.value
         var table = Table(view.columns.map { Table.Column($0) })
         table.rows = view.rows.map { row in

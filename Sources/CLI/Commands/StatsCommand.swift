@@ -39,8 +39,7 @@ struct StatsCommand: AsyncParsableCommand {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         let targets = try StatsTargets(LocalProject.meant(targets, output.terminal))
-        let first = try await client.get(
-            "/v1/stats", try await targets.query(client), as: NodesList<TaskStatsView>.self)
+        let first = try await client.call(TaskAPI.stats, query: try await targets.query(client))
         if isOnce {
             let result = try UsageReport(first, grouping)
             try output.show(json: result.json, names: result.names) { result.table.rendered($0) }
@@ -58,7 +57,7 @@ struct StatsCommand: AsyncParsableCommand {
                 let begin = terminal.elapsed()
                 if let answer { try UsageReport(answer, grouping).show(output, &screen) }
                 do {
-                    answer = try await client.get("/v1/stats", try await targets.query(client))
+                    answer = try await client.call(TaskAPI.stats, query: try await targets.query(client))
                     isTold = false
                 } catch let error as CLIError where error.exit == .notFound || EventWatch.mayPass(error) {
                     // An app may be gone for good, or only between two deploys.

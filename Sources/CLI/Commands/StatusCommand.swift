@@ -15,11 +15,11 @@ struct StatusCommand: AsyncParsableCommand {
     private func show() async throws {
         let output = try global.result()
         let client = global.client()
-        let view: Answer<StatusView> = try await client.get("/v1/status")
+        let view = try await client.call(SystemAPI.status)
         let status = view.value
         var block = Block()
         if IdentityFile(output.terminal.environment) != nil {
-            let own = try await client.get("/v1/whoami", as: IdentityView.self).value
+            let own = try await client.call(TokenAPI.whoAmI).value
             if own.kind == IdentityView.containerKind {
                 block.add("inside", "a container of `\(own.name)`, \(own.role) of namespace \(own.namespace ?? "")")
             }

@@ -39,9 +39,9 @@ struct TimelineCommand: AsyncParsableCommand {
             let moment = try Self.moment(at, now: now)
             (from, until) = (moment + -Self.aroundMilliseconds, moment + Self.aroundMilliseconds)
         }
-        let items: Answer<ItemList<TimelineView>> = try await global.client(namespace: scope.namespace).get(
-            "/v1/timeline",
-            [("app", app), ("since", from?.description), ("until", until?.description), ("limit", "\(limit)")]
+        let items = try await global.client(namespace: scope.namespace).call(
+            EventAPI.timeline,
+            query: [("app", app), ("since", from?.description), ("until", until?.description), ("limit", "\(limit)")]
                 + read.query)
         try output.show(json: items.body, names: items.value.items.map(\.name)) {
             // As one reads: what came last stands last.

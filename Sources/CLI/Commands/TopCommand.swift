@@ -36,7 +36,7 @@ struct TopCommand: AsyncParsableCommand {
     }
 
     private func processes(of task: TaskView, _ client: Client) async throws -> Answer<ItemList<TaskProcess>> {
-        try await client.get("/v1/tasks/\(Client.escape(task.id.raw))/processes")
+        try await client.call(TaskAPI.processes, task.id.raw)
     }
 
     private func show(

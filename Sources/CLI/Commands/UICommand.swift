@@ -24,7 +24,7 @@ struct UICommand: AsyncParsableCommand {
     func run() async throws {
         let output = try global.result()
         let client = global.client()
-        let link: Answer<PageLinkView> = try client.decode(try await client.call("POST", "/v1/page/links"))
+        let link = try await client.call(TokenAPI.createPageLink)
         try output.show(json: link.body, names: [link.value.url]) { _ in "\(link.value.url)\n" }
         guard !noOpen, output.terminal.isOutputTTY, !output.format.isForPrograms,
             output.terminal.environment("DISPLAY") != nil || output.terminal.environment("WAYLAND_DISPLAY") != nil

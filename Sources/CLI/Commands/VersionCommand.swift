@@ -12,7 +12,7 @@ struct VersionCommand: AsyncParsableCommand {
     func run() async throws {
         let output = try global.result()
         do {
-            let view: Answer<VersionView> = try await global.client().get("/version")
+            let view = try await global.client().call(SystemAPI.version)
             try output.show(json: view.body, names: [view.value.version]) { style in
                 var block = Block()
                 block.add("program", BuildInfo.version)

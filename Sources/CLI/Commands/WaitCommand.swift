@@ -67,7 +67,7 @@ struct WaitCommand: AsyncParsableCommand {
                 where task.createdAt >= last[task.place]?.createdAt ?? task.createdAt { last[task.place] = task }
                 return last.values.sorted { $0.place < $1.place }
             } catch let error as CLIError where error.exit == .notFound {
-                let app: Answer<AppView> = try await client.get("/v1/apps/\(Client.escape(target.app))")
+                let app = try await client.call(AppAPI.get, target.app)
                 guard app.value.status == .deploying else { throw error }
                 try await terminal.sleep(.milliseconds(200))
             }
@@ -102,7 +102,7 @@ private struct EndWatch {
             try await terminal.sleep(pause)
             pause = min(pause * 3 / 2, .milliseconds(500))
             do {
-                let answer: Answer<TaskView> = try await client.get("/v1/tasks/\(Client.escape(task.id.raw))")
+                let answer = try await client.call(TaskAPI.get, task.id.raw)
                 last = answer.value
                 absentSince = nil
             } catch let error as CLIError where EventWatch.mayPass(error) {

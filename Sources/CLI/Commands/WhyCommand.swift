@@ -39,11 +39,12 @@ struct WhyCommand: AsyncParsableCommand {
         let (kind, name) = try await Self.subject(self.name == nil ? "app" : self.kind, self.name ?? self.kind, client)
         let answer: Answer<WhyView>
         do {
-            answer = try await client.get("/v1/why/\(kind)/\(Client.escape(name))")
+            answer = try await client.call(SystemAPI.why, kind, name)
         } catch let error as CLIError where error.exit == .notFound && ["app", "node"].contains(kind) {
             var told = error
             // Without the list the error is as true.
-            let known: Answer<Names>? = try? await client.get("/v1/\(kind)s")
+            let list = kind == "app" ? AppAPI.list.description : NodeAPI.list.description
+            let known: Answer<Names>? = try? client.decode(try await client.send(client.request(list)))
             let names: [String] = known?.value.items.map(\.name) ?? []
             if !names.contains(name), let nearest = Suggestion.nearest(to: name, among: names) {
                 told.hint = "did you mean `\(nearest)`? \(error.hint ?? "")"
@@ -71,7 +72,7 @@ struct WhyCommand: AsyncParsableCommand {
         else { return (kind, name) }
         let app: Answer<AppView>
         do {
-            app = try await client.get("/v1/apps/\(Client.escape(target.app))")
+            app = try await client.call(AppAPI.get, target.app)
         } catch let error as CLIError where error.exit == .notFound {
             return ("app", target.app)
         }

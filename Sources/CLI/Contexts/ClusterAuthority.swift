@@ -10,8 +10,6 @@ struct ClusterAuthority: Sendable {
     /// Of the one that was pinned.
     var digest: String
 
-    private struct Listed: Decodable { var authorities: [String] }
-
     /// Asks the cluster without trusting it, and takes only an authority with the expected digest.
     /// - Parameters:
     ///   - digest: hexadecimal; nil takes what is there, if `accept` does.
@@ -61,7 +59,7 @@ struct ClusterAuthority: Sendable {
 
     private static func list(_ context: Context, _ terminal: Terminal) async throws -> [String] {
         let client = Client(transport: terminal.remote(context), namespace: nil)
-        let answer: Answer<Listed> = try await client.get("/v1/authority")
+        let answer = try await client.call(SecurityAPI.authority)
         return answer.value.authorities
     }
 }

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import FoundationEssentials
 internal import Model
 
 extension Client {
@@ -9,15 +8,19 @@ extension Client {
 
     /// Has a job begin. The daemon knows the request again by its key: where the answer is lost it is asked once more, and there is
     /// one job all the same.
-    func beginJob(
-        _ path: String, body: APIRequest.Body = .none, timeout: Duration = .seconds(60), _ terminal: Terminal
+    func beginJob<Body: Codable & Sendable>(
+        _ endpoint: Endpoint<Body, JobView>, _ parameters: [String], body: Body?, timeout: Duration = .seconds(60),
+        _ terminal: Terminal
     ) async throws -> Answer<JobView> {
         var random = SystemRandomNumberGenerator()
         let headers = ["Idempotency-Key": IdentifierMaker.make(using: &random) + IdentifierMaker.make(using: &random)]
+        let request = request(
+            endpoint.description, parameters, body: try body.map { try .json($0) } ?? .none, headers: headers,
+            timeout: timeout)
         var lostAt: Duration?
         while true {
             do {
-                return try decode(try await call("POST", path, body: body, headers: headers, timeout: timeout))
+                return try decode(try await send(request))
             } catch let error as CLIError where error.isAnswerLost || lostAt != nil && EventWatch.mayPass(error) {
                 if lostAt == nil { terminal.note("note: the answer was lost; asking again begins no second job") }
                 let since = lostAt ?? terminal.elapsed()
@@ -30,7 +33,6 @@ extension Client {
 
     func beginJob(_ request: JobRequest, _ terminal: Terminal) async throws -> Answer<JobView> {
         // The registry may be asked for its image first.
-        try await beginJob(
-            "/v1/jobs", body: .bytes(Array(try JSON.encode(request))), timeout: .seconds(300), terminal)
+        try await beginJob(JobAPI.create, [], body: request, timeout: .seconds(300), terminal)
     }
 }

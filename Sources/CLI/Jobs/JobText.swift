@@ -25,7 +25,7 @@ enum JobText {
         job.startedAt.map { Format.duration(seconds: max(0, ((job.endedAt ?? now) - $0) / 1000)) }
     }
 
-    static func block(_ job: JobView, results: ResultsOfJob?, now: Timestamp) -> Block {
+    static func block(_ job: JobView, results: JobResults?, now: Timestamp) -> Block {
         var block = Block()
         block.add("job", job.id)
         block.add("namespace", job.namespace)

@@ -54,8 +54,8 @@ struct JobWatch: Sendable {
                         // Only programs are shown the daemon's own bytes.
                         job = Answer(value: view, body: [], status: 200, operation: nil)
                     } else {
-                        job = try await client.get(
-                            "/v1/jobs/\(Client.escape(id))", [("consistency", lostAt == nil ? "local" : nil)])
+                        job = try await client.call(
+                            JobAPI.get, id, query: [("consistency", lostAt == nil ? "local" : nil)])
                     }
                     known = nil
                     last = job.value
@@ -143,10 +143,12 @@ struct JobWatch: Sendable {
     /// Begins a job for each name, all before the first is followed.
     /// - Parameters:
     ///   - body: of each request.
-    ///   - path: of the API, which makes the job of a name.
-    func begin(_ names: [String], isWaiting: Bool, body: APIRequest.Body, at path: (String) -> String) async throws {
+    ///   - endpoint: creates the job for a name.
+    func begin(_ names: [String], isWaiting: Bool, body: JobParameters?, at endpoint: Endpoint<JobParameters, JobView>)
+        async throws
+    {
         let begun = try await EachOf.tried(names) { name in
-            try await client.beginJob(path(name), body: body, output.terminal)
+            try await client.beginJob(endpoint, [name], body: body, output.terminal)
         }
         try await EachOf.judge(names) { name in
             guard let made = try begun[name]?.get() else { return }

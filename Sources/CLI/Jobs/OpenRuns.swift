@@ -11,7 +11,7 @@ enum OpenRuns {
         let namespace: String = client.namespace ?? ObjectKey.defaultNamespace
         let jobs: Answer<ItemList<JobView>>
         do {
-            jobs = try await client.silent.get("/v1/jobs", [("name", schedule)])
+            jobs = try await client.silent.call(JobAPI.list, query: [("name", schedule)])
         } catch let error as CLIError {
             return output.note("note: whether jobs of it go on is not known: \(error.message.printable)")
         }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
-internal import FoundationEssentials
 internal import Model
 
 /// `--param`: variables of a job's containers, whose names a label keeps.
@@ -23,10 +22,8 @@ struct ParameterOption: ParsableArguments {
     }
 
     /// Of a retry or a trigger.
-    func body(_ terminal: Terminal) throws -> APIRequest.Body {
-        if given.isEmpty { return .none }
-        let body: [String: [String: String]] = ["parameters": try values(terminal)]
-        return .bytes(Array(try JSON.encode(body)))
+    func body(_ terminal: Terminal) throws -> JobParameters? {
+        given.isEmpty ? nil : JobParameters(parameters: try values(terminal))
     }
 
     /// Those that a job has: `DAY=monday LIMIT=5`.

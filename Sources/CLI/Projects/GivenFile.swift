@@ -10,21 +10,20 @@ extension ProjectPlan.GivenFile {
             case .config: try Validation.configData(String(decoding: content.bytes, as: UTF8.self))
             }
         } catch { throw CLIError(error, of: "\(kind.rawValue) `\(name)`") }
-        let path = "/v1/\(kind.rawValue)s/\(Client.escape(name))"
         guard kind == .config else {
-            _ = try await client.send("PUT", path, body: PutSecretRequest(content), as: SecretView.self)
+            _ = try await client.call(SecretAPI.put, name, body: PutSecretRequest(content))
             return
         }
         guard try await isNew(client) else { return }
         let data = String(decoding: content.bytes, as: UTF8.self)
-        _ = try await client.send("PUT", path, body: PutConfigRequest(data: data), as: ConfigView.self)
+        _ = try await client.call(ConfigAPI.put, name, body: PutConfigRequest(data: data))
     }
 
     /// Whether it is to be written: the cluster has another content, or none. Of secrets nobody can tell.
     func isNew(_ client: Client) async throws -> Bool {
         guard kind == .config else { return true }
         do {
-            let known: Answer<ConfigView> = try await client.get("/v1/configs/\(Client.escape(name))")
+            let known = try await client.call(ConfigAPI.get, name)
             return !isShared && known.value.data != String(decoding: content.bytes, as: UTF8.self)
         } catch let error as CLIError where error.exit == .notFound {
             return true

@@ -21,7 +21,7 @@ extension ProjectPlan {
     /// Images that would be made now: all, or those the node lacks.
     func openBuilds(_ client: Client, all: Bool) async throws -> [ImageBuild] {
         guard !all, !builds.isEmpty else { return builds }
-        let there: Answer<ItemList<ImageSummary>> = try await client.get("/v1/images")
+        let there = try await client.call(ImageAPI.list)
         return builds.filter { image in
             rebuilt.contains(image.image) || !there.value.items.contains { image.isNamed($0.name) }
         }
@@ -38,7 +38,7 @@ extension ProjectPlan {
     /// - Throws: `notFound` for an external volume that nobody has made.
     func checkVolumes(_ client: Client) async throws {
         guard !externalVolumes.isEmpty else { return }
-        let there: Answer<ItemList<VolumeView>> = try await client.get("/v1/volumes")
+        let there = try await client.call(VolumeAPI.list)
         let names = there.value.items.map(\.name)
         guard
             let missing = externalVolumes.first(where: { name in
@@ -64,7 +64,8 @@ extension ProjectPlan.GivenFile {
     /// Whether the cluster has it, with whatever content.
     func isThere(_ client: Client) async throws -> Bool {
         do {
-            _ = try await client.call("GET", "/v1/\(kind.rawValue)s/\(Client.escape(name))")
+            let endpoint = kind == .secret ? SecretAPI.get.description : ConfigAPI.get.description
+            _ = try await client.send(client.request(endpoint, [name]))
             return true
         } catch let error as CLIError where error.exit == .notFound {
             return false
@@ -74,7 +75,7 @@ extension ProjectPlan.GivenFile {
     /// - Returns: false while something has it.
     func remove(_ client: Client) async throws -> Bool {
         do {
-            _ = try await client.call("DELETE", "/v1/\(kind.rawValue)s/\(Client.escape(name))")
+            _ = try await client.send(kind == .secret ? SecretAPI.delete : ConfigAPI.delete, name)
             return true
         } catch let error as CLIError where [.notFound, .conflict].contains(error.exit) {
             return error.exit == .notFound

@@ -158,7 +158,7 @@ extension ProjectPlan.Ground {
     static func find(_ client: Client, isSocket: Bool, present: CurrentApp?) async throws -> Self {
         var ground = Self(isThisMachine: false, files: .real, present: present?.services ?? [])
         guard isSocket else { return ground }
-        let nodes: Answer<ItemList<NodeView>> = try await client.get("/v1/nodes", [("consistency", "local")])
+        let nodes = try await client.call(NodeAPI.list, query: [("consistency", "local")])
         ground.isThisMachine = nodes.value.items.count == 1
         return ground
     }

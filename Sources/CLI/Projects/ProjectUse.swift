@@ -34,7 +34,7 @@ struct ProjectUse: Sendable {
         let app = try LocalProject.required(terminal)
         var there: [ServiceView] = []
         do {
-            let view: Answer<AppView> = try await client.get("/v1/apps/\(Client.escape(app))")
+            let view = try await client.call(AppAPI.get, app)
             there = view.value.services
         } catch let error as CLIError where error.exit == .notFound {
             // It is down.

@@ -50,7 +50,7 @@ struct RunNeeds: Sendable {
         let begun = terminal.elapsed()
         var isTold = false
         while true {
-            let view: Answer<AppView> = try await client.get("/v1/apps/\(Client.escape(app))")
+            let view = try await client.call(AppAPI.get, app)
             let open = view.value.services.filter {
                 healthy.contains($0.name) && $0.replicas.desired > 0 && $0.replicas.ready == 0
             }

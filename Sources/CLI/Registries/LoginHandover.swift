@@ -24,8 +24,8 @@ struct LoginHandover: Sendable {
             guard let found = find(registry) else { throw refusal }
             let who = "the login of `\(found.login.username)` in \(found.file)"
             do {
-                let _: Answer<RegistryLoginView> = try await client.send(
-                    "PUT", "/v1/registries/\(Client.escape(registry))",
+                _ = try await client.call(
+                    RegistryAPI.put, registry,
                     body: RegistryLoginRequest(username: found.login.username, password: found.login.secret))
             } catch let error as CLIError {
                 refusal.hint = "\(who) is no help: \(error.message)"
@@ -40,7 +40,7 @@ struct LoginHandover: Sendable {
             {
                 // Some registries answer "denied" for an image that does not exist: the login is not needed after all.
                 do {
-                    _ = try await client.call("DELETE", "/v1/registries/\(Client.escape(registry))")
+                    _ = try await client.send(RegistryAPI.delete, registry)
                     terminal.note("it did not help, and the cluster has it no longer")
                 } catch let kept as CLIError {
                     terminal.note("warning: it did not help, and the cluster still has it: \(kept.message.printable)")

@@ -71,9 +71,7 @@ struct Attachment: Sendable {
             try await terminal.sleep(Self.interval)
             let now: TaskView
             do {
-                now = try await client.silent.get(
-                    "/v1/tasks/\(Client.escape(task.id.raw))", [("consistency", "local")], as: TaskView.self
-                ).value
+                now = try await client.silent.call(TaskAPI.get, task.id.raw, query: [("consistency", "local")]).value
             } catch let error as CLIError where error.exit == .notFound {
                 return nil
             } catch let error as CLIError where EventWatch.mayPass(error) {
@@ -94,9 +92,7 @@ struct Attachment: Sendable {
         let passing = Task { [client, task, terminal] in
             for await name in signals {
                 do {
-                    _ = try await client.call(
-                        "POST", "/v1/tasks/\(Client.escape(task.id.raw))/kill",
-                        body: .bytes(Array(try JSON.encode(SignalRequest(signal: name)))))
+                    _ = try await client.send(TaskAPI.kill, task.id.raw, body: SignalRequest(signal: name))
                 } catch {
                     terminal.note("warning: \(name) was not sent: \((error as? CLIError)?.message ?? "\(error)")")
                 }

@@ -27,37 +27,34 @@ struct SessionClient: Sendable {
         _ purpose: SessionPurpose, in task: TaskID, removesApp: Bool = false, _ streams: Streams
     ) async throws -> Int {
         try await run(
-            try await client.send(
-                "POST", "/v1/sessions", [("remove", removesApp ? "true" : nil)],
+            try await client.call(
+                SessionAPI.create, query: [("remove", removesApp ? "true" : nil)],
                 body: SessionRequest(task: task.raw, purpose: purpose)),
             "task `\(task)`", streams)
     }
 
     /// All files of a volume, out or in.
     func run(_ purpose: FilePurpose, volume name: String, _ streams: Streams) async throws -> Int {
-        let reply = try await client.call(
-            "POST", "/v1/volumes/\(Client.escape(name))/files", [("to", purpose.rawValue)])
+        let reply = try await client.send(VolumeAPI.transferFiles, name, query: [("to", purpose.rawValue)])
         return try await run(try client.decode(reply), "volume `\(name)`", streams)
     }
 
     /// Work of a node on all files of a volume; `CopyProgress` knows what comes out.
-    /// - Parameter verb: of the path: `clone`, `backups` or `restore`.
-    func work(
-        _ verb: String, on name: String, _ request: some Encodable & Sendable, _ streams: Streams
+    func work<Body: Codable & Sendable>(
+        _ endpoint: Endpoint<Body, SessionView>, on name: String, _ request: Body, _ streams: Streams
     ) async throws -> Int {
         try await run(
-            try await client.send(
-                "POST", "/v1/volumes/\(Client.escape(name))/\(verb)", body: request, timeout: .seconds(120)),
+            try await client.call(endpoint, name, body: request, timeout: .seconds(120)),
             "volume `\(name)`", streams)
     }
 
     private func run(_ opened: Answer<SessionView>, _ subject: String, _ streams: Streams) async throws -> Int {
-        let path = "/v1/sessions/\(opened.value.id)"
-        let company = Task { await feed(path, streams) }
+        let id = opened.value.id
+        let company = Task { await feed(id, streams) }
         defer { company.cancel() }
         var reader = SessionFrame.Reader()
         var code: Int?
-        try await client.pieces("GET", "\(path)/output", [], timeout: nil) { piece in
+        try await client.pieces(SessionAPI.output, id, timeout: nil) { piece in
             reader.feed(piece)
             while let frame = try reader.next() {
                 switch frame {
@@ -66,7 +63,7 @@ struct SessionClient: Sendable {
                 case .ended(let ended): code = ended
                 case .failed(let problem):
                     throw Client.error(
-                        APIReply(status: 500, body: problem), APIRequest(method: "GET", path: "\(path)/output"))
+                        APIReply(status: 500, body: problem), client.request(SessionAPI.output.description, [id]))
                 }
             }
         }
@@ -79,14 +76,13 @@ struct SessionClient: Sendable {
     }
 
     /// Until the input ends, or the session.
-    private func feed(_ path: String, _ streams: Streams) async {
+    private func feed(_ id: String, _ streams: Streams) async {
         await withDiscardingTaskGroup { group in
             if let sizes = streams.sizes {
                 group.addTask {
                     for await size in sizes {
                         // The next one makes up for a size that did not arrive.
-                        _ = try? await client.send(
-                            "POST", "\(path)/resize", body: size, as: EmptyReply.self)
+                        _ = try? await client.send(SessionAPI.resize, id, body: size)
                     }
                 }
             }
@@ -94,16 +90,17 @@ struct SessionClient: Sendable {
                 group.addTask {
                     for await name in signals {
                         // What has ended hears none. Whoever waits for an effect in vain has another Ctrl-C.
-                        _ = try? await client.send(
-                            "POST", "\(path)/signal", body: SessionSignalRequest(signal: name), as: EmptyReply.self)
+                        _ = try? await client.send(SessionAPI.signal, id, body: SessionSignalRequest(signal: name))
                     }
                 }
             }
             if let source = streams.source {
                 group.addTask {
                     // As below. What cannot be read here, as a closed standard input, is the end of it.
-                    do { _ = try await client.call("PUT", "\(path)/input", body: .file(source), timeout: nil) } catch {
-                        try? await send([], path)
+                    do {
+                        _ = try await client.send(SessionAPI.streamInput, id, body: .file(source), timeout: nil)
+                    } catch {
+                        try? await send([], id)
                     }
                 }
             }
@@ -112,7 +109,7 @@ struct SessionClient: Sendable {
                     while !Task.isCancelled {
                         let bytes = await input()
                         // What cannot be sent has a session that ended: whoever reads its output hears why.
-                        do { try await send(bytes, path) } catch { return }
+                        do { try await send(bytes, id) } catch { return }
                         if bytes.isEmpty { return }
                     }
                 }
@@ -121,15 +118,14 @@ struct SessionClient: Sendable {
     }
 
     /// No bytes are the end.
-    private func send(_ bytes: [UInt8], _ path: String) async throws {
+    private func send(_ bytes: [UInt8], _ id: String) async throws {
         var rest = bytes[...]
         repeat {
-            let reply = try await client.call(
-                "POST", "\(path)/input", [("end", bytes.isEmpty ? "true" : nil)], body: .bytes(Array(rest)))
+            let reply = try await client.send(
+                SessionAPI.writeInput, id, query: [("end", bytes.isEmpty ? "true" : nil)], body: .bytes(Array(rest)))
             let answer: Answer<SessionInputView> = try client.decode(reply)
             rest = rest.dropFirst(answer.value.taken)
         } while !rest.isEmpty && !Task.isCancelled
     }
 
-    private struct EmptyReply: Decodable, Sendable {}
 }

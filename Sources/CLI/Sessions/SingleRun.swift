@@ -16,8 +16,6 @@ struct SingleRun: Sendable {
     /// For a container that has ended to be known as such.
     private static let endLimit = Duration.seconds(30)
 
-    private var path: String { "/v1/apps/\(Client.escape(app))" }
-
     /// `registry:5000/team/app:1.2` gives `app-x4k2p`.
     /// - Parameter ending: what stands before the letters that no other one has.
     static func name(like text: String, ending: String = "") -> String {
@@ -40,9 +38,9 @@ struct SingleRun: Sendable {
     private func deploy(_ spec: ServiceSpec) async throws {
         do {
             let answer = try await LoginHandover(client: client, terminal: terminal).retrying {
-                try await client.send(
-                    "PUT", path, body: PutAppRequest(services: [spec]), headers: ["If-None-Match": "*"],
-                    timeout: .seconds(300), as: AppView.self)
+                try await client.call(
+                    AppAPI.put, app, body: PutAppRequest(services: [spec]), headers: ["If-None-Match": "*"],
+                    timeout: .seconds(300))
             }
             // A second database on the volume of one that runs destroys both.
             for warning in answer.value.warnings ?? [] where warnsOfSharedVolumes && warning.code == .volumeFailed {
@@ -100,9 +98,9 @@ struct SingleRun: Sendable {
         var isTold = false
         let begun = terminal.elapsed()
         while true {
-            let tasks: Answer<TaskListView> = try await client.get("/v1/tasks", [("app", app), ("all", "true")])
+            let tasks = try await client.call(TaskAPI.list, query: [("app", app), ("all", "true")])
             if let task = tasks.value.items.first, task.containerId != nil, task.state != "starting" { return task.id }
-            let view: Answer<AppView> = try await client.get(path, [("consistency", "local")])
+            let view = try await client.call(AppAPI.get, app, query: [("consistency", "local")])
             // One that is being deleted is superseded.
             if let rollout = view.value.rollout, ![.running, .succeeded, .superseded].contains(rollout.state) {
                 let reason = rollout.reason
@@ -127,7 +125,7 @@ struct SingleRun: Sendable {
     private func exitCode(of id: TaskID) async throws -> Int {
         let begun = terminal.elapsed()
         while true {
-            let task: Answer<TaskView> = try await client.get("/v1/tasks/\(id.raw)", [("consistency", "local")])
+            let task = try await client.call(TaskAPI.get, id.raw, query: [("consistency", "local")])
             if let code = task.value.exitCode { return code }
             guard terminal.elapsed() - begun < Self.endLimit else {
                 throw CLIError(.timeout, "how `\(app)` ended is not known yet", hint: "see `hivemind ps \(app) --all`")
@@ -138,7 +136,7 @@ struct SingleRun: Sendable {
 
     private func remove(evenIfKept: Bool = false) async {
         guard isRemoved || evenIfKept else { return }
-        do { _ = try await client.call("DELETE", path) } catch let error as CLIError where error.exit == .notFound {
+        do { _ = try await client.send(AppAPI.delete, app) } catch let error as CLIError where error.exit == .notFound {
             // The daemon saw this end first.
         } catch {
             terminal.note("warning: `\(app)` is not removed: \((error as? CLIError)?.message ?? "\(error)")")

@@ -69,7 +69,7 @@ struct AdminBackup: AsyncParsableCommand {
 
     private func fetch(_ each: ([UInt8]) throws -> Void) async throws {
         try await global.client().pieces(
-            "POST", "/v1/backup", [("consistency", read.consistency?.rawValue)], timeout: .seconds(24 * 3_600),
+            SnapshotAPI.backup, query: [("consistency", read.consistency?.rawValue)], timeout: .seconds(24 * 3_600),
             each: each)
     }
 }

@@ -61,31 +61,30 @@ struct AdminBundle: AsyncParsableCommand {
 
     private static func ask(_ client: Client, into bundle: inout SupportBundle) async {
         await bundle.add("status.json") {
-            let answer: Answer<StatusView> = try await client.get("/v1/status")
+            let answer = try await client.call(SystemAPI.status)
             return answer.value
         }
         await bundle.add("version.json") {
-            let answer: Answer<VersionView> = try await client.get("/version")
+            let answer = try await client.call(SystemAPI.version)
             return ["program": BuildInfo.version, "daemon": answer.value.version, "api": answer.value.api]
         }
         await bundle.add("doctor.json") { try await Checkup(client: client).report() }
         await bundle.add("nodes.json") {
-            let answer: Answer<ItemList<NodeView>> = try await client.get("/v1/nodes", [("consistency", "local")])
+            let answer = try await client.call(NodeAPI.list, query: [("consistency", "local")])
             var nodes = answer.value.items
             for index in nodes.indices { nodes[index].labels = nodes[index].labels.mapValues { _ in "" } }
             return nodes
         }
         await bundle.add("apps.json") {
-            let answer: Answer<ItemList<AppView>> = try await client.get("/v1/apps")
+            let answer = try await client.call(AppAPI.list)
             return answer.value.items.map { BundledApp($0) }
         }
         await bundle.add("timeline.json") {
-            let answer: Answer<ItemList<TimelineView>> = try await client.get(
-                "/v1/timeline", [("limit", Self.happeningsMax)])
+            let answer = try await client.call(EventAPI.timeline, query: [("limit", Self.happeningsMax)])
             return answer.value.items
         }
         await bundle.add("alerts.json") {
-            let answer: Answer<ItemList<AlertView>> = try await client.get("/v1/alerts", [("all", "true")])
+            let answer = try await client.call(AlertAPI.list, query: [("all", "true")])
             return answer.value.items
         }
     }

@@ -17,7 +17,7 @@ struct AlertAck: AsyncParsableCommand {
         let client = global.client()
         try await EachOf.run(ids) { id in
             let request = AlertAnswerRequest(id: id)
-            let alert: Answer<AlertView> = try await client.send("POST", "/v1/alerts/answer", body: request)
+            let alert = try await client.call(AlertAPI.answer, body: request)
             try output.show(json: alert.body, names: [id]) { _ in "alert `\(id)` is seen\n" }
         }
         output.next("alert ls")

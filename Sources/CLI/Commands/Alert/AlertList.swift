@@ -25,8 +25,7 @@ struct AlertList: AsyncParsableCommand {
 
     private func show() async throws {
         let output = try global.result()
-        let alerts: Answer<ItemList<AlertView>> = try await global.client().get(
-            "/v1/alerts", [("all", all ? "true" : nil)] + read.query)
+        let alerts = try await global.client().call(AlertAPI.list, query: [("all", all ? "true" : nil)] + read.query)
         let now = output.terminal.now()
         let shown = alerts.value.items
         try output.show(json: alerts.body, names: shown.map(\.id)) { style in

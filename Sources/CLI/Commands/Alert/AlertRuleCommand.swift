@@ -20,8 +20,7 @@ struct AlertRulesArgument: ParsableArguments {
         let client = global.client()
         try await EachOf.run(names) { name in
             let request = AlertRuleRequest(enabled: enabled)
-            let rule: Answer<AlertRuleView> = try await client.send(
-                "PUT", "/v1/alert-rules/\(Client.escape(name))", body: request)
+            let rule = try await client.call(AlertAPI.putRule, name, body: request)
             try output.show(json: rule.body, names: [name]) { _ in
                 enabled ? "`\(name)` is watched\n" : "`\(name)` is not watched any more\n"
             }

@@ -15,7 +15,7 @@ struct AlertRuleList: AsyncParsableCommand {
 
     private func show() async throws {
         let output = try global.result()
-        let rules: Answer<ItemList<AlertRuleView>> = try await global.client().get("/v1/alert-rules", read.query)
+        let rules = try await global.client().call(AlertAPI.listRules, query: read.query)
         let items = rules.value.items
         var rows: [[Cell]] = []
         for rule in items {

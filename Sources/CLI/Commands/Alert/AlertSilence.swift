@@ -20,7 +20,7 @@ struct AlertSilence: AsyncParsableCommand {
         let time = try DurationParser.milliseconds(duration, flag: "--for")
         try await EachOf.run(ids) { id in
             let request = AlertAnswerRequest(id: id, silenceMilliseconds: time)
-            let alert: Answer<AlertView> = try await client.send("POST", "/v1/alerts/answer", body: request)
+            let alert = try await client.call(AlertAPI.answer, body: request)
             try output.show(json: alert.body, names: [id]) { _ in "alert `\(id)` is silent for \(duration)\n" }
         }
         output.next("alert ls")

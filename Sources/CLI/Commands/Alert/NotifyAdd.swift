@@ -57,8 +57,7 @@ struct NotifyAdd: AsyncParsableCommand {
             request = NotifyRequest(kind: kind, url: Secret(text))
         }
         request.events = topics
-        let target: Answer<NotifyTargetView> = try await global.client().send(
-            "PUT", "/v1/notify/\(Client.escape(name))", body: request)
+        let target = try await global.client().call(NotifyAPI.put, name, body: request)
         let told = (target.value.events ?? [.alerts]).map(\.rawValue).joined(separator: " and ")
         try output.show(json: target.body, names: [name]) { _ in
             "`\(name)` at \(target.value.host) is told of \(told)\n"

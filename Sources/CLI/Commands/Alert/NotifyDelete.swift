@@ -20,7 +20,7 @@ struct NotifyDelete: AsyncParsableCommand {
         let output = try global.result()
         let client = global.client()
         try await EachOf.run(names) { name in
-            let reply = try await client.call("DELETE", "/v1/notify/\(Client.escape(name))")
+            let reply = try await client.send(NotifyAPI.delete, name)
             try output.show(json: reply.body, names: [name]) { _ in "`\(name)` is told no more\n" }
         }
         output.next("notify ls")

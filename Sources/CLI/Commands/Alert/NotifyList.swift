@@ -15,10 +15,10 @@ struct NotifyList: AsyncParsableCommand {
 
     private func show() async throws {
         let output = try global.result()
-        let targets: Answer<ItemList<NotifyTargetView>> = try await global.client().get("/v1/notify", read.query)
+        let targets = try await global.client().call(NotifyAPI.list, query: read.query)
         var troubles: [AlertView] = []
         if !targets.value.items.isEmpty, !output.format.isForPrograms {
-            let alerts: Answer<ItemList<AlertView>> = try await global.client().get("/v1/alerts", read.query)
+            let alerts = try await global.client().call(AlertAPI.list, query: read.query)
             troubles = alerts.value.items.filter { $0.kind == "notify" && $0.endedAt == nil }
         }
         let now = output.terminal.now()

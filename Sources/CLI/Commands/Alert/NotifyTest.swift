@@ -13,7 +13,7 @@ struct NotifyTest: AsyncParsableCommand {
     func run() async throws {
         let name = try target.required("target")
         let output = try global.result()
-        let reply = try await global.client().call("POST", "/v1/notify/\(Client.escape(name))/test")
+        let reply = try await global.client().send(NotifyAPI.test, name)
         let answer: Answer<NotifyTestView> = try global.client().decode(reply)
         try output.show(json: answer.body, names: [name]) { _ in
             let said = answer.value.answer ?? "status \(answer.value.status)"

@@ -60,14 +60,13 @@ struct AppAutoscale: AsyncParsableCommand {
         let name = try app.required()
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
-        let path = "/v1/apps/\(Client.escape(name))/autoscale"
         if off {
-            let reply = try await client.call("DELETE", path, [("service", service)])
+            let reply = try await client.send(AppAPI.deleteAutoscale, name, query: [("service", service)])
             try output.show(json: reply.body, names: [name]) { _ in "`\(name)` keeps its replicas as they are\n" }
             return output.next("app scale \(name) N")
         }
         guard isChange else {
-            let rules: Answer<ItemList<AutoscaleView>> = try await client.get(path)
+            let rules = try await client.call(AppAPI.getAutoscale, name)
             let table = Table(
                 ["SERVICE", "REPLICAS", "MIN", "MAX", "CPU", "MEMORY", "REQUESTS", "COMMAND", "SLEEPS AFTER"],
                 rules.value.items.map { rule in
@@ -83,7 +82,7 @@ struct AppAutoscale: AsyncParsableCommand {
             if rules.value.items.isEmpty { output.next("app autoscale \(name) --min 2 --max 10 --cpu 70") }
             return
         }
-        let present: Answer<ItemList<AutoscaleView>> = try await client.get(path)
+        let present = try await client.call(AppAPI.getAutoscale, name)
         let rules = present.value.items
         let old =
             rules.first { $0.service == service ?? name } ?? (service == nil && rules.count == 1 ? rules.first : nil)
@@ -107,7 +106,7 @@ struct AppAutoscale: AsyncParsableCommand {
         if rule.cpuPercent == nil, rule.memoryPercent == nil, rule.requestsPerSecond == nil, rule.command == nil {
             rule.cpuPercent = 70
         }
-        let answer: Answer<AutoscaleView> = try await client.send("PUT", path, body: rule)
+        let answer = try await client.call(AppAPI.putAutoscale, name, body: rule)
         try output.show(json: answer.body, names: [name]) { _ in
             "`\(name)` runs \(answer.value.min) to \(answer.value.max) replicas, as they are needed\n"
         }

@@ -23,11 +23,11 @@ struct AppDelete: AsyncParsableCommand {
     private func volumes(of app: String, _ client: Client) async -> [String] {
         var own: [String] = []
         do {
-            let volumes: Answer<ItemList<VolumeView>> = try await client.get("/v1/volumes")
+            let volumes = try await client.call(VolumeAPI.list)
             own = volumes.value.items.filter { DryRun.remaining($0.usedBy) == [app] }.map(\.name)
             let unused = volumes.value.items.filter { $0.usedBy.isEmpty && $0.name.contains(where: \.isNumber) }
             guard !unused.isEmpty else { return own }
-            let view: Answer<AppView> = try await client.get("/v1/apps/\(Client.escape(app))")
+            let view = try await client.call(AppAPI.get, app)
             let services = CurrentApp.specs(of: view.value)
             return own + KeptVolumes(of: services, in: view.value.namespace, among: unused).names
         } catch {
@@ -67,7 +67,7 @@ struct AppDelete: AsyncParsableCommand {
         var kept = await volumes(of: name, client)
         let going = deletesVolumes ? try await CurrentApp.find(name, client)?.imageVolumes ?? [] : []
         let started = terminal.elapsed()
-        let reply = try await client.call("DELETE", "/v1/apps/\(Client.escape(name))")
+        let reply = try await client.send(AppAPI.delete, name)
         if !wait.isNotWaiting {
             let watch = RolloutWatch(
                 client: client, app: name, terminal: terminal, timeout: try wait.deadline(), started: started)
@@ -85,7 +85,7 @@ struct AppDelete: AsyncParsableCommand {
         try output.show(json: reply.body, names: [name]) { _ in "app `\(name)` \(result)\n" }
         // One that another app has stays.
         for volume in going where kept.contains(volume) {
-            _ = try await client.call("DELETE", "/v1/volumes/\(Client.escape(volume))")
+            _ = try await client.send(VolumeAPI.delete, volume)
             kept.removeAll { $0 == volume }
             output.note("volume `\(volume)` is deleted with all data")
         }

@@ -99,8 +99,8 @@ struct AppDeploy: AsyncParsableCommand {
         let answer: Answer<AppView>
         do {
             answer = try await LoginHandover(client: client, terminal: terminal).retrying { [plan] in
-                try await client.send(
-                    "PUT", "/v1/apps/\(Client.escape(name))", [("plan", plan)],
+                try await client.call(
+                    AppAPI.put, name, query: [("plan", plan)],
                     body: plan == nil ? PutAppRequest(services: [spec], canary: canary) : request, headers: headers,
                     timeout: timeout)
             }

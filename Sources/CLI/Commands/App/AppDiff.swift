@@ -36,8 +36,8 @@ struct AppDiff: AsyncParsableCommand {
     func run() async throws {
         let name = try app.required()
         let output = try global.result(namespace: scope.namespace)
-        let list: Answer<ItemList<ReleaseView>> = try await global.client(namespace: scope.namespace)
-            .get("/v1/apps/\(Client.escape(name))/releases", [("specs", "true")])
+        let list = try await global.client(namespace: scope.namespace)
+            .call(AppAPI.releases, name, query: [("specs", "true")])
         let (old, new) = try pair(of: list.value.items, name)
         var changes = try SpecChange.between(old.services ?? [], new.services ?? [])
         for index in changes.indices where changes[index].isOfEnvironment && !showEnv {

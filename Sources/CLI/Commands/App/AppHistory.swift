@@ -24,8 +24,8 @@ struct AppHistory: AsyncParsableCommand {
     private func showOnce() async throws {
         let name = try app.required()
         let output = try global.result(namespace: scope.namespace)
-        let releases: Answer<ItemList<ReleaseView>> = try await global.client(namespace: scope.namespace)
-            .get("/v1/apps/\(Client.escape(name))/releases", read.query)
+        let releases = try await global.client(namespace: scope.namespace)
+            .call(AppAPI.releases, name, query: read.query)
         let now = output.terminal.now()
         try output.show(json: releases.body, names: releases.value.items.map { String($0.release) }) {
             Self.table(releases.value.items, now: now).rendered($0)

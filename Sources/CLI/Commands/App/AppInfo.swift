@@ -24,10 +24,10 @@ struct AppInfo: AsyncParsableCommand {
     private func show(_ word: String, _ output: Output) async throws {
         let client = global.client(namespace: scope.namespace)
         let name = try await KindName.meant([word], client).first ?? word
-        let view: Answer<AppView> = try await client.get("/v1/apps/\(Client.escape(name))", read.query)
+        let view = try await client.call(AppAPI.get, name, query: read.query)
         var tasks: [TaskView] = []
         if !output.format.isForPrograms {
-            let answer: Answer<ItemList<TaskView>> = try await client.get("/v1/tasks", [("app", name)])
+            let answer = try await client.call(TaskAPI.list, query: [("app", name)])
             tasks = answer.value.items.filter { $0.namespace == view.value.namespace }
         }
         try output.show(json: view.body, names: [view.value.name]) {

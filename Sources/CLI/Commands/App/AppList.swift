@@ -16,8 +16,7 @@ struct AppList: AsyncParsableCommand {
 
     private func show() async throws {
         let output = try global.result(namespace: scope.namespace)
-        let apps: Answer<ItemList<AppView>> = try await global.client(namespace: scope.namespace).get(
-            "/v1/apps", read.query)
+        let apps = try await global.client(namespace: scope.namespace).call(AppAPI.list, query: read.query)
         let now = output.terminal.now()
         try output.show(json: apps.body, names: apps.value.items.map(\.name)) {
             AppText.apps(apps.value.items, now: now).rendered($0)

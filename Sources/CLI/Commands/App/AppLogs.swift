@@ -56,7 +56,7 @@ struct AppLogs: AsyncParsableCommand {
         let from = try since.map { try DurationParser.since($0, now: terminal.now()) }
         var writer = TaskLogPrinter(output: output, isTimed: timestamps)
         if task == nil, output.format == .table || output.format == .wide {
-            let tasks: Answer<ItemList<TaskView>> = try await client.get("/v1/tasks", [("app", name), ("all", "true")])
+            let tasks = try await client.call(TaskAPI.list, query: [("app", name), ("all", "true")])
             let shown = tasks.value.items.filter { service == nil || $0.service == service }
             writer.isPrefixed = shown.count > 1
             writer.names = shown.map(\.id.raw)

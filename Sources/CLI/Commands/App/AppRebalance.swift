@@ -28,8 +28,8 @@ struct AppRebalance: AsyncParsableCommand {
         let end = ContinuousClock.now + (try wait.deadline())
         let plan: Answer<RebalanceView> =
             dryRun
-            ? try await client.get("/v1/rebalance", query)
-            : try client.decode(try await client.call("POST", "/v1/rebalance", query))
+            ? try await client.call(NodeAPI.planRebalance, query: query)
+            : try await client.call(NodeAPI.rebalance, query: query)
         let moves = plan.value.moves
         var left = plan.value.underWay
         var said = Int.max
@@ -44,7 +44,7 @@ struct AppRebalance: AsyncParsableCommand {
                     hint: "they go on moving; what each waits for: hivemind why app NAME")
             }
             try await Task.sleep(for: .milliseconds(300))
-            let now: Answer<RebalanceView> = try await client.get("/v1/rebalance", query)
+            let now = try await client.call(NodeAPI.planRebalance, query: query)
             left = now.value.underWay
         }
         try output.show(json: plan.body, names: moves.map(\.task.raw)) { style in

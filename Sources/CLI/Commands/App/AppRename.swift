@@ -26,8 +26,7 @@ struct AppRename: AsyncParsableCommand {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         let name = try await AppWords.app(name, client)
-        let answer: Answer<AppView> = try await client.send(
-            "POST", "/v1/apps/\(Client.escape(name))/rename", body: RenameRequest(name: newName))
+        let answer = try await client.call(AppAPI.rename, name, body: RenameRequest(name: newName))
         try output.show(json: answer.body, names: [newName]) { _ in "app `\(name)` is called `\(newName)` now\n" }
         guard name != newName else { return }
         output.note("`\(name)` leads to it as well until its next release: let others use `\(newName)` before that")

@@ -29,7 +29,7 @@ struct AppRestart: AsyncParsableCommand {
         let names = known?.names ?? given
         var answers: [Answer<AppView>] = []
         try await DryRun.each(names) { name in
-            answers.append(try client.decode(try await client.call("POST", "/v1/apps/\(Client.escape(name))/restart")))
+            answers.append(try await client.call(AppAPI.restart, name))
         }
         for (name, answer) in zip(names, answers) {
             let outcome = RolloutOutcome(client: client, output: output, app: name, verb: "restart")

@@ -40,8 +40,7 @@ struct AppRollback: AsyncParsableCommand {
         let started = terminal.elapsed()
         let client = global.client(namespace: scope.namespace)
         let name = try await AppWords.app(word, client)
-        let answer: Answer<AppView> = try await client.send(
-            "POST", "/v1/apps/\(Client.escape(name))/rollback", body: RollbackRequest(to: to))
+        let answer = try await client.call(AppAPI.rollback, name, body: RollbackRequest(to: to))
         if answer.operation != nil { await Self.tell(of: name, client, output) }
         // The number of replicas is kept, and the release may be one of a single one.
         for service in answer.value.services {
@@ -54,8 +53,7 @@ struct AppRollback: AsyncParsableCommand {
     /// Which release it is may surprise: the last change may have been one of replicas, which stay.
     private static func tell(of app: String, _ client: Client, _ output: Output) async {
         do {
-            let releases: Answer<ItemList<ReleaseView>> = try await client.get(
-                "/v1/apps/\(Client.escape(app))/releases")
+            let releases = try await client.call(AppAPI.releases, app)
             guard let newest = releases.value.items.first, let number = newest.rollbackTo else { return }
             let changes = newest.changes.map { ": \($0.joined(separator: ", "))" } ?? ""
             output.note("going back to release \(number)\(changes); the number of replicas stays")

@@ -44,8 +44,7 @@ struct AppScale: AsyncParsableCommand {
                 of: SharedWrites(from: app.services[index], to: scaled), before: "scale `\(name)` to \(replicas)",
                 yes: yes)
         }
-        let answer: Answer<AppView> = try await client.send(
-            "POST", "/v1/apps/\(Client.escape(name))/scale", body: ScaleRequest(service: service, replicas: replicas))
+        let answer = try await client.call(AppAPI.scale, name, body: ScaleRequest(service: service, replicas: replicas))
         let outcome = RolloutOutcome(client: client, output: output, app: name, verb: "scaling")
         try await outcome.finish(answer, wait: wait, started: started)
     }

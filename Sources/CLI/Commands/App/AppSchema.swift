@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
+internal import Model
 
 struct AppSchema: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -16,7 +17,7 @@ struct AppSchema: AsyncParsableCommand {
 
     func run() async throws {
         let output = try global.result()
-        let reply = try await global.client().call("GET", "/v1/schema/app")
+        let reply = try await global.client().send(SystemAPI.appSchema)
         try output.show(json: reply.body, names: ["app"]) { _ in
             String(decoding: JSONText.pretty(reply.body), as: UTF8.self)
         }

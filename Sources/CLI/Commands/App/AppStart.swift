@@ -39,8 +39,7 @@ struct AppStart: AsyncParsableCommand {
         try await DryRun.each(names) { name in
             let action = await ServiceAction.starting(name, client)
             answers.append(
-                try client.decode(
-                    try await client.call("POST", "/v1/apps/\(Client.escape(name))/\(action.rawValue)")))
+                try await client.call(AppAPI.endpoint(for: action), name))
         }
         for (name, answer) in zip(names, answers) {
             let outcome = RolloutOutcome(client: client, output: output, app: name, verb: "start")
@@ -54,7 +53,7 @@ extension ServiceAction {
     /// What makes an app run, or one service of it. Nobody stopped what ended by itself, so only new tasks run it again.
     static func starting(_ app: String, service: String? = nil, _ client: Client) async -> ServiceAction {
         // A name that is wrong is told when it is started.
-        let view: Answer<AppView>? = try? await client.get("/v1/apps/\(Client.escape(app))")
+        let view: Answer<AppView>? = try? await client.call(AppAPI.get, app)
         guard let view = view?.value else { return .start }
         guard let service else { return view.hasEnded ? .restart : .start }
         return view.services.contains { $0.name == service && $0.hasEnded(in: view) } ? .restart : .start

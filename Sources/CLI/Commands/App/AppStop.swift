@@ -39,7 +39,7 @@ struct AppStop: AsyncParsableCommand {
         let names = known?.names ?? given
         var answers: [Answer<AppView>] = []
         try await DryRun.each(names) { name in
-            answers.append(try client.decode(try await client.call("POST", "/v1/apps/\(Client.escape(name))/stop")))
+            answers.append(try await client.call(AppAPI.stop, name))
         }
         for (index, name) in names.enumerated() where !wait.isNotWaiting {
             let watch = RolloutWatch(client: client, app: name, terminal: terminal, timeout: timeout, started: started)

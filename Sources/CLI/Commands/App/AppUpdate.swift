@@ -79,7 +79,7 @@ struct AppUpdate: AsyncParsableCommand {
     private func changed(
         _ change: ServiceChange, _ name: String, _ client: Client
     ) async throws -> (app: CurrentApp, index: Int, services: [ServiceSpec]) {
-        let app = CurrentApp(name: name, try await client.get("/v1/apps/\(Client.escape(name))"))
+        let app = CurrentApp(name: name, try await client.call(AppAPI.get, name))
         try app.checkThatAllIsKnown()
         guard let index = app.service(serviceName) else {
             let names = app.services.map(\.name).joined(separator: ", ")
@@ -97,7 +97,6 @@ struct AppUpdate: AsyncParsableCommand {
         _ change: ServiceChange, _ canary: String?, to name: String, _ client: Client, _ terminal: Terminal,
         timeout: Duration
     ) async throws -> Answer<AppView> {
-        let path = "/v1/apps/\(Client.escape(name))"
         var attempt = 1
         while true {
             let (app, index, services) = try await changed(change, name, client)
@@ -108,8 +107,8 @@ struct AppUpdate: AsyncParsableCommand {
             }
             do {
                 return try await LoginHandover(client: client, terminal: terminal).retrying {
-                    try await client.send(
-                        "PUT", path, body: PutAppRequest(services: services, canary: canary),
+                    try await client.call(
+                        AppAPI.put, name, body: PutAppRequest(services: services, canary: canary),
                         headers: ["If-Match": "\"\(app.version)\""], timeout: timeout)
                 }
             } catch let error as CLIError

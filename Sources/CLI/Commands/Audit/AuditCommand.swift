@@ -34,8 +34,8 @@ struct AuditList: AsyncParsableCommand {
         let output = try global.result(namespace: scope.namespace)
         let now = output.terminal.now()
         let from = try since.map { try DurationParser.since($0, now: now) }
-        let items: Answer<ItemList<TimelineView>> = try await global.client(namespace: scope.namespace)
-            .get("/v1/audit", [("since", from?.description), ("limit", "\(limit)")] + read.query)
+        let items = try await global.client(namespace: scope.namespace)
+            .call(EventAPI.audit, query: [("since", from?.description), ("limit", "\(limit)")] + read.query)
         try output.show(json: items.body, names: items.value.items.map(\.name)) {
             TimelineText.table(items.value.items.reversed(), now: now).rendered($0)
         }

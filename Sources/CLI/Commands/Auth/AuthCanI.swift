@@ -20,8 +20,8 @@ struct AuthCanI: AsyncParsableCommand {
 
     func run() async throws {
         let output = try global.result(namespace: scope.namespace)
-        let answer: Answer<PermissionView> = try await global.client(namespace: scope.namespace).get(
-            "/v1/can-i", [("verb", verb), ("kind", kind)])
+        let answer = try await global.client(namespace: scope.namespace).call(
+            TokenAPI.canI, query: [("verb", verb), ("kind", kind)])
         let text = answer.value.allowed ? "yes" : "no"
         try output.show(json: answer.body, names: [text]) { _ in "\(text)\n" }
         guard answer.value.allowed else {

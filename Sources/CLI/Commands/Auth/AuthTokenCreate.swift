@@ -31,13 +31,13 @@ struct AuthTokenCreate: AsyncParsableCommand {
         if let ttl { _ = try DurationParser.milliseconds(ttl, flag: "--ttl") }
         let client = Client(transport: global.client().transport, namespace: nil)
         let words = without.map { $0.split(separator: ",", omittingEmptySubsequences: false).map(String.init) }
-        let made: Answer<APITokenView> = try await client.send(
-            "POST", "/v1/tokens",
+        let made = try await client.call(
+            TokenAPI.create,
             body: APITokenRequest(name: name, role: role, namespace: namespace, ttl: ttl, without: words))
         let view = made.value
         if words != nil, view.without == nil {
             // A node of 0.1.0 gave it all of them.
-            _ = try await client.call("DELETE", "/v1/tokens/\(Client.escape(view.id))")
+            _ = try await client.send(TokenAPI.delete, view.id)
             throw CLIError(
                 .conflict, "this node knows no tokens without some rights: none was made", hint: "upgrade it first")
         }

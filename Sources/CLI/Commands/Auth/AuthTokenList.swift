@@ -14,7 +14,7 @@ struct AuthTokenList: AsyncParsableCommand {
 
     private func show() async throws {
         let output = try global.result()
-        let list: Answer<ItemList<APITokenView>> = try await global.client().get("/v1/tokens")
+        let list = try await global.client().call(TokenAPI.list)
         let items = list.value.items
         let now = output.terminal.now()
         let table = Table(

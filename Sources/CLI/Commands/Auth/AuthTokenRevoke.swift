@@ -18,7 +18,7 @@ struct AuthTokenRevoke: AsyncParsableCommand {
         try await EachOf.run(ids) { id in
             // The whole token is accepted, too: its id is a part of it.
             let name = id.hasPrefix(APIToken.prefix) ? APIToken(id)?.id ?? id : id
-            let reply = try await client.call("DELETE", "/v1/tokens/\(Client.escape(name))")
+            let reply = try await client.send(TokenAPI.delete, name)
             try output.show(json: reply.body, names: [name]) { _ in "API token \(name) is revoked\n" }
         }
         output.next("auth token ls")

@@ -11,7 +11,7 @@ struct AuthWhoAmI: AsyncParsableCommand {
 
     func run() async throws {
         let output = try global.result()
-        let who: Answer<IdentityView> = try await global.client().get("/v1/whoami")
+        let who = try await global.client().call(TokenAPI.whoAmI)
         let view = who.value
         let without: String = (view.without ?? []).map(\.rawValue).joined(separator: ", ")
         let rows = [

@@ -29,14 +29,13 @@ struct ClusterInit: AsyncParsableCommand {
     func run() async throws {
         let output = try global.result()
         let client = global.localClient()
-        let made: Answer<ClusterInitView> = try await client.send(
-            "POST", "/v1/cluster/init",
+        let made = try await client.call(
+            ClusterAPI.initialize,
             body: ClusterInitRequest(
                 advertise: address.advertise, peerPort: address.peerPort, apiPort: address.apiPort,
                 encrypt: encrypt))
         try await Membership.wait(client) { $0.id == made.value.id && $0.isOpen }
-        let token: Answer<JoinTokenView> = try await client.send(
-            "POST", "/v1/cluster/tokens", body: JoinTokenRequest())
+        let token = try await client.call(JoinTokenAPI.create, body: JoinTokenRequest())
         try output.show(
             json: Array(try JSON.encode(Shown(cluster: made.value, token: token.value))), names: [made.value.id]
         ) { _ in

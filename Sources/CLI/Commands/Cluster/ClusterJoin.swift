@@ -25,8 +25,8 @@ struct ClusterJoin: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
 
     private func look(_ output: Output, _ client: Client) async throws {
-        let answer: Answer<ClusterJoinCheckView> = try await client.send(
-            "POST", "/v1/cluster/join/check",
+        let answer = try await client.call(
+            ClusterAPI.checkJoin,
             body: ClusterJoinRequest(
                 token: token, advertise: address.advertise, role: role, peerPort: address.peerPort,
                 apiPort: address.apiPort))
@@ -52,8 +52,8 @@ struct ClusterJoin: AsyncParsableCommand {
         let output = try global.result()
         let client = global.localClient()
         if check { return try await look(output, client) }
-        let joined: Answer<ClusterJoinView> = try await client.send(
-            "POST", "/v1/cluster/join",
+        let joined = try await client.call(
+            ClusterAPI.join,
             body: ClusterJoinRequest(
                 token: token, advertise: address.advertise, role: role, peerPort: address.peerPort,
                 apiPort: address.apiPort))

@@ -19,9 +19,9 @@ struct ClusterLeave: AsyncParsableCommand {
     func run() async throws {
         let output = try global.result()
         let client = global.localClient()
-        let before: Answer<ClusterView> = try await client.get("/v1/cluster")
+        let before = try await client.call(ClusterAPI.get)
         try output.terminal.confirm("take this node out of cluster \(before.value.id)", yes: yes)
-        _ = try await client.call("POST", "/v1/cluster/leave")
+        _ = try await client.send(ClusterAPI.leave)
         try await Membership.wait(client, isLeaving: true) { $0.id != before.value.id && $0.isReady }
         try output.show(json: before.body, names: [before.value.id]) { _ in
             "this node left cluster \(before.value.id)\n"

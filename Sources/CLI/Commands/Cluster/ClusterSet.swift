@@ -37,8 +37,8 @@ struct ClusterSet: AsyncParsableCommand {
         if let overlayPort, !(1...65_535).contains(overlayPort) {
             throw CLIError.usage("--overlay-port \(overlayPort) is not a port", hint: "1 to 65535, for example 4790")
         }
-        let answer: Answer<ClusterView> = try await global.client().send(
-            "PATCH", "/v1/cluster", body: ClusterPatch(downAfter: downAfter, overlayPort: overlayPort))
+        let answer = try await global.client().call(
+            ClusterAPI.patch, body: ClusterPatch(downAfter: downAfter, overlayPort: overlayPort))
         try output.show(json: answer.body, names: [answer.value.id]) { _ in
             let silence = downAfter.map { "a node is down after \(answer.value.downAfter ?? $0) of silence\n" }
             let port = overlayPort.map { "containers of other nodes are reached over UDP port \($0)\n" }

@@ -21,7 +21,7 @@ struct ClusterSnapshotList: AsyncParsableCommand {
 
     private func show() async throws {
         let output = try global.result()
-        let list: Answer<ItemList<SnapshotView>> = try await global.client().get("/v1/snapshots")
+        let list = try await global.client().call(SnapshotAPI.list)
         let now = output.terminal.now()
         let table = Table(
             [

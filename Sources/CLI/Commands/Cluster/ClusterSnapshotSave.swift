@@ -19,7 +19,7 @@ struct ClusterSnapshotSave: AsyncParsableCommand {
     func run() async throws {
         let output = try global.result()
         let client = global.client()
-        let reply = try await client.call("POST", "/v1/snapshots", timeout: .seconds(1800))
+        let reply = try await client.send(SnapshotAPI.create, timeout: .seconds(1800))
         let answer: Answer<SnapshotView> = try client.decode(reply)
         let snapshot = answer.value
         try output.show(json: answer.body, names: [snapshot.name]) { _ in

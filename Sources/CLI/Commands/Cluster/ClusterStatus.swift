@@ -20,12 +20,12 @@ struct ClusterStatus: AsyncParsableCommand {
     func run() async throws {
         let output = try global.result()
         let client = global.client()
-        let cluster: Answer<ClusterView> = try await client.get("/v1/cluster", read.query)
+        let cluster = try await client.call(ClusterAPI.get, query: read.query)
         let view = cluster.value
         guard !output.format.isForPrograms else {
             return try output.show(json: cluster.body, names: view.members.map(\.name)) { _ in "" }
         }
-        let status: Answer<StatusView> = try await client.get("/v1/status")
+        let status = try await client.call(SystemAPI.status)
         let block = Self.block(view, status.value)
         try output.show(json: cluster.body, names: []) { block.rendered($0) }
         if view.leader == nil {

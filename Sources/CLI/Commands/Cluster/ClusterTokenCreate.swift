@@ -20,8 +20,8 @@ struct ClusterTokenCreate: AsyncParsableCommand {
     func run() async throws {
         let output = try global.result()
         if let ttl { _ = try DurationParser.milliseconds(ttl, flag: "--ttl") }
-        let made: Answer<JoinTokenView> = try await global.client().send(
-            "POST", "/v1/cluster/tokens", body: JoinTokenRequest(role: role, ttl: ttl, uses: uses))
+        let made = try await global.client().call(
+            JoinTokenAPI.create, body: JoinTokenRequest(role: role, ttl: ttl, uses: uses))
         try output.show(json: made.body, names: [made.value.id]) { _ in
             "hivemind cluster join \(made.value.token ?? "")\n"
         }

@@ -14,7 +14,7 @@ struct ClusterTokenList: AsyncParsableCommand {
 
     private func show() async throws {
         let output = try global.result()
-        let list: Answer<ItemList<JoinTokenView>> = try await global.client().get("/v1/cluster/tokens")
+        let list = try await global.client().call(JoinTokenAPI.list)
         let items = list.value.items
         let table = Table(
             ["ID", "ROLE", "USES LEFT", "EXPIRES"],

@@ -16,7 +16,7 @@ struct ClusterTokenRevoke: AsyncParsableCommand {
         let output = try global.result()
         let client = global.client()
         try await EachOf.run(ids) { id in
-            let reply = try await client.call("DELETE", "/v1/cluster/tokens/\(Client.escape(id))")
+            let reply = try await client.send(JoinTokenAPI.delete, id)
             try output.show(json: reply.body, names: [id]) { _ in "join token \(id) is revoked\n" }
         }
         output.next("cluster token ls")

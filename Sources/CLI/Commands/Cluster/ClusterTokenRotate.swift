@@ -20,10 +20,11 @@ struct ClusterTokenRotate: AsyncParsableCommand {
 
     func run() async throws {
         let output = try global.result()
-        let path = id.map { "/\(Client.escape($0))" } ?? ""
         let client = global.client()
-        let made: Answer<JoinTokenView> = try client.decode(
-            try await client.call("POST", "/v1/cluster/tokens\(path)/rotate"))
+        let made =
+            if let id { try await client.call(JoinTokenAPI.rotate, id) } else {
+                try await client.call(JoinTokenAPI.rotateOnly)
+            }
         try output.show(json: made.body, names: [made.value.id]) { _ in
             "hivemind cluster join \(made.value.token ?? "")\n"
         }

@@ -25,8 +25,8 @@ struct ClusterTransferLeader: AsyncParsableCommand {
         if let name, let nameOption, name != nameOption {
             throw CLIError.usage("two names for one member: `\(name)` and `\(nameOption)`", hint: "give the name once")
         }
-        let answer: Answer<LeaderView> = try await global.client().send(
-            "POST", "/v1/cluster/transfer-leader", body: TransferLeaderRequest(to: name ?? nameOption))
+        let answer = try await global.client().call(
+            ClusterAPI.transferLeader, body: TransferLeaderRequest(to: name ?? nameOption))
         let view = answer.value
         try output.show(json: answer.body, names: [view.leader]) { _ in
             view.leader == view.previous

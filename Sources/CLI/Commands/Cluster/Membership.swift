@@ -27,12 +27,11 @@ enum Membership {
         var last: (any Error)?
         while ContinuousClock.now < end {
             do {
-                let cluster: Answer<ClusterView> = try await client.get(
-                    "/v1/cluster", [("consistency", consistency)])
-                let status: Answer<StatusView> = try await client.get("/v1/status")
-                let nodes: Answer<ItemList<NodeView>> = try await client.get("/v1/nodes")
+                let cluster = try await client.call(ClusterAPI.get, query: [("consistency", consistency)])
+                let status = try await client.call(SystemAPI.status)
+                let nodes = try await client.call(NodeAPI.list)
                 let own = nodes.value.items.first { $0.name == status.value.node }
-                let authority: Answer<Authorities> = try await client.get("/v1/authority")
+                let authority = try await client.call(SecurityAPI.authority)
                 let standing = Standing(
                     id: cluster.value.id,
                     isOpen: !authority.value.authorities.isEmpty && cluster.value.leader != nil && own != nil,
@@ -51,5 +50,4 @@ enum Membership {
             hint: "see its log, then `hivemind cluster status`")
     }
 
-    private struct Authorities: Decodable { var authorities: [String] }
 }

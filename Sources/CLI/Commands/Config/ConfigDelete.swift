@@ -24,7 +24,7 @@ struct ConfigDelete: AsyncParsableCommand {
         try output.terminal.confirm("delete \(kind) \(EachOf.list(names))", yes: yes)
         let headers = ifVersion.map { ["If-Match": "\"\($0)\""] } ?? [:]
         try await EachOf.run(names) { name in
-            let reply = try await client.call("DELETE", "/v1/configs/\(Client.escape(name))", headers: headers)
+            let reply = try await client.send(ConfigAPI.delete, name, headers: headers)
             try output.show(json: reply.body, names: [name]) { _ in "config `\(name)` is deleted\n" }
         }
         output.next("config ls")

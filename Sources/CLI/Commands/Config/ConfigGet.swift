@@ -24,8 +24,8 @@ struct ConfigGet: AsyncParsableCommand {
     }
 
     private func show(_ name: String, _ output: Output) async throws {
-        let view: Answer<ConfigView> = try await global.client(namespace: scope.namespace)
-            .get("/v1/configs/\(Client.escape(name))", read.query)
+        let view = try await global.client(namespace: scope.namespace)
+            .call(ConfigAPI.get, name, query: read.query)
         // On a terminal the shell's prompt needs a line of its own; a pipe gets the data as it is.
         let end = output.terminal.isOutputTTY && !view.value.data.hasSuffix("\n") ? "\n" : ""
         try output.show(json: view.body, names: [name]) { _ in view.value.data + end }

@@ -18,8 +18,8 @@ struct ConfigList: AsyncParsableCommand {
 
     private func show() async throws {
         let output = try global.result(namespace: scope.namespace)
-        let configs: Answer<ItemList<ConfigView>> = try await global.client(namespace: scope.namespace)
-            .get("/v1/configs", [("prefix", prefix)] + read.query)
+        let configs = try await global.client(namespace: scope.namespace)
+            .call(ConfigAPI.list, query: [("prefix", prefix)] + read.query)
         var table = Table(["NAME", .wide("NAMESPACE"), "VERSION", .init("SIZE", right: true)])
         table.columns[1].isWide = !AppText.spansNamespaces(configs.value.items.map(\.namespace))
         table.rows = configs.value.items.map { config in

@@ -45,8 +45,7 @@ struct ConfigSet: AsyncParsableCommand {
             throw CLIError.usage("--if-version and --create-only exclude one another", hint: "give one of them")
         }
         let client = global.client(namespace: scope.namespace)
-        let answer: Answer<ConfigView> = try await client.send(
-            "PUT", "/v1/configs/\(Client.escape(name))", body: PutConfigRequest(data: data), headers: headers)
+        let answer = try await client.call(ConfigAPI.put, name, body: PutConfigRequest(data: data), headers: headers)
         if let operation = answer.operation, !wait.isNotWaiting {
             let config = answer.value
             let watch = NewVersionWatch(

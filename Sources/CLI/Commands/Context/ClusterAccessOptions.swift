@@ -48,7 +48,7 @@ struct ClusterAccessOptions: ParsableArguments {
             name: name, addresses: addresses, token: token.text, authority: authority.certificates,
             digest: authority.digest)
         let client = Client(transport: terminal.remote(context), namespace: nil)
-        let who: Answer<IdentityView> = try await client.get("/v1/whoami")
+        let who = try await client.call(TokenAPI.whoAmI)
         return (context, who.value)
     }
 

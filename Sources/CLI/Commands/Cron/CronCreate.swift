@@ -51,8 +51,7 @@ struct CronCreate: AsyncParsableCommand {
             schedule: schedule, zone: zone, overlap: overlap,
             windowMilliseconds: try window.map { try DurationParser.milliseconds($0, flag: "--window") },
             spec: try options.spec(try JobService.spec(flags, name: name, command: command, terminal: terminal)))
-        let path = "/v1/crons/\(Client.escape(name))"
-        if !replace, try await Self.isThere(path, client) {
+        if !replace, try await Self.isThere(name, client) {
             throw CLIError(
                 .conflict, "there is a schedule `\(name)` already",
                 hint: "hivemind cron info \(name) shows it, --replace puts this one in its place")
@@ -60,7 +59,7 @@ struct CronCreate: AsyncParsableCommand {
         let view: Answer<CronView>
         do {
             view = try await LoginHandover(client: client, terminal: terminal).retrying {
-                try await client.send("PUT", path, body: request, timeout: .seconds(300))
+                try await client.call(CronAPI.put, name, body: request, timeout: .seconds(300))
             }
         } catch let error as CLIError {
             throw await ImageProblem.deployError(error, app: name, client: client)
@@ -74,11 +73,9 @@ struct CronCreate: AsyncParsableCommand {
         output.next("cron trigger \(name)", "cron info \(name)")
     }
 
-    private struct Anything: Codable, Sendable {}
-
-    private static func isThere(_ path: String, _ client: Client) async throws -> Bool {
+    private static func isThere(_ name: String, _ client: Client) async throws -> Bool {
         do {
-            let _: Answer<Anything> = try await client.get(path)
+            _ = try await client.send(CronAPI.get, name)
             return true
         } catch let error as CLIError where error.exit == .notFound {
             return false

@@ -19,12 +19,12 @@ struct CronDelete: AsyncParsableCommand {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         if !yes, output.terminal.canAsk, names.count == 1 {
-            let _: Answer<CronView> = try await client.get("/v1/crons/\(Client.escape(names[0]))")
+            _ = try await client.call(CronAPI.get, names[0])
         }
         let kind = names.count == 1 ? "schedule" : "schedules"
         try output.terminal.confirm("delete \(kind) \(EachOf.list(names))", yes: yes)
         try await EachOf.run(names) { name in
-            let reply = try await client.call("DELETE", "/v1/crons/\(Client.escape(name))")
+            let reply = try await client.send(CronAPI.delete, name)
             try output.show(json: reply.body, names: [name]) { _ in "schedule `\(name)` is deleted\n" }
             try await OpenRuns.tell(of: name, client, output)
         }

@@ -16,10 +16,10 @@ struct CronHistory: AsyncParsableCommand {
         let name = try cron.required("schedule")
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
-        let jobs: Answer<ItemList<JobView>> = try await client.get("/v1/jobs", [("name", name)] + read.query)
+        let jobs = try await client.call(JobAPI.list, query: [("name", name)] + read.query)
         // Nothing of a schedule that does not exist is an error, of one that has not been due a short list.
         if jobs.value.items.isEmpty {
-            let _: Answer<CronView> = try await client.get("/v1/crons/\(Client.escape(name))", read.query)
+            _ = try await client.call(CronAPI.get, name, query: read.query)
         }
         let now = output.terminal.now()
         try output.show(json: jobs.body, names: jobs.value.items.map(\.id)) {

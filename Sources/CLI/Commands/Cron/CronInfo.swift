@@ -15,8 +15,8 @@ struct CronInfo: AsyncParsableCommand {
         let names = try crons.required("schedule")
         let output = try global.result(namespace: scope.namespace)
         try await EachOf.show(names, output) { name in
-            let view: Answer<CronView> = try await global.client(namespace: scope.namespace)
-                .get("/v1/crons/\(Client.escape(name))", read.query)
+            let view = try await global.client(namespace: scope.namespace)
+                .call(CronAPI.get, name, query: read.query)
             let now = output.terminal.now()
             try output.show(json: view.body, names: [name]) { CronText.block(view.value, now: now).rendered($0) }
             output.next("cron history \(name)", afterReading: true)

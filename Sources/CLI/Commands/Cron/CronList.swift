@@ -16,8 +16,8 @@ struct CronList: AsyncParsableCommand {
 
     private func show() async throws {
         let output = try global.result(namespace: scope.namespace)
-        let crons: Answer<ItemList<CronView>> = try await global.client(namespace: scope.namespace)
-            .get("/v1/crons", read.query)
+        let crons = try await global.client(namespace: scope.namespace)
+            .call(CronAPI.list, query: read.query)
         let now = output.terminal.now()
         try output.show(json: crons.body, names: crons.value.items.map(\.name)) {
             CronText.table(crons.value.items, now: now).rendered($0)

@@ -17,8 +17,7 @@ struct CronPause: AsyncParsableCommand {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         try await EachOf.run(names) { name in
-            let view: Answer<CronView> = try client.decode(
-                try await client.call("POST", "/v1/crons/\(Client.escape(name))/pause"))
+            let view = try await client.call(CronAPI.pause, name)
             try output.show(json: view.body, names: [name]) { _ in "schedule `\(name)` is paused\n" }
             try await OpenRuns.tell(of: name, client, output)
         }

@@ -25,8 +25,7 @@ struct CronTrigger: AsyncParsableCommand {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         let body = try parameters.body(output.terminal)
-        try await JobWatch(client: client, output: output).begin(names, isWaiting: !isNotWaiting, body: body) {
-            "/v1/crons/\(Client.escape($0))/trigger"
-        }
+        try await JobWatch(client: client, output: output).begin(
+            names, isWaiting: !isNotWaiting, body: body, at: CronAPI.trigger)
     }
 }

@@ -75,16 +75,15 @@ struct DevClusterUp: AsyncParsableCommand {
             }
         }
         let first = client(cluster.nodes[0])
-        let made: Answer<ClusterInitView> = try await first.send(
-            "POST", "/v1/cluster/init",
+        let made = try await first.call(
+            ClusterAPI.initialize,
             body: ClusterInitRequest(advertise: cluster.nodes[0].address, encrypt: encrypt ? true : nil))
         try await Membership.wait(first) { $0.id == made.value.id && $0.isOpen }
-        let token: Answer<JoinTokenView> = try await first.send(
-            "POST", "/v1/cluster/tokens", body: JoinTokenRequest(ttl: "1h", uses: max(1, nodes - 1)))
+        let token = try await first.call(
+            JoinTokenAPI.create, body: JoinTokenRequest(ttl: "1h", uses: max(1, nodes - 1)))
         for node in cluster.nodes.dropFirst() {
-            let _: Answer<ClusterJoinView> = try await client(node).send(
-                "POST", "/v1/cluster/join",
-                body: ClusterJoinRequest(token: token.value.token ?? "", advertise: node.address))
+            _ = try await client(node).call(
+                ClusterAPI.join, body: ClusterJoinRequest(token: token.value.token ?? "", advertise: node.address))
             try await Membership.wait(client(node)) { $0.id == made.value.id && $0.isReady }
         }
     }

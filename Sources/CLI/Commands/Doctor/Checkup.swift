@@ -24,7 +24,7 @@ struct Checkup: Sendable {
 
     func report() async throws -> Report {
         // Without an answer to this one there is nothing to look at.
-        let status: Answer<StatusView> = try await client.get("/v1/status")
+        let status = try await client.call(SystemAPI.status)
         async let nodes = part("nodes", nodes)
         async let network = part("network", network)
         async let disks = part("disks", disks)
@@ -75,7 +75,7 @@ struct Checkup: Sendable {
     }
 
     private func nodes() async throws -> [Finding] {
-        let nodes: Answer<ItemList<NodeView>> = try await client.get("/v1/nodes", [("consistency", "local")])
+        let nodes = try await client.call(NodeAPI.list, query: [("consistency", "local")])
         let versions = Set(nodes.value.items.map(\.version))
         var found: [Finding] = nodes.value.items.flatMap { node -> [Finding] in
             let about = "node `\(node.name)`"
@@ -103,7 +103,7 @@ struct Checkup: Sendable {
     }
 
     private func network() async throws -> [Finding] {
-        let answer: Answer<NetworkDoctorView> = try await client.get("/v1/network/doctor")
+        let answer = try await client.call(NetworkAPI.doctor)
         let view = answer.value
         let paths = view.paths.filter { $0.finding != .healthy }.map { path in
             Finding(
@@ -117,7 +117,7 @@ struct Checkup: Sendable {
     }
 
     private func disks() async throws -> [Finding] {
-        let disks: Answer<NodesList<NodeDiskView>> = try await client.get("/v1/system/df")
+        let disks = try await client.call(SystemAPI.diskUsage)
         return disks.value.items.compactMap { disk in
             guard let free = disk.freeBytes, let total = disk.totalBytes, total > 0,
                 Double(free) / Double(total) < Self.freeShareMin
@@ -132,7 +132,7 @@ struct Checkup: Sendable {
     }
 
     private func certificates() async throws -> [Finding] {
-        let view: Answer<CertificatesView> = try await client.get(Certificates.path)
+        let view = try await client.call(SecurityAPI.certificates)
         return view.value.items.compactMap { certificate in
             guard let days = certificate.daysLeft, days < Self.daysMin else { return nil }
             return Finding(
@@ -143,7 +143,7 @@ struct Checkup: Sendable {
     }
 
     private func alerts() async throws -> [Finding] {
-        let alerts: Answer<ItemList<AlertView>> = try await client.get("/v1/alerts")
+        let alerts = try await client.call(AlertAPI.list)
         return alerts.value.items.filter { $0.endedAt == nil }.map { alert in
             let kind = alert.kind == "cron" ? "schedule" : alert.kind
             return Finding(
@@ -152,7 +152,7 @@ struct Checkup: Sendable {
     }
 
     private func apps() async throws -> [Finding] {
-        let apps: Answer<ItemList<AppView>> = try await client.get("/v1/apps")
+        let apps = try await client.call(AppAPI.list)
         return apps.value.items.compactMap { app in
             guard app.status == .failed || app.status == .degraded else { return nil }
             let other = app.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(app.namespace)"

@@ -15,7 +15,7 @@ struct ImageHistory: AsyncParsableCommand {
     func run() async throws {
         let name = try image.required("image")
         let output = try global.result()
-        let image: Answer<ImageDetails> = try await global.client().get("/v1/images/details", [("name", name)])
+        let image = try await global.client().call(ImageAPI.details, query: [("name", name)])
         let steps = Array(image.value.history.reversed())
         try output.show(json: Array(try JSON.encode(steps)), names: steps.map(\.createdBy)) {
             Self.table(steps, now: output.terminal.now()).rendered($0)

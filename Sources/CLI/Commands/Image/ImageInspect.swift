@@ -21,7 +21,7 @@ struct ImageInspect: AsyncParsableCommand {
     }
 
     private func show(_ name: String, _ output: Output) async throws {
-        let image: Answer<ImageDetails> = try await global.client().get("/v1/images/details", [("name", name)])
+        let image = try await global.client().call(ImageAPI.details, query: [("name", name)])
         try output.show(json: image.body, names: [image.value.name]) {
             Self.block(image.value, now: output.terminal.now()).rendered($0)
         }

@@ -19,7 +19,7 @@ struct ImageList: AsyncParsableCommand {
         let output = try global.result()
         let client = global.client()
         let use = try await part.use(client, output.terminal)
-        var images: Answer<ItemList<ImageSummary>> = try await client.get("/v1/images")
+        var images = try await client.call(ImageAPI.list)
         if let use {
             images.value.items = use.images(images.value.items)
             images.body = Array(try JSON.encode(images.value))

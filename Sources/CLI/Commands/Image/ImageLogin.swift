@@ -28,8 +28,7 @@ struct ImageLogin: AsyncParsableCommand {
         let registry = try argument.name()
         let output = try global.result()
         let request = try login(registry, output.terminal)
-        let made: Answer<RegistryLoginView> = try await global.client().send(
-            "PUT", "/v1/registries/\(Client.escape(registry))", body: request)
+        let made = try await global.client().call(RegistryAPI.put, registry, body: request)
         try output.show(json: made.body, names: [registry]) { _ in
             "the cluster is logged in to \(registry) as `\(made.value.username.printable)`\n"
         }

@@ -14,7 +14,7 @@ struct ImageLogins: AsyncParsableCommand {
 
     private func show() async throws {
         let output = try global.result()
-        let list: Answer<ItemList<RegistryLoginView>> = try await global.client().get("/v1/registries")
+        let list = try await global.client().call(RegistryAPI.list)
         let items = list.value.items
         let table = Table(["REGISTRY", "USER"], items.map { [Cell($0.registry), Cell($0.username)] })
         try output.show(json: list.body, names: items.map(\.registry)) { table.rendered($0) }

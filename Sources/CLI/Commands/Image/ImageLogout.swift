@@ -19,7 +19,7 @@ struct ImageLogout: AsyncParsableCommand {
     func run() async throws {
         let registry = try argument.name()
         let output = try global.result()
-        let reply = try await global.client().call("DELETE", "/v1/registries/\(Client.escape(registry))")
+        let reply = try await global.client().send(RegistryAPI.delete, registry)
         try output.show(json: reply.body, names: [registry]) { _ in
             "the cluster is no longer logged in to \(registry)\n"
         }

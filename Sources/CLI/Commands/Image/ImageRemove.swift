@@ -18,7 +18,7 @@ struct ImageRemove: AsyncParsableCommand {
         let output = try global.result()
         let client = global.client()
         try await EachOf.run(names) { name in
-            let reply = try await client.call("DELETE", "/v1/images", [("name", name)])
+            let reply = try await client.send(ImageAPI.delete, query: [("name", name)])
             try output.show(json: reply.body, names: [name]) { _ in "image `\(name)` is removed\n" }
         }
         output.next("image ls")

@@ -43,7 +43,7 @@ struct ImageSave: AsyncParsableCommand {
         var count: Int64 = 0
         do {
             try await client.pieces(
-                "GET", "/v1/images/archive", [("name", images.joined(separator: ","))], timeout: .seconds(24 * 3_600)
+                ImageAPI.archive, query: [("name", images.joined(separator: ","))], timeout: .seconds(24 * 3_600)
             ) { piece in
                 // Nothing is made for an image that is not there.
                 if output != "-", target == nil { target = try DataFile(path) }

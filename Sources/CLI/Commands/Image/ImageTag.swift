@@ -19,8 +19,7 @@ struct ImageTag: AsyncParsableCommand {
 
     func run() async throws {
         let output = try global.result()
-        let image = try await global.client().send(
-            "POST", "/v1/images/tag", body: TagImageRequest(image: source, target: target), as: ImageSummary.self)
+        let image = try await global.client().call(ImageAPI.tag, body: TagImageRequest(image: source, target: target))
         try output.show(json: image.body, names: [image.value.name]) { _ in
             "`\(source.printable)` is also `\(image.value.name.printable)`\n"
         }

@@ -43,7 +43,7 @@ struct KubeWays: Sendable {
 
     /// Without a namespace, a client is told of all.
     private func routes(_ namespace: String?, _ plan: KubePlan) async throws -> [WebRouteView] {
-        let there: Answer<ItemList<WebRouteView>> = try await client(namespace).get("/v1/routes")
+        let there = try await client(namespace).call(RouteAPI.list)
         return there.value.items.filter { $0.namespace == namespace ?? plan.namespace }
     }
 
@@ -61,7 +61,7 @@ struct KubeWays: Sendable {
                 }
                 let answer: Answer<WebRouteView>
                 do {
-                    answer = try await client(namespace).send("PUT", "/v1/routes/\(route.address.urlPath)", body: spec)
+                    answer = try await client(namespace).call(RouteAPI.put, route.address, body: spec)
                 } catch var error as CLIError {
                     error.message = "`\(route.address)` does not lead to `\(spec.app)`: \(error.message)"
                     throw error
@@ -85,8 +85,7 @@ struct KubeWays: Sendable {
 
     func putAutoscalers(_ plan: KubePlan) async throws {
         for scaler in plan.autoscalers {
-            let answer: Answer<AutoscaleView> = try await client(scaler.namespace).send(
-                "PUT", "/v1/apps/\(Client.escape(scaler.app))/autoscale", body: scaler.rule)
+            let answer = try await client(scaler.namespace).call(AppAPI.putAutoscale, scaler.app, body: scaler.rule)
             tell("`\(scaler.app)` runs \(answer.value.min) to \(answer.value.max) replicas, as they are needed")
         }
     }
@@ -94,7 +93,7 @@ struct KubeWays: Sendable {
     // MARK: - Policies
 
     private func policies(_ namespace: String?, _ plan: KubePlan) async throws -> [NetworkPolicyView] {
-        let there: Answer<ItemList<NetworkPolicyView>> = try await client(namespace).get(NetworkPolicyText.path)
+        let there = try await client(namespace).call(NetworkPolicyAPI.list)
         return there.value.items.filter { $0.namespace == namespace ?? plan.namespace }
     }
 
@@ -135,8 +134,8 @@ struct KubeWays: Sendable {
             }
         }
         for namespace in plan.closed {
-            let _: Answer<NetworkDefaultRequest> = try await client(namespace).send(
-                "PUT", "/v1/network-default", body: NetworkDefaultRequest(default: .deny))
+            _ = try await client(namespace).call(
+                NetworkPolicyAPI.putDefault, body: NetworkDefaultRequest(default: .deny))
             tell("in namespace `\(namespace ?? plan.namespace)` nobody is called unless a policy says so")
         }
     }
@@ -144,7 +143,7 @@ struct KubeWays: Sendable {
     /// Whom apps may call.
     func putLimits(_ plan: KubePlan) async throws {
         for namespace in Set(plan.limits.map(\.namespace)).sorted(by: { ($0 ?? "") < ($1 ?? "") }) {
-            let there: Answer<ItemList<EgressPolicyView>> = try await client(namespace).get(NetworkPolicyText.egress)
+            let there = try await client(namespace).call(NetworkPolicyAPI.listEgress)
             let known = there.value.items.filter { $0.namespace == namespace ?? plan.namespace }
             let wanted = plan.limits.filter { $0.namespace == namespace }
             let names = Set(known.map(\.name) + wanted.map(\.name))
@@ -168,8 +167,8 @@ struct KubeWays: Sendable {
             }
         }
         for namespace in plan.egressClosed {
-            let _: Answer<NetworkDefaultRequest> = try await client(namespace).send(
-                "PUT", "/v1/network-default", body: NetworkDefaultRequest(default: .deny, egress: true))
+            _ = try await client(namespace).call(
+                NetworkPolicyAPI.putDefault, body: NetworkDefaultRequest(default: .deny, egress: true))
             tell("in namespace `\(namespace ?? plan.namespace)` apps call nobody unless a policy says so")
         }
     }
@@ -178,26 +177,26 @@ struct KubeWays: Sendable {
 
     func putExternals(_ plan: KubePlan) async throws {
         for external in plan.externals {
-            let answer: Answer<ExternalServiceView> = try await client(external.namespace).send(
-                "PUT", "\(ExternalServiceText.path)/\(Client.escape(external.name))",
+            let answer = try await client(external.namespace).call(
+                ExternalServiceAPI.put, external.name,
                 body: ExternalServiceRequest(external: external.place.description))
             tell("`\(external.name)` leads to \(answer.value.external)")
         }
     }
 
     private func put(_ policy: KubePlan.Policy, as name: String) async throws {
-        let _: Answer<NetworkPolicyView> = try await client(policy.namespace).send(
-            "PUT", "\(NetworkPolicyText.path)/\(Client.escape(name))",
+        _ = try await client(policy.namespace).call(
+            NetworkPolicyAPI.put, name,
             body: NetworkPolicyRequest(to: policy.spec.to.description, from: policy.spec.from.map(\.description)))
     }
 
     private func put(_ policy: KubePlan.Limit, as name: String) async throws {
-        let _: Answer<EgressPolicyView> = try await client(policy.namespace).send(
-            "PUT", "\(NetworkPolicyText.egress)/\(Client.escape(name))",
+        _ = try await client(policy.namespace).call(
+            NetworkPolicyAPI.putEgress, name,
             body: EgressPolicyRequest(from: policy.spec.from.description, to: policy.spec.to.map(\.description)))
     }
 
     private func remove(_ name: String, _ namespace: String?) async throws {
-        _ = try await client(namespace).call("DELETE", "\(NetworkPolicyText.path)/\(Client.escape(name))")
+        _ = try await client(namespace).send(NetworkPolicyAPI.delete, name)
     }
 }

@@ -46,8 +46,7 @@ struct KubeWriter: Sendable {
     private func check(_ plan: KubePlan, yes: Bool) async throws {
         for need in plan.needs {
             do {
-                let _: Answer<SecretView> = try await client(need.namespace).get(
-                    "/v1/secrets/\(Client.escape(need.name))")
+                _ = try await client(need.namespace).call(SecretAPI.get, need.name)
             } catch let error as CLIError where error.exit == .notFound {
                 throw CLIError(
                     .notFound, "secret `\(need.name)` is neither in these files nor here; nothing was made",
@@ -74,9 +73,7 @@ struct KubeWriter: Sendable {
         for index in services.indices { services[index].labels[ImportKube.label] = "kube" }
         do {
             return try await LoginHandover(client: client, terminal: terminal).retrying { [services] in
-                try await client.send(
-                    "PUT", "/v1/apps/\(Client.escape(app.name))", body: PutAppRequest(services: services),
-                    timeout: timeout)
+                try await client.call(AppAPI.put, app.name, body: PutAppRequest(services: services), timeout: timeout)
             }
         } catch let error as CLIError {
             throw await ImageProblem.deployError(error, app: app.name, client: client)
@@ -102,12 +99,12 @@ struct KubeWriter: Sendable {
     }
 
     private func put(_ cron: KubePlan.Cron) async throws {
-        let client = client(cron.namespace), path = "/v1/crons/\(Client.escape(cron.name))"
+        let client = client(cron.namespace)
         let there: Answer<CronView> = try await LoginHandover(client: client, terminal: terminal).retrying {
-            try await client.send("PUT", path, body: cron.request, timeout: .seconds(300))
+            try await client.call(CronAPI.put, cron.name, body: cron.request, timeout: .seconds(300))
         }
         if cron.isPaused != there.value.paused {
-            _ = try await client.call("POST", "\(path)/\(cron.isPaused ? "pause" : "resume")")
+            _ = try await client.send(cron.isPaused ? CronAPI.pause : CronAPI.resume, cron.name)
         }
         tell("schedule `\(cron.name)` is \(cron.isPaused ? "there, and paused" : "there")")
     }
@@ -125,7 +122,7 @@ struct KubeWriter: Sendable {
             }
             let body = JobRequest(name: job.name, spec: spec)
             let made: Answer<JobView> = try await LoginHandover(client: client, terminal: terminal).retrying {
-                try await client.send("POST", "/v1/jobs", body: body, timeout: .seconds(300))
+                try await client.call(JobAPI.create, body: body, timeout: .seconds(300))
             }
             before = made.value.id
             tell("job `\(made.value.id)` begins")
@@ -134,7 +131,7 @@ struct KubeWriter: Sendable {
 
     /// As with kubectl, the same job runs once; one that has failed runs again.
     private func known(_ job: KubePlan.Job, _ client: Client) async throws -> String? {
-        let there: Answer<ItemList<JobView>> = try await client.get("/v1/jobs", [("name", job.name)])
+        let there = try await client.call(JobAPI.list, query: [("name", job.name)])
         guard let last = there.value.items.first(where: { $0.cron == nil }),
             last.state != .failed, last.state != .cancelled
         else { return nil }

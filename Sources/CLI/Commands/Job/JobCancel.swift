@@ -23,7 +23,7 @@ struct JobCancel: AsyncParsableCommand {
         let output = try global.result(namespace: scope.namespace)
         try await EachOf.run(names) { name in
             let reply = try await global.client(namespace: scope.namespace)
-                .call("POST", "/v1/jobs/\(Client.escape(name))/cancel")
+                .send(JobAPI.cancel, name)
             let view: Answer<JobView> = try global.client().decode(reply)
             try output.show(json: view.body, names: [view.value.id]) { _ in
                 "job `\(view.value.id)` is \(view.value.state.rawValue)\n"

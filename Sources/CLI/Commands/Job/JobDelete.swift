@@ -20,7 +20,7 @@ struct JobDelete: AsyncParsableCommand {
         let client = global.client(namespace: scope.namespace)
         // A name stands for its newest job, which is another once that is deleted.
         let found = try await EachOf.tried(names) { name in
-            try await client.get("/v1/jobs/\(Client.escape(name))", as: JobView.self).value.id
+            try await client.call(JobAPI.get, name).value.id
         }
         var left: [String] = []
         for name in names {
@@ -33,7 +33,7 @@ struct JobDelete: AsyncParsableCommand {
         try await EachOf.run(names) { name in
             guard let id = try found[name]?.get(), left.contains(id) else { return }
             left.removeAll { $0 == id }
-            let reply = try await client.call("DELETE", "/v1/jobs/\(Client.escape(id))")
+            let reply = try await client.send(JobAPI.delete, id)
             try output.show(json: reply.body, names: [id]) { _ in "job `\(id)` is deleted\n" }
         }
         output.next("job ls")

@@ -21,8 +21,8 @@ struct JobInfo: AsyncParsableCommand {
         let names = try jobs.required("job")
         let output = try global.result(namespace: scope.namespace)
         try await EachOf.show(names, output) { name in
-            let view: Answer<JobView> = try await global.client(namespace: scope.namespace)
-                .get("/v1/jobs/\(Client.escape(name))", read.query)
+            let view = try await global.client(namespace: scope.namespace)
+                .call(JobAPI.get, name, query: read.query)
             let results = try await self.results(of: view.value, output)
             let now = output.terminal.now()
             try output.show(json: view.body, names: [view.value.id]) {
@@ -33,11 +33,11 @@ struct JobInfo: AsyncParsableCommand {
     }
 
     /// Nil where they are not shown. All else is worth showing without them.
-    private func results(of job: JobView, _ output: Output) async throws -> ResultsOfJob? {
+    private func results(of job: JobView, _ output: Output) async throws -> JobResults? {
         guard job.startedAt != nil, !output.format.isForPrograms else { return nil }
         do {
             return try await global.client(namespace: scope.namespace).silent
-                .get("/v1/jobs/\(Client.escape(job.id))/results", [("consistency", "local")], as: ResultsOfJob.self)
+                .call(JobAPI.results, job.id, query: [("consistency", "local")])
                 .value
         } catch let error as CLIError {
             output.terminal.note("note: its results are not known: \(error.message.printable)")

@@ -33,8 +33,8 @@ struct JobList: AsyncParsableCommand {
         let query: [(String, String?)] = [
             ("name", name), ("state", state?.rawValue), ("limit", limit.map(String.init)), ("installations", "true"),
         ]
-        let jobs: Answer<ItemList<JobView>> = try await global.client(namespace: scope.namespace)
-            .get("/v1/jobs", query + read.query)
+        let jobs = try await global.client(namespace: scope.namespace)
+            .call(JobAPI.list, query: query + read.query)
         let now = output.terminal.now()
         try output.show(json: jobs.body, names: jobs.value.items.map(\.id)) {
             JobText.table(jobs.value.items, now: now).rendered($0)

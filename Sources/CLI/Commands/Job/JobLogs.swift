@@ -28,7 +28,7 @@ struct JobLogs: AsyncParsableCommand {
         let name = try job.required("job")
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
-        let view: Answer<JobView> = try await client.get("/v1/jobs/\(Client.escape(name))")
+        let view = try await client.call(JobAPI.get, name)
         let tailQuery: String? = try tail?.query()
         let logs = JobWatch.Logs(tail: tail?.lines, isTimed: timestamps)
         let watch = JobWatch(client: client, output: output, logs: logs)
@@ -60,7 +60,7 @@ struct JobLogs: AsyncParsableCommand {
 
     /// It has no container that writes: a line for each volume says how far that is.
     private static func showInstallation(of model: String, _ client: Client, _ output: Output) async throws {
-        let view: Answer<WeightsView> = try await client.get("/v1/weights/\(Client.escape(model))")
+        let view = try await client.call(WeightsAPI.get, model)
         try output.show(json: view.body, names: [model]) { _ in
             var text = ""
             for volume in view.value.volumes {

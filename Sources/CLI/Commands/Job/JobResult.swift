@@ -22,8 +22,8 @@ struct JobResult: AsyncParsableCommand {
     func run() async throws {
         let name = try job.required("job")
         let output = try global.result(namespace: scope.namespace)
-        let answer: Answer<ResultsOfJob> = try await global.client(namespace: scope.namespace)
-            .get("/v1/jobs/\(Client.escape(name))/results")
+        let answer = try await global.client(namespace: scope.namespace)
+            .call(JobAPI.results, name)
         let results = answer.value
         try output.show(json: answer.body, names: [results.job]) { _ in
             var text = ""
@@ -40,7 +40,7 @@ struct JobResult: AsyncParsableCommand {
     }
 
     /// So that a script does not go on with a part.
-    private static func requireWhole(_ results: ResultsOfJob) throws {
+    private static func requireWhole(_ results: JobResults) throws {
         if let cut = results.items.first(where: \.truncated) {
             throw CLIError(
                 .general, "the result of copy \(cut.copy) is too long, and was cut",

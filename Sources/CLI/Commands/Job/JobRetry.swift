@@ -26,8 +26,7 @@ struct JobRetry: AsyncParsableCommand {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         let body = try parameters.body(output.terminal)
-        try await JobWatch(client: client, output: output).begin(names, isWaiting: !isNotWaiting, body: body) {
-            "/v1/jobs/\(Client.escape($0))/retry"
-        }
+        try await JobWatch(client: client, output: output).begin(
+            names, isWaiting: !isNotWaiting, body: body, at: JobAPI.retry)
     }
 }

@@ -24,7 +24,7 @@ struct JobWait: AsyncParsableCommand {
         let client = global.client(namespace: scope.namespace)
         let limit = try timeout.map { Duration.milliseconds(try DurationParser.milliseconds($0, flag: "--timeout")) }
         let found = try await EachOf.tried(names) { name in
-            try await client.get("/v1/jobs/\(Client.escape(name))", as: JobView.self).value.id
+            try await client.call(JobAPI.get, name).value.id
         }
         let watch = JobWatch(client: client, output: output)
         let begun = output.terminal.elapsed()

@@ -54,8 +54,7 @@ struct LogTargetAdd: AsyncParsableCommand {
             url: Secret(address), headers: try headers.map { try lines(of: $0, output.terminal).map { Secret($0) } },
             apps: apps.isEmpty ? nil : apps, namespaces: namespaces.isEmpty ? nil : namespaces,
             traces: traces ? true : nil)
-        let target: Answer<LogTargetView> = try await global.client().send(
-            "PUT", "/v1/log-targets/\(Client.escape(name))", body: request)
+        let target = try await global.client().call(LogTargetAPI.put, name, body: request)
         try output.show(json: target.body, names: [name]) { _ in
             "\(traces ? "traces" : "lines") are sent to `\(name)` at \(target.value.host)\n"
         }

@@ -19,7 +19,7 @@ struct LogTargetDelete: AsyncParsableCommand {
         let output = try global.result()
         let client = global.client()
         try await EachOf.run(names) { name in
-            let reply = try await client.call("DELETE", "/v1/log-targets/\(Client.escape(name))")
+            let reply = try await client.send(LogTargetAPI.delete, name)
             try output.show(json: reply.body, names: [name]) { _ in "nothing is sent to `\(name)` any more\n" }
         }
         output.next("log-target ls")

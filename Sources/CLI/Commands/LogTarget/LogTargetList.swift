@@ -21,7 +21,7 @@ struct LogTargetList: AsyncParsableCommand {
 
     private func show() async throws {
         let output = try global.result()
-        let targets: Answer<ItemList<LogTargetView>> = try await global.client().get("/v1/log-targets", read.query)
+        let targets = try await global.client().call(LogTargetAPI.list, query: read.query)
         let items = targets.value.items
         let now = output.terminal.now()
         try output.show(json: targets.body, names: items.map(\.name)) { style in

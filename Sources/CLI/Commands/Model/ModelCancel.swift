@@ -15,7 +15,7 @@ struct ModelCancel: AsyncParsableCommand {
         let name = try model.required("model")
         let output = try global.result(namespace: scope.namespace)
         let reply = try await global.client(namespace: scope.namespace)
-            .call("DELETE", "/v1/weights/\(Client.escape(name))", [("unfinished", "true")])
+            .send(WeightsAPI.delete, name, query: [("unfinished", "true")])
         try output.show(json: reply.body, names: [name]) { _ in
             "model `\(name)` is not fetched, its volumes are deleted\n"
         }

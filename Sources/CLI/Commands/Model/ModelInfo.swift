@@ -42,7 +42,7 @@ struct ModelInfo: AsyncParsableCommand {
         let request = HubModelRequest(
             model: model, revision: revision, include: files.included, exclude: files.excluded,
             endpoint: try hub.address(output.terminal), token: hub.token(output.terminal))
-        let found: Answer<HubModelView> = try await client.send("POST", "/v1/hub/model", body: request)
+        let found = try await client.call(HubAPI.model, body: request)
         try output.show(json: found.body, names: [found.value.model]) { Self.block(found.value).rendered($0) }
         ModelText.note(found.value.answeredAt, output)
         output.next("model install \(found.value.model)", afterReading: true)
@@ -86,7 +86,7 @@ struct ModelInfo: AsyncParsableCommand {
 
     private func showInstalled(_ name: String, _ client: Client, _ output: Output) async throws {
         let found: Answer<WeightsView>
-        do { found = try await client.get("/v1/weights/\(Client.escape(name))") } catch let error as CLIError
+        do { found = try await client.call(WeightsAPI.get, name) } catch let error as CLIError
             where error.exit == .notFound
         {
             throw CLIError(

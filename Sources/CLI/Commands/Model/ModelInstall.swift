@@ -49,7 +49,7 @@ struct ModelInstall: AsyncParsableCommand {
             model: model, revision: revision, include: files.included, exclude: files.excluded, name: name,
             nodes: node.isEmpty ? nil : node, endpoint: try hub.address(output.terminal),
             token: hub.token(output.terminal))
-        let first: Answer<WeightsView> = try await client.send("POST", "/v1/weights", body: request)
+        let first = try await client.call(WeightsAPI.install, body: request)
         var view = first
         if !noWait {
             let watch = WeightsWatch(client: client, output: output, name: first.value.name)

@@ -16,8 +16,8 @@ struct ModelList: AsyncParsableCommand {
 
     private func show() async throws {
         let output = try global.result(namespace: scope.namespace)
-        let found: Answer<ItemList<WeightsView>> = try await global.client(namespace: scope.namespace)
-            .get("/v1/weights", read.query)
+        let found = try await global.client(namespace: scope.namespace)
+            .call(WeightsAPI.list, query: read.query)
         let (models, now) = (found.value.items, output.terminal.now())
         var table = Table([
             "NAME", .wide("NAMESPACE"), "MODEL", .wide("COMMIT"), Table.Column("SIZE", right: true), "STATE", "NODES",

@@ -24,7 +24,7 @@ struct ModelPrune: AsyncParsableCommand {
     func run() async throws {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
-        let found: Answer<ItemList<WeightsView>> = try await client.get("/v1/weights")
+        let found = try await client.call(WeightsAPI.list)
         let unused = found.value.items.filter(Self.isUnused)
         let table = Table(
             ["NAME", "MODEL", Table.Column("SIZE", right: true), "STATE", "NODES"],
@@ -49,7 +49,7 @@ struct ModelPrune: AsyncParsableCommand {
         for model in unused {
             do {
                 _ = try await global.client(namespace: model.namespace)
-                    .call("DELETE", "/v1/weights/\(Client.escape(model.name))")
+                    .send(WeightsAPI.delete, model.name)
                 removed.append(model)
             } catch let error as CLIError where error.exit == .conflict || error.exit == .notFound {
                 // Used or removed meanwhile.

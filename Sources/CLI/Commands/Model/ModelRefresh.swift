@@ -25,8 +25,8 @@ struct ModelRefresh: AsyncParsableCommand {
         let request = HubRefreshRequest(
             models: models.isEmpty ? nil : models, endpoint: try hub.address(output.terminal),
             token: hub.token(output.terminal))
-        let found: Answer<ItemList<HubRefreshView>> = try await global.client()
-            .send("POST", "/v1/hub/refresh", body: request)
+        let found = try await global.client()
+            .call(HubAPI.refresh, body: request)
         let (items, now) = (found.value.items, output.terminal.now())
         var table = Table(["MODEL OR SEARCH", "REVISION", "COMMIT", "ANSWER", "AGE", "NOTE"])
         for item in items {

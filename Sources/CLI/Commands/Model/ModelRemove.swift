@@ -22,17 +22,18 @@ struct ModelRemove: AsyncParsableCommand {
         let name = try model.required("model")
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
-        let path = "/v1/weights/\(Client.escape(name))"
         var size = ""
         // One that does not exist is an error before the question.
         if !yes, output.terminal.canAsk {
-            let view: Answer<WeightsView> = try await client.get(path)
+            let view = try await client.call(WeightsAPI.get, name)
             size =
                 ", \(Format.bytes(view.value.sizeBytes)) in \(view.value.volumes.map { "`\($0.volume)`" }.joined(separator: ", "))"
         }
         try output.terminal.confirm("remove model `\(name)`\(size)", yes: yes)
         let reply: APIReply
-        do { reply = try await client.call("DELETE", path) } catch let error as CLIError where error.exit == .notFound {
+        do { reply = try await client.send(WeightsAPI.delete, name) } catch let error as CLIError
+            where error.exit == .notFound
+        {
             throw CLIError(
                 .notFound, error.message,
                 hint: "`hivemind model ls` shows what is installed; a served one ends with `hivemind model delete`")

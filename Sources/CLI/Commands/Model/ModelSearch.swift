@@ -32,8 +32,8 @@ struct ModelSearch: AsyncParsableCommand {
         let request = HubSearchRequest(
             query: query.joined(separator: " "), limit: limit, endpoint: try hub.address(output.terminal),
             token: hub.token(output.terminal))
-        let found: Answer<HubSearchView> = try await global.client()
-            .send("POST", "/v1/hub/search", body: request)
+        let found = try await global.client()
+            .call(HubAPI.search, body: request)
         let models = found.value.items
         let table = Table(
             ["MODEL", "TASK", Table.Column("DOWNLOADS", right: true), Table.Column("LIKES", right: true), "ACCESS"],

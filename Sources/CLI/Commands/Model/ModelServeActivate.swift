@@ -18,8 +18,7 @@ struct ModelServeActivate: AsyncParsableCommand {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         _ = try await ModelServeApp.find(name, client)
-        let answer: Answer<AppView> = try client.decode(
-            try await client.call("POST", "/v1/apps/\(Client.escape(name))/start"))
+        let answer = try await client.call(AppAPI.start, name)
         let outcome = RolloutOutcome(client: client, output: output, app: name, verb: "start")
         try await outcome.finish(answer, wait: wait, started: started)
     }

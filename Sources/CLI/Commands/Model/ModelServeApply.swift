@@ -49,8 +49,7 @@ struct ModelServeApply: AsyncParsableCommand {
         let answer: Answer<AppView>
         do {
             answer = try await LoginHandover(client: client, terminal: terminal).retrying {
-                try await client.send(
-                    "PUT", "/v1/apps/\(Client.escape(model.name))", body: request, headers: headers, timeout: timeout)
+                try await client.call(AppAPI.put, model.name, body: request, headers: headers, timeout: timeout)
             }
         } catch var error as CLIError {
             // The API advises verbs of apps; what a model has its definition says, and would say again at the next change.

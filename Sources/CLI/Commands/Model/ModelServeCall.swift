@@ -50,7 +50,7 @@ struct ModelServeCall: AsyncParsableCommand {
                 Request.Message(role: "user", content: question)
             ]
         let body = try JSON.encode(Request(model: name, messages: messages, stream: !isWhole))
-        let request = Self.request("chat/completions", body, client)
+        let request = Self.request(OpenAIAPI.chatCompletions, body, client)
         if isWhole {
             let reply = try await client.transport.send(request)
             guard reply.isSuccess else { throw ModelServeAnswer.error(reply.body, status: reply.status) }
@@ -73,11 +73,12 @@ struct ModelServeCall: AsyncParsableCommand {
         if ended == nil { throw CLIError(.interrupted, "the answer was broken off") }
     }
 
-    private static func request(_ path: String, _ body: some Sequence<UInt8>, _ client: Client) -> APIRequest {
-        let query = client.namespace.map { "?namespace=\(Client.escape($0))" } ?? ""
-        return APIRequest(
-            method: "POST", path: "/openai/v1/\(path)\(query)", headers: ["Content-Type": "application/json"],
-            body: .bytes(Array(body)), timeout: nil, silence: .seconds(600))
+    private static func request(_ endpoint: Endpoint<RawBody, RawBody>, _ body: some Sequence<UInt8>, _ client: Client)
+        -> APIRequest
+    {
+        var request = client.request(endpoint.description, body: .bytes(Array(body)), timeout: nil)
+        request.silence = .seconds(600)
+        return request
     }
 
     private func showVector(of text: String, _ client: Client, _ output: Output) async throws {
@@ -90,7 +91,7 @@ struct ModelServeCall: AsyncParsableCommand {
             var data: [Vector]
         }
         let body = try JSON.encode(Question(model: name, input: text))
-        let reply = try await client.transport.send(Self.request("embeddings", body, client))
+        let reply = try await client.transport.send(Self.request(OpenAIAPI.embeddings, body, client))
         guard reply.isSuccess else { throw ModelServeAnswer.error(reply.body, status: reply.status, isTalk: false) }
         guard let vector = try? JSON.decode(Vectors.self, from: Data(reply.body)).data.first?.embedding else {
             throw CLIError(

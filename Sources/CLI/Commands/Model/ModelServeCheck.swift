@@ -45,7 +45,7 @@ struct ModelServeCheck: Sendable {
         // Of a thousand replicas not each is asked about.
         for name in names.prefix(Self.volumesMax) {
             do {
-                let volume: Answer<VolumeView> = try await client.get("/v1/volumes/\(Client.escape(name))")
+                let volume = try await client.call(VolumeAPI.get, name)
                 found.append(volume.value)
             } catch let error as CLIError where error.exit == .notFound {
                 missing.append(name)
@@ -80,7 +80,7 @@ struct ModelServeCheck: Sendable {
     /// None where the daemon is older.
     private func installed() async throws -> [WeightsView] {
         do {
-            let list: Answer<ItemList<WeightsView>> = try await client.get("/v1/weights")
+            let list = try await client.call(WeightsAPI.list)
             return list.value.items
         } catch let error as CLIError where error.exit == .notFound { return [] }
     }
@@ -115,7 +115,7 @@ struct ModelServeCheck: Sendable {
                 hint: "hivemind model info \(model.name) says how far it is, or why not")
         }
         guard served.file != nil || served.runtime != ServedModelRuntime.custom else { return nil }
-        let whole: Answer<WeightsView> = try await client.get("/v1/weights/\(Client.escape(model.name))")
+        let whole = try await client.call(WeightsAPI.get, model.name)
         let paths = (whole.value.files ?? []).map(\.path)
         guard !paths.isEmpty else { return nil }
         guard let file = served.file else { return Self.noWeights(among: paths, of: model.name, for: served) }
@@ -198,7 +198,7 @@ struct ModelServeCheck: Sendable {
         }
         var own: String?
         if isSocket {
-            let status: Answer<StatusView> = try await client.get("/v1/status")
+            let status = try await client.call(SystemAPI.status)
             own = status.value.node
         }
         let others = nodes.filter { $0 != own }

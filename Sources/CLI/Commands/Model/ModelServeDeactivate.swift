@@ -25,8 +25,7 @@ struct ModelServeDeactivate: AsyncParsableCommand {
         let client = global.client(namespace: scope.namespace)
         let timeout = try wait.deadline()
         _ = try await ModelServeApp.find(name, client)
-        var answer: Answer<AppView> = try client.decode(
-            try await client.call("POST", "/v1/apps/\(Client.escape(name))/stop"))
+        var answer = try await client.call(AppAPI.stop, name)
         if !wait.isNotWaiting {
             let watch = RolloutWatch(client: client, app: name, terminal: terminal, timeout: timeout, started: started)
             guard let ended = try await terminal.untilInterrupted({ try await watch.stopped() }) else {

@@ -28,7 +28,7 @@ struct ModelServeDelete: AsyncParsableCommand {
         let known = try await ModelServeApp.find(name, client)
         try terminal.confirm("serve model `\(name)` no more", yes: yes)
         let started = terminal.elapsed()
-        let reply = try await client.call("DELETE", "/v1/apps/\(Client.escape(name))")
+        let reply = try await client.send(AppAPI.delete, name)
         if !wait.isNotWaiting {
             let watch = RolloutWatch(client: client, app: name, terminal: terminal, timeout: timeout, started: started)
             let isGone: Bool? = try await terminal.untilInterrupted {

@@ -48,8 +48,8 @@ struct ModelServeInit: AsyncParsableCommand {
         let name: String = weights.hasSuffix(end) ? String(weights.dropLast(end.count)) : weights
         let why: String
         do {
-            let found: Answer<WeightsView> = try await global.client(namespace: scope.namespace)
-                .get("/v1/weights/\(Client.escape(name))")
+            let found = try await global.client(namespace: scope.namespace)
+                .call(WeightsAPI.get, name)
             if let first = ModelText.ggufFiles(found.value).first { return first }
             why = "model `\(name)` has no GGUF file, and may want another --runtime"
         } catch let error as CLIError {

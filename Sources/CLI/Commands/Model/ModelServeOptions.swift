@@ -48,7 +48,7 @@ struct ModelServeApp: Sendable {
 
     static func find(_ name: String, _ client: Client) async throws -> ModelServeApp {
         let answer: Answer<AppView>
-        do { answer = try await client.get("/v1/apps/\(Client.escape(name))") } catch let error as CLIError
+        do { answer = try await client.call(AppAPI.get, name) } catch let error as CLIError
             where error.exit == .notFound
         {
             throw CLIError(

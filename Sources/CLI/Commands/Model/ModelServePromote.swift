@@ -24,8 +24,7 @@ struct ModelServePromote: AsyncParsableCommand {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         _ = try await ModelServeApp.find(name, client)
-        let answer: Answer<AppView> = try await client.send(
-            "POST", "/v1/apps/\(Client.escape(name))/rollout", body: RolloutRequest(.promote))
+        let answer = try await client.call(AppAPI.rollout, name, body: RolloutRequest(.promote))
         let outcome = RolloutOutcome(client: client, output: output, app: name, verb: "promotion")
         try await outcome.finish(answer, wait: wait, started: started)
     }

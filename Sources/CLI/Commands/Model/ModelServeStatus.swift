@@ -51,7 +51,7 @@ struct ModelServeStatus: AsyncParsableCommand {
         guard apps.contains(where: { $0.rollout?.state == .rolledBack && ServedModelView($0) != nil }) else {
             return rows
         }
-        let told: Answer<ItemList<ServedModelView>> = try await client.get("/v1/models")
+        let told = try await client.call(ModelAPI.list)
         for model in told.value.items {
             guard let place = rows.firstIndex(where: { $0.key == model.key }) else { continue }
             rows[place].version = model.version
@@ -60,7 +60,7 @@ struct ModelServeStatus: AsyncParsableCommand {
     }
 
     private func list(_ client: Client, _ output: Output) async throws {
-        let apps: Answer<ItemList<AppView>> = try await client.get("/v1/apps")
+        let apps = try await client.call(AppAPI.list)
         let rows: [ServedModelView] = try await Self.models(among: apps.value.items, client)
         let table = Table(
             ["MODEL", "RUNTIME", .init("VERSION", right: true), "STATE", "READY", "ADDRESS", "WHY"],

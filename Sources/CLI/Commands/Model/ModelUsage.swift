@@ -17,7 +17,7 @@ struct ModelUsage: AsyncParsableCommand {
 
     private func showOnce() async throws {
         let output = try global.result()
-        let found: Answer<ItemList<WeightsRoomView>> = try await global.client().get("/v1/weights-rooms")
+        let found = try await global.client().call(WeightsAPI.diskUsage)
         let rooms = found.value.items
         let table = Table(
             [

@@ -21,8 +21,7 @@ struct ModelVerify: AsyncParsableCommand {
         let name = try model.required("model")
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
-        let first: Answer<WeightsView> = try client.decode(
-            try await client.call("POST", "/v1/weights/\(Client.escape(name))/verify"))
+        let first = try await client.call(WeightsAPI.verify, name)
         let watch = WeightsWatch(client: client, output: output, name: name)
         // A node that starts again forgets its check.
         let last = try await watch.follow(first, isOver: { !$0.volumes.contains { $0.check?.isOver == false } }) {

@@ -19,12 +19,12 @@ struct WeightsWatch: Sendable {
             while !isOver(view.value) {
                 if !output.format.isForPrograms { progress.update(lines(view.value)) }
                 try await output.terminal.sleep(Self.interval)
-                do { view = try await client.get("/v1/weights/\(Client.escape(name))") } catch let error as CLIError
+                do { view = try await client.call(WeightsAPI.get, name) } catch let error as CLIError
                     where EventWatch.mayPass(error)
                 {
                     // The node that answers may be starting again.
                     try await output.terminal.sleep(Self.interval * 3)
-                    view = try await client.get("/v1/weights/\(Client.escape(name))")
+                    view = try await client.call(WeightsAPI.get, name)
                 }
             }
             progress.clear()

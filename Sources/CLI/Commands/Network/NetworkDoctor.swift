@@ -19,7 +19,7 @@ struct NetworkDoctor: AsyncParsableCommand {
 
     func run() async throws {
         let output = try global.result()
-        let answer: Answer<NetworkDoctorView> = try await global.client().get("/v1/network/doctor")
+        let answer = try await global.client().call(NetworkAPI.doctor)
         let view = answer.value
         let table = Self.table(view.paths, now: output.terminal.now())
         let nodes = view.nodes ?? []

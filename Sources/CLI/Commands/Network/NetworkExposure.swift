@@ -89,7 +89,7 @@ struct NetworkExposure: AsyncParsableCommand {
     func run() async throws {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
-        let apps: Answer<ItemList<AppView>> = try await client.get("/v1/apps")
+        let apps = try await client.call(AppAPI.list)
         let guarded = try await Self.guarded(client)
         let entries = apps.value.items.flatMap(Self.entries).map { Self.restricted($0, guarded) }.sorted {
             ($0.hostPort, $0.protocol.rawValue, $0.app) < ($1.hostPort, $1.protocol.rawValue, $1.app)
@@ -128,7 +128,7 @@ struct NetworkExposure: AsyncParsableCommand {
     private static func domains(_ client: Client, _ apps: [AppView]) async throws -> [Domain] {
         let routes: [WebRouteView]
         do {
-            let answer: Answer<ItemList<WebRouteView>> = try await client.get("/v1/routes")
+            let answer = try await client.call(RouteAPI.list)
             routes = answer.value.items
         } catch let error as CLIError where error.exit == .notFound {
             // A node of an earlier version has no domains.
@@ -173,7 +173,7 @@ struct NetworkExposure: AsyncParsableCommand {
     /// Services whose published ports are not for everybody.
     private static func guarded(_ client: Client) async throws -> [NetworkMatrixView.Item] {
         do {
-            let matrix: Answer<NetworkMatrixView> = try await client.get(NetworkPolicyText.matrix)
+            let matrix = try await client.call(NetworkPolicyAPI.matrix)
             return matrix.value.items.filter { $0.clients != nil }
         } catch let error as CLIError where error.exit == .notFound {
             // A node of an earlier version has no policies.

@@ -17,7 +17,7 @@ struct NetworkIPAMCheck: AsyncParsableCommand {
 
     func run() async throws {
         let output = try global.result()
-        let answer: Answer<AddressCheckView> = try await global.client().get("/v1/network/addresses")
+        let answer = try await global.client().call(NetworkAPI.addresses)
         let view = answer.value
         try output.show(json: answer.body, names: view.findings.map(\.address.description)) { style in
             guard !view.findings.isEmpty else { return "" }

@@ -18,8 +18,7 @@ struct NetworkInfo: AsyncParsableCommand {
     }
 
     private func show(_ name: String, _ output: Output) async throws {
-        let view: Answer<NetworkView> = try await global.client().get(
-            "/v1/networks/\(Client.escape(name))", read.query)
+        let view = try await global.client().call(NetworkAPI.get, name, query: read.query)
         try output.show(json: view.body, names: [view.value.name]) { Self.block(view.value).rendered($0) }
         output.next("network ipam check", "network doctor", afterReading: true)
     }

@@ -15,7 +15,7 @@ struct NetworkList: AsyncParsableCommand {
 
     private func show() async throws {
         let output = try global.result()
-        let networks: Answer<ItemList<NetworkView>> = try await global.client().get("/v1/networks", read.query)
+        let networks = try await global.client().call(NetworkAPI.list, query: read.query)
         let table = Table(
             ["NAME", "KIND", "SUBNET", .init("USED", right: true), .init("NODES", right: true), "ENCRYPTION"],
             networks.value.items.map { network in

@@ -8,8 +8,7 @@ enum NodeAvailability {
         let output = try global.result()
         let client = global.client()
         try await EachOf.run(names) { name in
-            let view: Answer<NodeView> = try await client.send(
-                "PATCH", "/v1/nodes/\(Client.escape(name))", body: NodePatch(availability: availability))
+            let view = try await client.call(NodeAPI.patch, name, body: NodePatch(availability: availability))
             try output.show(json: view.body, names: [view.value.name]) { _ in
                 "node `\(view.value.name)` is \(availability)\n"
             }

@@ -36,8 +36,7 @@ struct NodeDrain: AsyncParsableCommand {
         var answers: [String: Result<Answer<NodeView>, any Error>] = [:]
         for name in names {
             do {
-                let view: Answer<NodeView> = try await client.send(
-                    "PATCH", "/v1/nodes/\(Client.escape(name))", body: NodePatch(availability: "drained"))
+                let view = try await client.call(NodeAPI.patch, name, body: NodePatch(availability: "drained"))
                 answers[name] = .success(view)
             } catch { answers[name] = .failure(error) }
         }
@@ -58,7 +57,7 @@ struct NodeDrain: AsyncParsableCommand {
         var hasMoved = false
         var staying = Staying(), told: Set<String> = []
         while true {
-            let tasks: Answer<ItemList<TaskView>> = try await client.get("/v1/tasks")
+            let tasks = try await client.call(TaskAPI.list)
             let own = tasks.value.items.filter { $0.node == node }
             guard let first = own.first else { return }
             if own.count != left {
@@ -119,7 +118,7 @@ struct NodeDrain: AsyncParsableCommand {
     private static func stays(
         on node: String, _ client: Client, _ staying: inout Staying, moving: Bool
     ) async throws -> Bool {
-        let why: Answer<WhyView> = try await client.get("/v1/why/node/\(Client.escape(node))")
+        let why = try await client.call(SystemAPI.why, "node", node)
         let rest = DrainRest(why.value.items)
         let kept = rest.kept
         guard rest.isAllKept || moving && rest.canMoveVolumes else {

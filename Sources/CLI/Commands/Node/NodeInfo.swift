@@ -18,12 +18,12 @@ struct NodeInfo: AsyncParsableCommand {
             let names = try nodes.required("node")
             return try await EachOf.show(names, output) { try await show($0, client, output) }
         }
-        let status: Answer<StatusView> = try await client.get("/v1/status")
+        let status = try await client.call(SystemAPI.status)
         try await show(status.value.node, client, output)
     }
 
     private func show(_ name: String, _ client: Client, _ output: Output) async throws {
-        let view: Answer<NodeView> = try await client.get("/v1/nodes/\(Client.escape(name))", read.query)
+        let view = try await client.call(NodeAPI.get, name, query: read.query)
         let now = output.terminal.now()
         try output.show(json: view.body, names: [view.value.name]) { Self.block(view.value, now: now).rendered($0) }
         output.next("ps", "status", afterReading: true)

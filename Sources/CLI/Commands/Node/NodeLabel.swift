@@ -30,8 +30,7 @@ struct NodeLabel: AsyncParsableCommand {
                 throw CLIError.usage("`\(text)` is neither name=value nor name-", hint: "for example zone=a")
             }
         }
-        let view: Answer<NodeView> = try await global.client().send(
-            "PATCH", "/v1/nodes/\(Client.escape(name))", body: NodePatch(labels: wanted))
+        let view = try await global.client().call(NodeAPI.patch, name, body: NodePatch(labels: wanted))
         try output.show(json: view.body, names: [view.value.name]) { _ in
             let shown = view.value.labels.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
             return "node `\(view.value.name)`: \(shown.isEmpty ? "no labels" : shown.joined(separator: " "))\n"

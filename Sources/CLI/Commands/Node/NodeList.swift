@@ -15,7 +15,7 @@ struct NodeList: AsyncParsableCommand {
 
     private func show() async throws {
         let output = try global.result()
-        let nodes: Answer<ItemList<NodeView>> = try await global.client().get("/v1/nodes", read.query)
+        let nodes = try await global.client().call(NodeAPI.list, query: read.query)
         // Most clusters have none.
         let hasDevices = nodes.value.items.contains { $0.devices != nil }
         var columns: [Table.Column] = [

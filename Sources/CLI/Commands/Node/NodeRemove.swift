@@ -27,7 +27,7 @@ struct NodeRemove: AsyncParsableCommand {
         let kind = names.count == 1 ? "node" : "nodes"
         try output.terminal.confirm("remove \(kind) \(EachOf.list(names)) for ever", yes: yes)
         try await EachOf.run(names) { name in
-            let reply = try await client.call("DELETE", "/v1/nodes/\(Client.escape(name))")
+            let reply = try await client.send(NodeAPI.delete, name)
             try output.show(json: reply.body, names: [name]) { _ in "node `\(name)` is removed\n" }
         }
         output.next("node ls", "cluster status")

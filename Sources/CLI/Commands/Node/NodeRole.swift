@@ -24,8 +24,7 @@ struct NodeRole: AsyncParsableCommand {
 
     func run() async throws {
         let output = try global.result()
-        let view: Answer<NodeView> = try await global.client().send(
-            "PATCH", "/v1/nodes/\(Client.escape(node))", body: NodePatch(role: role.rawValue))
+        let view = try await global.client().call(NodeAPI.patch, node, body: NodePatch(role: role.rawValue))
         try output.show(json: view.body, names: [view.value.name]) { _ in
             switch role {
             case .auto: "the cluster chooses what node `\(view.value.name)` is\n"

@@ -24,8 +24,8 @@ struct NodeTaint: AsyncParsableCommand {
         let gone = taints.filter { $0.hasSuffix("-") && $0.count > 1 }.map { String($0.dropLast()) }
         let new = taints.filter { !$0.hasSuffix("-") || $0.count == 1 }
         let output = try global.result()
-        let view: Answer<NodeView> = try await global.client().send(
-            "PATCH", "/v1/nodes/\(Client.escape(node))", body: NodePatch(addTaints: new, removeTaints: gone))
+        let view = try await global.client().call(
+            NodeAPI.patch, node, body: NodePatch(addTaints: new, removeTaints: gone))
         try output.show(json: view.body, names: [view.value.name]) { _ in
             let all = view.value.taints ?? []
             return "node `\(view.value.name)` has "

@@ -29,16 +29,16 @@ struct StayingVolumes {
         let bound = staying.filter { $0.reason?.code == .volumeElsewhere }
         var kept: [TaskView] = []
         for task in tasks where bound.contains(where: { $0.about.hasPrefix("task \(task.id) ") }) {
-            let app: Answer<AppView> = try await global.client(namespace: task.namespace)
-                .get("/v1/apps/\(Client.escape(task.app))")
+            let app = try await global.client(namespace: task.namespace)
+                .call(AppAPI.get, task.app)
             if app.value.services.contains(where: { $0.name == task.service && !writesPath($0.spec) }) {
                 kept.append(task)
             }
         }
         guard !kept.isEmpty else { return nil }
         let client = global.client()
-        let volumes: Answer<ItemList<VolumeView>> = try await client.get("/v1/volumes")
-        let nodes: Answer<ItemList<NodeView>> = try await client.get("/v1/nodes")
+        let volumes = try await client.call(VolumeAPI.list)
+        let nodes = try await client.call(NodeAPI.list)
         let found = Self(on: node, tasks: kept, volumes: volumes.value.items, nodes: nodes.value.items)
         return found.volumes.isEmpty ? nil : found
     }
@@ -76,8 +76,8 @@ struct StayingVolumes {
         var terminal = Terminal.current
         terminal.write = terminal.writeError
         for volume in volumes {
-            let now: Answer<VolumeView> = try await global.client(namespace: volume.namespace)
-                .get("/v1/volumes/\(Client.escape(volume.name))")
+            let now = try await global.client(namespace: volume.namespace)
+                .call(VolumeAPI.get, volume.name)
             // It may have gone with another one of the same tasks.
             guard now.value.node == node else { continue }
             try await Terminal.$current.withValue(terminal) { try await move(volume, global) }

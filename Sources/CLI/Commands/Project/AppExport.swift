@@ -42,8 +42,7 @@ struct AppExport: AsyncParsableCommand {
     func run() async throws {
         let (name, form) = try chosen()
         let output = try global.result(namespace: scope.namespace)
-        let view: Answer<AppView> = try await global.client(namespace: scope.namespace).get(
-            "/v1/apps/\(Client.escape(name))")
+        let view = try await global.client(namespace: scope.namespace).call(AppAPI.get, name)
         let services = CurrentApp.specs(of: view.value)
         switch form {
         case .compose:
@@ -73,7 +72,7 @@ struct AppExport: AsyncParsableCommand {
         var texts: [String: String] = [:]
         for name in Set(services.flatMap { $0[.config].map(\.name) }).sorted() {
             do {
-                let config: Answer<ConfigView> = try await client.get("/v1/configs/\(Client.escape(name))")
+                let config = try await client.call(ConfigAPI.get, name)
                 texts[name] = config.value.data
             } catch let error as CLIError where error.exit == .notFound {}  // It was deleted meanwhile.
         }
@@ -82,7 +81,7 @@ struct AppExport: AsyncParsableCommand {
 
     private static func routes(of app: AppView, _ client: Client) async throws -> [ProjectRoute] {
         do {
-            let all: Answer<ItemList<WebRouteView>> = try await client.get("/v1/routes")
+            let all = try await client.call(RouteAPI.list)
             return all.value.items.filter { $0.namespace == app.namespace && $0.spec.app == app.name }
                 .map { ProjectRoute(address: $0.address, spec: $0.spec) }
         } catch let error as CLIError where error.exit == .notFound {

@@ -156,7 +156,7 @@ struct AppRun: AsyncParsableCommand {
     /// What is being deleted has its secrets until its container is gone.
     private static func isEnding(_ run: String, _ client: Client) async throws -> Bool {
         do {
-            let view: Answer<AppView> = try await client.get("/v1/apps/\(Client.escape(run))")
+            let view = try await client.call(AppAPI.get, run)
             return view.value.status == .deleting
         } catch let error as CLIError where error.exit == .notFound { return false }
     }

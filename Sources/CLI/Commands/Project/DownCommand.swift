@@ -42,12 +42,12 @@ struct DownCommand: AsyncParsableCommand {
         let made = current?.imageVolumes ?? []
         let runs = try await Self.runs(beside: plan.app, client)
         var reply: APIReply?
-        do { reply = try await client.call("DELETE", "/v1/apps/\(Client.escape(plan.app))") } catch let error
+        do { reply = try await client.send(AppAPI.delete, plan.app) } catch let error
             as CLIError where error.exit == .notFound
         {
             output.note("`\(plan.app)` is gone already")
         }
-        for name in runs { _ = try await client.call("DELETE", "/v1/apps/\(Client.escape(name))") }
+        for name in runs { _ = try await client.send(AppAPI.delete, name) }
         if !wait.isNotWaiting || volumes || !plan.files.isEmpty {
             let isGone: Bool? = try await terminal.untilInterrupted {
                 for name in [plan.app] + runs {
@@ -63,7 +63,7 @@ struct DownCommand: AsyncParsableCommand {
                     hint: "watch it with `hivemind app ls\(output.context)`")
             }
         }
-        let there: Answer<ItemList<VolumeView>> = try await client.get("/v1/volumes")
+        let there = try await client.call(VolumeAPI.list)
         // Names that are made of paths may meet those of volumes that are somebody else's.
         let others = plan.externalVolumes + Self.paths(plan, of: current)
         let names = Set(plan.volumes + made).subtracting(others)
@@ -73,7 +73,7 @@ struct DownCommand: AsyncParsableCommand {
         }
         let own = declared.filter { DryRun.remaining($0.usedBy).isEmpty }.map(\.name)
         if volumes {
-            for name in own { _ = try await client.call("DELETE", "/v1/volumes/\(Client.escape(name))") }
+            for name in own { _ = try await client.send(VolumeAPI.delete, name) }
         }
         // Secrets and configs that were made of the file's; one that another app has stays, as does one with a name of its own.
         for file in plan.files + plan.unreadFiles where file.name.hasPrefix("\(plan.app).") {
@@ -119,7 +119,7 @@ struct DownCommand: AsyncParsableCommand {
 
     /// Containers of `hivemind app run` that are still listed, by the names of their apps.
     private static func runs(beside app: String, _ client: Client) async throws -> [String] {
-        let all: Answer<ItemList<AppView>> = try await client.get("/v1/apps")
+        let all = try await client.call(AppAPI.list)
         let namespace = client.namespace ?? ObjectKey.defaultNamespace
         return all.value.items.filter { item in
             item.namespace == namespace && item.services.contains { RunOf($0.spec)?.app == app }

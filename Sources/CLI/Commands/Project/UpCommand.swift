@@ -127,9 +127,9 @@ struct UpCommand: AsyncParsableCommand {
             let version = names.isEmpty ? nil : deploy.current?.version
             let headers = version.map { ["If-Match": "\"\($0)\""] } ?? [:]
             answer = try await LoginHandover(client: client, terminal: terminal).retrying { [request, condition] in
-                try await client.send(
-                    "PUT", "/v1/apps/\(Client.escape(made.app))", [("plan", condition)], body: request,
-                    headers: headers, timeout: timeout)
+                try await client.call(
+                    AppAPI.put, made.app, query: [("plan", condition)], body: request, headers: headers,
+                    timeout: timeout)
             }
         } catch let error as CLIError {
             throw await ImageProblem.deployError(error, app: made.app, client: client)

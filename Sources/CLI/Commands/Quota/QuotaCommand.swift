@@ -13,7 +13,6 @@ struct QuotaArgument: ParsableArguments {
     @Argument(help: "Name of the namespace.", completion: .custom(completeNames))
     var namespace: String
 
-    var path: String { QuotaText.path(of: namespace) }
 }
 
 /// The namespaces a verb is about, one or more.
@@ -24,7 +23,6 @@ struct QuotaArguments: ParsableArguments {
 
 /// What several verbs share.
 enum QuotaText {
-    static func path(of namespace: String) -> String { "/v1/quotas/\(Client.escape(namespace))" }
 
     /// What is taken, and of how much: `3/20`.
     static func cells(_ quota: QuotaView) -> [Cell] {

@@ -19,7 +19,7 @@ struct QuotaDelete: AsyncParsableCommand {
         let kind = names.count == 1 ? "the quota of namespace" : "the quotas of namespaces"
         try output.terminal.confirm("take away \(kind) \(EachOf.list(names))", yes: yes)
         try await EachOf.run(names) { name in
-            let reply = try await global.client(namespace: name).call("DELETE", QuotaText.path(of: name))
+            let reply = try await global.client(namespace: name).send(QuotaAPI.delete, name)
             try output.show(json: reply.body, names: [name]) { _ in "namespace `\(name)` has no quota any more\n" }
         }
         output.next("quota ls")

@@ -16,8 +16,7 @@ struct QuotaInfo: AsyncParsableCommand {
     }
 
     private func show(_ namespace: String, _ output: Output) async throws {
-        let answer: Answer<QuotaView> = try await global.client(namespace: namespace).get(
-            QuotaText.path(of: namespace))
+        let answer = try await global.client(namespace: namespace).call(QuotaAPI.get, namespace)
         let view = answer.value, services = view.services ?? []
         let whole = Table(QuotaText.columns, [QuotaText.cells(view)])
         let parts = Table(

@@ -16,8 +16,8 @@ struct QuotaList: AsyncParsableCommand {
 
     private func show() async throws {
         let output = try global.result(namespace: scope.namespace)
-        let quotas: Answer<ItemList<QuotaView>> = try await global.client(namespace: scope.namespace)
-            .get("/v1/quotas", read.query)
+        let quotas = try await global.client(namespace: scope.namespace)
+            .call(QuotaAPI.list, query: read.query)
         let items = quotas.value.items
         let table = Table(
             ["NAMESPACE"] + QuotaText.columns, items.map { [Cell($0.namespace)] + QuotaText.cells($0) })

@@ -41,7 +41,7 @@ struct QuotaSet: AsyncParsableCommand {
         let client = global.client(namespace: quota.namespace)
         var limits = NamespaceQuota()
         if !reset {
-            let present: Answer<QuotaView> = try await client.get(quota.path)
+            let present = try await client.call(QuotaAPI.get, quota.namespace)
             limits = present.value.limits ?? limits
         }
         if let cpus { limits.cpuMillis = try SizeParser.cpuMillis(cpus, flag: "--cpus") }
@@ -53,7 +53,7 @@ struct QuotaSet: AsyncParsableCommand {
             throw CLIError.usage(
                 "what is to be limited? Nothing is named", hint: "--cpus 8 --memory 16Gi, or: hivemind quota rm NAME")
         }
-        let answer: Answer<QuotaView> = try await client.send("PUT", quota.path, body: limits)
+        let answer = try await client.call(QuotaAPI.put, quota.namespace, body: limits)
         try output.show(json: answer.body, names: [quota.namespace]) { style in
             Table(QuotaText.columns, [QuotaText.cells(answer.value)]).rendered(style)
         }

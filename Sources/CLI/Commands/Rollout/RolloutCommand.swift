@@ -26,8 +26,7 @@ struct RolloutSteps {
     ) async throws {
         let started = Terminal.current.elapsed()
         let client = global.client(namespace: scope.namespace)
-        let answer: Answer<AppView> = try await client.send(
-            "POST", "/v1/apps/\(Client.escape(name))/rollout", body: RolloutRequest(step))
+        let answer = try await client.call(AppAPI.rollout, name, body: RolloutRequest(step))
         let outcome = RolloutOutcome(
             client: client, output: output, app: name, verb: verb, isWayBack: step == .abort)
         if let wait { return try await outcome.finish(answer, wait: wait, started: started) }

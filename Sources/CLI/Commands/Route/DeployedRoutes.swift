@@ -42,7 +42,7 @@ struct DeployedRoutes {
         guard !routes.isEmpty else { return }
         // Of all namespaces; a token that is bound to one is shown only that.
         let everywhere: Client = Client(transport: client.transport, namespace: nil).silent
-        let there: Answer<ItemList<WebRouteView>> = try await everywhere.get("/v1/routes")
+        let there = try await everywhere.call(RouteAPI.list)
         var namespace: String? = client.namespace
         for route in routes {
             let near: [WebRouteView] = Self.claims(on: route.address, among: there.value.items)
@@ -73,7 +73,7 @@ struct DeployedRoutes {
 
     /// Where the daemon puts what names no namespace: a token may be bound to one.
     private static func usualNamespace(_ client: Client) async throws -> String {
-        let identity: Answer<IdentityView> = try await client.get("/v1/whoami")
+        let identity = try await client.call(TokenAPI.whoAmI)
         return identity.value.namespace ?? ObjectKey.defaultNamespace
     }
 
@@ -111,7 +111,7 @@ struct DeployedRoutes {
 
     private func pairs(_ client: Client) async throws -> [(route: ProjectRoute, known: WebRouteView?)] {
         guard !routes.isEmpty else { return [] }
-        let there: Answer<ItemList<WebRouteView>> = try await client.get("/v1/routes")
+        let there = try await client.call(RouteAPI.list)
         return routes.map { route in (route, there.value.items.first { $0.address == route.address }) }
     }
 
@@ -137,7 +137,7 @@ struct DeployedRoutes {
         for route in changed {
             let answer: Answer<WebRouteView>
             do {
-                answer = try await client.send("PUT", "/v1/routes/\(route.address.urlPath)", body: route.spec)
+                answer = try await client.call(RouteAPI.put, route.address, body: route.spec)
             } catch let error as CLIError {
                 throw CLIError(
                     .general, "`\(app)` runs, and `\(route.address)` does not lead to it: \(error.message)",
@@ -146,7 +146,7 @@ struct DeployedRoutes {
             output.note("\(answer.value.url) leads to \(RouteText.goal(answer.value))")
         }
         if !changed.isEmpty {
-            let there: Answer<ItemList<WebRouteView>> = try await client.get("/v1/routes")
+            let there = try await client.call(RouteAPI.list)
             for warning in RouteWarnings.all(of: changed, among: there.value.items) {
                 output.note("warning: \(warning)")
             }
@@ -156,7 +156,7 @@ struct DeployedRoutes {
 
     /// One that was taken out of the file may also have been made by hand: it stays until somebody says so.
     private func nameOthers(_ client: Client, _ output: Output) async throws {
-        let there: Answer<ItemList<WebRouteView>> = try await client.get("/v1/routes")
+        let there = try await client.call(RouteAPI.list)
         let mine = Set(routes.map(\.address))
         guard let namespace = there.value.items.first(where: { mine.contains($0.address) })?.namespace else { return }
         let others = there.value.items.filter {

@@ -85,7 +85,7 @@ struct RouteAdd: AsyncParsableCommand {
         let address = try target.address()
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
-        let routes: Answer<ItemList<WebRouteView>> = try await client.get("/v1/routes")
+        let routes = try await client.call(RouteAPI.list)
         let known: WebRouteSpec? = reset ? nil : routes.value.items.first(where: { $0.address == address })?.spec
         guard let name = app ?? known?.app else {
             let why: String = reset ? "--reset forgets the app of `\(address)`" : "there is no route `\(address)` yet"
@@ -93,7 +93,7 @@ struct RouteAdd: AsyncParsableCommand {
         }
         if let known, known.app != name { throw DeployedRoutes.conflict(address, known.app) }
         let wanted: WebRouteSpec = try spec(changing: known ?? WebRouteSpec(app: name))
-        let answer: Answer<WebRouteView> = try await client.send("PUT", "/v1/routes/\(address.urlPath)", body: wanted)
+        let answer = try await client.call(RouteAPI.put, address, body: wanted)
         try output.show(json: answer.body, names: [address.description]) { _ in
             "\(answer.value.url) leads to \(RouteText.goal(answer.value))\n"
         }

@@ -52,12 +52,11 @@ struct RouteAuthority: AsyncParsableCommand {
         guard !off || !isChange else {
             throw CLIError.usage("--off takes everything away: nothing else goes with it", hint: "leave out the others")
         }
-        let path = "/v1/certificate-authority"
-        if off { _ = try await client.call("DELETE", path) }
-        var answer: Answer<WebAuthorityView> = try await client.get(path)
+        if off { _ = try await client.send(RouteAPI.deleteAuthority) }
+        var answer = try await client.call(RouteAPI.getAuthority)
         if isChange {
             let file = try ca.map { String(decoding: try output.terminal.readFile(.file($0)), as: UTF8.self) }
-            answer = try await client.send("PUT", path, body: try changed(answer.value.acme, authority: file))
+            answer = try await client.call(RouteAPI.putAuthority, body: try changed(answer.value.acme, authority: file))
         }
         let view = answer.value
         if pem {

@@ -29,8 +29,7 @@ struct RouteCheck: AsyncParsableCommand {
     }
 
     private func show(_ address: WebAddress, _ output: Output) async throws {
-        let check: Answer<WebRouteCheckView> = try await global.client(namespace: scope.namespace).get(
-            "/v1/route-checks/\(address.urlPath)")
+        let check = try await global.client(namespace: scope.namespace).call(RouteAPI.check, address)
         let steps = check.value.steps
         try output.show(json: check.body, names: [address.description]) { style in
             Table(

@@ -45,10 +45,3 @@ struct RouteArgument: ParsableArguments {
         }
     }
 }
-
-extension WebAddress {
-    /// Below `/v1/routes`; its slashes stay.
-    var urlPath: String {
-        description.split(separator: "/").map { Client.escape(String($0)) }.joined(separator: "/")
-    }
-}

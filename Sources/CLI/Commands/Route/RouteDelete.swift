@@ -19,13 +19,13 @@ struct RouteDelete: AsyncParsableCommand {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         if !yes, output.terminal.canAsk, names.count == 1, let address = addresses[names[0]] {
-            let _: Answer<WebRouteView> = try await client.get("/v1/routes/\(address.urlPath)")
+            _ = try await client.call(RouteAPI.get, address)
         }
         let kind = names.count == 1 ? "route" : "routes"
         try output.terminal.confirm("take the \(kind) \(EachOf.list(names)) away", yes: yes)
         try await EachOf.run(names) { name in
             guard let address = addresses[name] else { return }
-            let reply = try await client.call("DELETE", "/v1/routes/\(address.urlPath)")
+            let reply = try await client.send(RouteAPI.delete, address)
             try output.show(json: reply.body, names: [address.description]) { _ in "route `\(address)` is gone\n" }
         }
         output.next("route ls")

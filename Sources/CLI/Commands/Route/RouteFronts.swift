@@ -31,18 +31,18 @@ struct RouteFronts: AsyncParsableCommand {
 
     func run() async throws {
         let output = try global.result()
-        let client = global.client(), path = "/v1/route-fronts"
+        let client = global.client()
         let isChange = !trustedIps.isEmpty || !proxyProtocol.isEmpty
         guard !off || !isChange else {
             throw CLIError.usage("--off takes everything away: nothing else goes with it", hint: "leave out the others")
         }
-        if off { _ = try await client.call("DELETE", path) }
-        var answer: Answer<WebFronts> = try await client.get(path)
+        if off { _ = try await client.send(RouteAPI.deleteFronts) }
+        var answer = try await client.call(RouteAPI.getFronts)
         if isChange {
             var fronts = answer.value
             if !trustedIps.isEmpty { fronts.trustedIps = try Self.ranges(trustedIps, "--trusted-ips") }
             if !proxyProtocol.isEmpty { fronts.proxyProtocol = try Self.ranges(proxyProtocol, "--proxy-protocol") }
-            answer = try await client.send("PUT", path, body: fronts)
+            answer = try await client.call(RouteAPI.putFronts, body: fronts)
         }
         let fronts = answer.value
         try output.show(json: answer.body, names: []) { _ in

@@ -24,7 +24,7 @@ struct RouteList: AsyncParsableCommand {
     private func show() async throws {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
-        let routes: Answer<ItemList<WebRouteView>> = try await client.get("/v1/routes", read.query)
+        let routes = try await client.call(RouteAPI.list, query: read.query)
         let items = routes.value.items
         let now = output.terminal.now()
         let traffic = output.format == .wide && !items.isEmpty ? try await traffic(client, output) : [:]
@@ -59,8 +59,8 @@ struct RouteList: AsyncParsableCommand {
     /// By address.
     private func traffic(_ client: Client, _ output: Output) async throws -> [String: RouteTraffic] {
         let from = try DurationParser.since("1m", now: output.terminal.now())
-        let answer: Answer<MetricsRangeView> = try await client.get(
-            "/v1/metrics/range", [("name", RouteTraffic.names), ("from", from.description), ("step", "10")])
+        let answer = try await client.call(
+            MetricsAPI.range, query: [("name", RouteTraffic.names), ("from", from.description), ("step", "10")])
         for silent in answer.value.silent ?? [] {
             output.note("note: node `\(silent.node)` does not tell what came there: \(silent.why)")
         }

@@ -63,14 +63,13 @@ struct RouteLogs: AsyncParsableCommand {
         if follow {
             var lines = TaskLogFollow(
                 client: client, app: nil, query: [("follow", "true")] + choice, terminal: output.terminal)
-            lines.path = Self.path
+            lines.endpoint = RouteAPI.logs
             try await lines.run(from: range, pause: { writer.flush() }) { try writer.write($0, $1) }
         } else {
             try await client.logs(
-                app: nil, path: Self.path, range + choice, timeout: .seconds(600), pause: { writer.flush() }
+                app: nil, from: RouteAPI.logs, range + choice, timeout: .seconds(600), pause: { writer.flush() }
             ) { try writer.write($0, $1) }
         }
     }
 
-    private static let path = "/v1/route-logs"
 }

@@ -20,12 +20,12 @@ struct SecretDelete: AsyncParsableCommand {
         let client = global.client(namespace: scope.namespace)
         // One that does not exist is an error before the question.
         if !yes, output.terminal.canAsk, names.count == 1 {
-            let _: Answer<SecretView> = try await client.get("/v1/secrets/\(Client.escape(names[0]))")
+            _ = try await client.call(SecretAPI.get, names[0])
         }
         let kind = names.count == 1 ? "secret" : "secrets"
         try output.terminal.confirm("delete \(kind) \(EachOf.list(names))", yes: yes)
         try await EachOf.run(names) { name in
-            let reply = try await client.call("DELETE", "/v1/secrets/\(Client.escape(name))")
+            let reply = try await client.send(SecretAPI.delete, name)
             try output.show(json: reply.body, names: [name]) { _ in "secret `\(name)` is deleted\n" }
         }
         output.next("secret ls")

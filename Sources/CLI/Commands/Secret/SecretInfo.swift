@@ -19,8 +19,8 @@ struct SecretInfo: AsyncParsableCommand {
     }
 
     private func show(_ name: String, _ output: Output) async throws {
-        let view: Answer<SecretView> = try await global.client(namespace: scope.namespace)
-            .get("/v1/secrets/\(Client.escape(name))", read.query)
+        let view = try await global.client(namespace: scope.namespace)
+            .call(SecretAPI.get, name, query: read.query)
         let now = output.terminal.now()
         var block = Block()
         block.add("secret", view.value.name)

@@ -16,8 +16,8 @@ struct SecretList: AsyncParsableCommand {
 
     private func show() async throws {
         let output = try global.result(namespace: scope.namespace)
-        let secrets: Answer<ItemList<SecretView>> = try await global.client(namespace: scope.namespace)
-            .get("/v1/secrets", read.query)
+        let secrets = try await global.client(namespace: scope.namespace)
+            .call(SecretAPI.list, query: read.query)
         let items = secrets.value.items
         let now = output.terminal.now()
         var table = Table(["NAME", .wide("NAMESPACE"), "VERSION", "AGE", "USED BY"])

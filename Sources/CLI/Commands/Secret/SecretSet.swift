@@ -52,8 +52,7 @@ struct SecretSet: AsyncParsableCommand {
         let client = global.client(namespace: scope.namespace)
         let content = SecretBytes(try read(name, output.terminal))
         do throws(Problem) { try Validation.secretData(content) } catch { throw CLIError(error) }
-        let answer: Answer<SecretView> = try await client.send(
-            "PUT", "/v1/secrets/\(Client.escape(name))", body: PutSecretRequest(content))
+        let answer = try await client.call(SecretAPI.put, name, body: PutSecretRequest(content))
         let apps = answer.value.versions.first?.usedBy ?? []
         if answer.value.unchanged == true {
             output.note("it has this value already: nothing was changed")
@@ -73,7 +72,7 @@ struct SecretSet: AsyncParsableCommand {
     /// A domain whose certificate or users it has: that takes it by itself.
     private func route(with secret: SecretView, _ client: Client) async -> WebAddress? {
         do {
-            let routes: Answer<ItemList<WebRouteView>> = try await client.get("/v1/routes")
+            let routes = try await client.call(RouteAPI.list)
             return routes.value.items.first {
                 $0.namespace == secret.namespace && [$0.spec.certificate, $0.spec.users].contains(secret.name)
             }?.address

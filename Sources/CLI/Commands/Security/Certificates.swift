@@ -11,9 +11,8 @@ struct CertificateWaiting: ParsableArguments {
     }
 }
 
-/// What the verbs share: where the list is and how a person reads it.
+/// What the verbs share: how a person reads the list.
 enum Certificates {
-    static let path = "/v1/security/certificates"
 
     static func show(_ view: Answer<CertificatesView>, _ output: Output) throws {
         let items = view.value.items

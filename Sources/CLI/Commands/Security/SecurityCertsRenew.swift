@@ -23,8 +23,8 @@ struct SecurityCertsRenew: AsyncParsableCommand {
         let output = try global.result()
         let client = global.client()
         let end = try waiting.end
-        var view: Answer<CertificatesView> = try await client.send(
-            "POST", "\(Certificates.path)/renew",
+        var view = try await client.call(
+            SecurityAPI.renewCertificates,
             body: CertificateRenewRequest(nodes: nodes.isEmpty ? nil : nodes))
         let asked = Set(view.value.items.filter { $0.isRenewing == true }.map(\.node))
         while !waiting.noWait {
@@ -36,7 +36,7 @@ struct SecurityCertsRenew: AsyncParsableCommand {
                     hint: "a node that is down renews it when it is back: hivemind security certs status")
             }
             try await Task.sleep(for: .milliseconds(200))
-            view = try await client.get(Certificates.path)
+            view = try await client.call(SecurityAPI.certificates)
         }
         try Certificates.show(view, output)
         output.next("security certs status")

@@ -25,8 +25,7 @@ struct SecurityCertsRotateCA: AsyncParsableCommand {
         let client = global.client()
         let end = try waiting.end
         try output.terminal.confirm("exchange the cluster's authority; join tokens made before are void", yes: yes)
-        var view: Answer<CertificatesView> = try client.decode(
-            try await client.call("POST", "/v1/security/authority/rotate"))
+        var view = try await client.call(SecurityAPI.rotateAuthority)
         var said: AuthorityExchangeView?
         while !waiting.noWait, let exchange = view.value.exchange {
             if exchange != said, !exchange.waitingFor.isEmpty {
@@ -39,7 +38,7 @@ struct SecurityCertsRotateCA: AsyncParsableCommand {
                     hint: "it goes on; bring the nodes back or remove them: hivemind security certs status")
             }
             try await Task.sleep(for: .milliseconds(200))
-            view = try await client.get(Certificates.path, [("consistency", "linearizable")])
+            view = try await client.call(SecurityAPI.certificates, query: [("consistency", "linearizable")])
         }
         try Certificates.show(view, output)
         output.next("cluster token create", "security certs status")

@@ -12,7 +12,7 @@ struct SecurityCertsStatus: AsyncParsableCommand {
 
     func run() async throws {
         let output = try global.result()
-        let view: Answer<CertificatesView> = try await global.client().get(Certificates.path, read.query)
+        let view = try await global.client().call(SecurityAPI.certificates, query: read.query)
         try Certificates.show(view, output)
         output.next("security certs renew", afterReading: true)
     }

@@ -60,8 +60,8 @@ struct SecurityNetworkPolicyCreate: AsyncParsableCommand {
                 "one policy guards one app, and --to names \(to.count)",
                 hint: "create one for each; with --egress, --to names all that an app may call")
         }
-        let answer: Answer<NetworkPolicyView> = try await global.client(namespace: scope.namespace).send(
-            "PUT", "\(NetworkPolicyText.path)/\(Client.escape(name))",
+        let answer = try await global.client(namespace: scope.namespace).call(
+            NetworkPolicyAPI.put, name,
             body: NetworkPolicyRequest(to: target, from: from))
         let view = answer.value
         try output.show(json: answer.body, names: [name]) { _ in
@@ -76,8 +76,8 @@ struct SecurityNetworkPolicyCreate: AsyncParsableCommand {
             throw CLIError.usage(
                 "one policy limits the calls of one app, and --from names \(from.count)", hint: "create one for each")
         }
-        let answer: Answer<EgressPolicyView> = try await global.client(namespace: scope.namespace).send(
-            "PUT", "\(NetworkPolicyText.egress)/\(Client.escape(name))",
+        let answer = try await global.client(namespace: scope.namespace).call(
+            NetworkPolicyAPI.putEgress, name,
             body: EgressPolicyRequest(from: caller, to: to))
         let view = answer.value
         try output.show(json: answer.body, names: [name]) { _ in
@@ -94,11 +94,4 @@ struct SecurityNetworkPolicyCreate: AsyncParsableCommand {
         output.note("note: there is no \(EachOf.list(absent)) yet" + (absent.count == count ? ": \(outcome)" : ""))
         output.note("hint: if a name is misspelt, delete the policy and create it again")
     }
-}
-
-/// What several verbs share.
-enum NetworkPolicyText {
-    static let path = "/v1/network-policies"
-    static let egress = "/v1/egress-policies"
-    static let matrix = "/v1/network-matrix"
 }

@@ -27,8 +27,8 @@ struct SecurityNetworkPolicyDefault: AsyncParsableCommand {
 
     func run() async throws {
         let output = try global.result(namespace: scope.namespace)
-        let answer: Answer<NetworkDefaultRequest> = try await global.client(namespace: scope.namespace).send(
-            "PUT", "/v1/network-default", body: NetworkDefaultRequest(default: rule, egress: egress ? true : nil))
+        let answer = try await global.client(namespace: scope.namespace).call(
+            NetworkPolicyAPI.putDefault, body: NetworkDefaultRequest(default: rule, egress: egress ? true : nil))
         try output.show(json: answer.body, names: [rule.rawValue]) { _ in text }
         output.next("security network-policy matrix")
     }

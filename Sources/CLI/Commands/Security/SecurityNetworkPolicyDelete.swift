@@ -27,7 +27,7 @@ struct SecurityNetworkPolicyDelete: AsyncParsableCommand {
         let kind = names.count == 1 ? "network policy" : "network policies"
         try output.terminal.confirm("take \(kind) \(EachOf.list(names)) away", yes: yes)
         try await EachOf.run(names) { name in
-            let reply = try await client.call("DELETE", "\(NetworkPolicyText.path)/\(Client.escape(name))")
+            let reply = try await client.send(NetworkPolicyAPI.delete, name)
             try output.show(json: reply.body, names: [name]) { _ in "network policy `\(name)` is gone\n" }
         }
         output.next("security network-policy matrix")

@@ -27,16 +27,16 @@ struct SecurityNetworkPolicyList: AsyncParsableCommand {
         let client = global.client(namespace: scope.namespace)
         let now = output.terminal.now()
         if egress {
-            let limits: Answer<ItemList<EgressPolicyView>> = try await client.get(NetworkPolicyText.egress, read.query)
+            let limits = try await client.call(NetworkPolicyAPI.listEgress, query: read.query)
             let items = limits.value.items
             try output.show(json: limits.body, names: items.map(\.name)) { Self.table(items, now: now).rendered($0) }
             return next(isEmpty: items.isEmpty, output)
         }
-        let policies: Answer<ItemList<NetworkPolicyView>> = try await client.get(NetworkPolicyText.path, read.query)
+        let policies = try await client.call(NetworkPolicyAPI.list, query: read.query)
         let items = policies.value.items
         var limits: [EgressPolicyView] = []
         if !output.format.isForPrograms {
-            let answer: Answer<ItemList<EgressPolicyView>> = try await client.get(NetworkPolicyText.egress, read.query)
+            let answer = try await client.call(NetworkPolicyAPI.listEgress, query: read.query)
             limits = answer.value.items
         }
         try output.show(json: policies.body, names: items.map(\.name)) { style in

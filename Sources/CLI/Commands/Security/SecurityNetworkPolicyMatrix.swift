@@ -20,8 +20,8 @@ struct SecurityNetworkPolicyMatrix: AsyncParsableCommand {
 
     func run() async throws {
         let output = try global.result(namespace: scope.namespace)
-        let matrix: Answer<NetworkMatrixView> = try await global.client(namespace: scope.namespace)
-            .get(NetworkPolicyText.matrix, read.query)
+        let matrix = try await global.client(namespace: scope.namespace)
+            .call(NetworkPolicyAPI.matrix, query: read.query)
         let items = matrix.value.items
         let table = Self.table(items)
         try output.show(json: matrix.body, names: items.map { "\($0.app)/\($0.service)" }) {

@@ -10,7 +10,6 @@ struct ServiceCommand: ParsableCommand {
 
 /// What several verbs share.
 enum ExternalServiceText {
-    static let path = "/v1/external-services"
 
     static func table(_ services: [ExternalServiceView], now: Timestamp) -> Table {
         var table = Table(["NAME", .wide("NAMESPACE"), "LEADS TO", "FOUND BY", "AGE"])

@@ -28,8 +28,8 @@ struct ServiceCreate: AsyncParsableCommand {
     func run() async throws {
         let name = try service.required("service")
         let output = try global.result(namespace: scope.namespace)
-        let answer: Answer<ExternalServiceView> = try await global.client(namespace: scope.namespace).send(
-            "PUT", "\(ExternalServiceText.path)/\(Client.escape(name))",
+        let answer = try await global.client(namespace: scope.namespace).call(
+            ExternalServiceAPI.put, name,
             body: ExternalServiceRequest(external: external))
         let view = answer.value
         try output.show(json: answer.body, names: [name]) { _ in

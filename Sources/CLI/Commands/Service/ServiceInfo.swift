@@ -22,11 +22,10 @@ struct ServiceInfo: AsyncParsableCommand {
 
     private func show(_ name: String, _ output: Output) async throws {
         let client = global.client(namespace: scope.namespace)
-        let view: Answer<ServiceView> = try await client.get(
-            "/v1/services/\(Client.escape(name))", [("app", app)] + read.query)
+        let view = try await client.call(ServiceAPI.get, name, query: [("app", app)] + read.query)
         var tasks: [TaskView] = []
         if !output.format.isForPrograms {
-            let answer: Answer<ItemList<TaskView>> = try await client.get("/v1/tasks", [("app", view.value.app)])
+            let answer = try await client.call(TaskAPI.list, query: [("app", view.value.app)])
             tasks = answer.value.items.filter { $0.service == name && $0.namespace == view.value.namespace }
         }
         try output.show(json: view.body, names: [name]) {

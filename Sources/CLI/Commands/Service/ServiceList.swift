@@ -29,14 +29,13 @@ struct ServiceList: AsyncParsableCommand {
         let client = global.client(namespace: scope.namespace)
         let now = output.terminal.now()
         if external {
-            let answer: Answer<ItemList<ExternalServiceView>> = try await client.get(
-                ExternalServiceText.path, read.query)
+            let answer = try await client.call(ExternalServiceAPI.list, query: read.query)
             let items = answer.value.items
             return try output.show(json: answer.body, names: items.map(\.name)) {
                 ExternalServiceText.table(items, now: now).rendered($0)
             }
         }
-        let services: Answer<ItemList<ServiceView>> = try await client.get("/v1/services", [("app", app)] + read.query)
+        let services = try await client.call(ServiceAPI.list, query: [("app", app)] + read.query)
         let outside = app == nil && !output.format.isForPrograms ? try await externals(client) : []
         try output.show(json: services.body, names: services.value.items.map(\.name)) { style in
             let own = AppText.services(services.value.items).rendered(style)
@@ -49,8 +48,7 @@ struct ServiceList: AsyncParsableCommand {
 
     private func externals(_ client: Client) async throws -> [ExternalServiceView] {
         do {
-            let answer: Answer<ItemList<ExternalServiceView>> = try await client.get(
-                ExternalServiceText.path, read.query)
+            let answer = try await client.call(ExternalServiceAPI.list, query: read.query)
             return answer.value.items
         } catch let error as CLIError where error.exit == .notFound {
             // A node of an earlier version has none.

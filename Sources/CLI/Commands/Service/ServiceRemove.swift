@@ -26,7 +26,7 @@ struct ServiceRemove: AsyncParsableCommand {
         let kind = names.count == 1 ? "external service" : "external services"
         try output.terminal.confirm("take \(kind) \(EachOf.list(names)) away", yes: yes)
         try await EachOf.run(names) { name in
-            let reply = try await client.call("DELETE", "\(ExternalServiceText.path)/\(Client.escape(name))")
+            let reply = try await client.send(ExternalServiceAPI.delete, name)
             try output.show(json: reply.body, names: [name]) { _ in "external service `\(name)` is gone\n" }
         }
         output.next("service ls")

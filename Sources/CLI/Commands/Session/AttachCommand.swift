@@ -32,7 +32,7 @@ struct AttachCommand: AsyncParsableCommand {
         let client = global.client(namespace: scope.namespace)
         let task = try await TaskTarget.named(target).one(client, terminal)
         let whom = AppLogLine.name(app: task.app, service: task.service, replica: task.replica, task: task.id)
-        let app: Answer<AppView> = try await client.get("/v1/apps/\(Client.escape(task.app))")
+        let app = try await client.call(AppAPI.get, task.app)
         let mode = app.value.services.first { $0.name == task.service }?.spec.attach
         let attachment = Attachment(client: client, terminal: terminal, task: task, passesSignals: passesSignals)
         let code: Int??

@@ -17,7 +17,7 @@ struct SystemDiskUse: AsyncParsableCommand {
 
     func run() async throws {
         let output = try global.result()
-        let disks: Answer<NodesList<NodeDiskView>> = try await global.client().get("/v1/system/df")
+        let disks = try await global.client().call(SystemAPI.diskUsage)
         try output.show(json: disks.body, names: disks.value.items.map(\.node)) { style in
             var table = Table([
                 "NODE", "KIND", Table.Column("COUNT", right: true), Table.Column("SIZE", right: true),

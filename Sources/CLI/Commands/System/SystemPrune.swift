@@ -54,8 +54,7 @@ struct PruneOptions: ParsableArguments {
     ) async throws {
         let output = try global.result()
         let client = global.client()
-        let found: Answer<NodesList<LeftoverView>> = try await client.get(
-            "/v1/system/prune", [("volumes", withVolumes ? "true" : nil)])
+        let found = try await client.call(SystemAPI.prunable, query: [("volumes", withVolumes ? "true" : nil)])
         var list = found.value
         list.items.removeAll { !isWanted($0) }
         let items = list.items
@@ -74,8 +73,7 @@ struct PruneOptions: ParsableArguments {
                 Array(Self.table(items).rendered(Style(usesColor: output.terminal.usesErrorColor)).utf8))
         }
         try output.terminal.confirm("remove \(Self.summary(items)) for ever", yes: yes)
-        let gone: Answer<NodesList<LeftoverView>> = try await client.send(
-            "POST", "/v1/system/prune", body: PruneRequest(items: items), timeout: .seconds(1800))
+        let gone = try await client.call(SystemAPI.prune, body: PruneRequest(items: items), timeout: .seconds(1800))
         let removed = gone.value.items.filter { $0.refusal == nil }
         try output.show(json: gone.body, names: removed.map(\.name)) { _ in
             removed.isEmpty ? "nothing was removed\n" : "removed \(Self.summary(removed))\n"

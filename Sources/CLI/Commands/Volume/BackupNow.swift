@@ -17,7 +17,8 @@ struct BackupNow: Sendable {
         let (progress, faults) = (CopyProgress(output, "written", total: size), CopyFaults())
         let code: Int? = try await pause.without(stops ? users : []) { [client, volume] in
             try await SessionClient(client: client).work(
-                "backups", on: volume, order, SessionClient.Streams(output: progress.take, errorOutput: faults.add))
+                VolumeAPI.backUp, on: volume, order,
+                SessionClient.Streams(output: progress.take, errorOutput: faults.add))
         }
         let json = progress.end()
         guard let code else {
@@ -36,7 +37,8 @@ struct BackupNow: Sendable {
         let (progress, faults) = (CopyProgress(output, "read", total: nil), CopyFaults())
         let code: Int? = try await output.terminal.untilInterrupted { [client, volume] in
             try await SessionClient(client: client).work(
-                "restore", on: volume, request, SessionClient.Streams(output: progress.take, errorOutput: faults.add))
+                VolumeAPI.restore, on: volume, request,
+                SessionClient.Streams(output: progress.take, errorOutput: faults.add))
         }
         let json = progress.end()
         guard let code else { throw CLIError(.interrupted, "the test was broken off", hint: "run it again") }

@@ -75,35 +75,35 @@ struct RegularBackup: ParsableArguments {
     }
 
     static func send(_ request: Request, volume name: String, _ client: Client, _ output: Output) async throws {
-        let path = "/v1/volumes/\(Client.escape(name))/backups"
         switch request {
         case .once: break
         case .end:
-            let reply = try await client.call("DELETE", path)
+            let reply = try await client.send(VolumeAPI.deleteBackupRule, name)
             try output.show(json: reply.body, names: [name]) { _ in
                 "volume `\(name)` is not backed up regularly any more; the files stay\n"
             }
         case .rule(let rule, let isFirstNow):
-            let view: Answer<VolumeBackupsView> = try await client.send(
-                "PUT", path, [("now", isFirstNow ? "true" : nil)], body: rule, timeout: .seconds(60))
+            let view = try await client.call(
+                VolumeAPI.putBackupRule, name, query: [("now", isFirstNow ? "true" : nil)], body: rule,
+                timeout: .seconds(60))
             let place = view.value.rule?.directory ?? rule.directory
             try output.show(json: view.body, names: [name]) { _ in
                 "volume `\(name)` is backed up to `\(place)`\(place.hasPrefix("/") ? " of its node" : "")"
                     + (view.value.nextAt.map { ", next at \($0)" } ?? "") + "\n"
             }
-            if isFirstNow, let due = view.value.nextAt { try await wait(for: due, path, volume: name, client, output) }
+            if isFirstNow, let due = view.value.nextAt { try await wait(for: due, volume: name, client, output) }
             output.next("volume backup ls \(name)")
         }
     }
 
     /// Until the backup that was due then is made.
     private static func wait(
-        for due: Timestamp, _ path: String, volume name: String, _ client: Client, _ output: Output
+        for due: Timestamp, volume name: String, _ client: Client, _ output: Output
     ) async throws {
         output.note("the first one is being made")
         let last: VolumeBackupsView? = try await output.terminal.untilInterrupted {
             while true {
-                let view: Answer<VolumeBackupsView> = try await client.get(path)
+                let view = try await client.call(VolumeAPI.backups, name)
                 if let last = view.value.lastAt, last >= due { return view.value }
                 guard view.value.nextAt == due || view.value.runningSince != nil else {
                     throw CLIError(
@@ -124,8 +124,7 @@ struct RegularBackup: ParsableArguments {
 
     /// What there is, and how the last one went.
     static func show(volume name: String, _ client: Client, _ output: Output) async throws {
-        let answer: Answer<VolumeBackupsView> = try await client.get(
-            "/v1/volumes/\(Client.escape(name))/backups", [("look", "true")])
+        let answer = try await client.call(VolumeAPI.backups, name, query: [("look", "true")])
         let view = answer.value, now = output.terminal.now()
         var block = Block()
         block.add("volume", view.volume)

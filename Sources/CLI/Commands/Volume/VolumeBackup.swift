@@ -120,7 +120,7 @@ struct VolumeBackup: AsyncParsableCommand {
 
     private static func isThere(_ name: String, _ client: Client) async throws -> Bool {
         do {
-            let _: Answer<VolumeView> = try await client.get("/v1/volumes/\(Client.escape(name))")
+            _ = try await client.call(VolumeAPI.get, name)
             return true
         } catch let error as CLIError where error.exit == .notFound { return false }
     }

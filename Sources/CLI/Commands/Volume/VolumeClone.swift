@@ -44,14 +44,15 @@ struct VolumeClone: AsyncParsableCommand {
         let (progress, faults) = (CopyProgress(output, "copied", total: size), CopyFaults())
         let code: Int? = try await pause.without(stop ? users : []) {
             try await SessionClient(client: client).work(
-                "clone", on: name, request, SessionClient.Streams(output: progress.take, errorOutput: faults.add))
+                VolumeAPI.clone, on: name, request,
+                SessionClient.Streams(output: progress.take, errorOutput: faults.add))
         }
         _ = progress.end()
         guard let code else {
             throw CLIError(.interrupted, "the copy was broken off", hint: "no volume was made; run it again")
         }
         guard code == 0 else { throw faults.error(hint: "no volume was made") }
-        let view: Answer<VolumeView> = try await client.get("/v1/volumes/\(Client.escape(new))")
+        let view = try await client.call(VolumeAPI.get, new)
         try output.show(json: view.body, names: [new]) { _ in "volume `\(new)` is on `\(view.value.node)`\n" }
         output.next("app deploy NAME --image IMAGE --volume \(new):/data")
     }

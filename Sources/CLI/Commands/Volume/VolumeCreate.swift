@@ -29,7 +29,7 @@ struct VolumeCreate: AsyncParsableCommand {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         try await EachOf.run(names) { name in
-            let reply = try await client.call("PUT", "/v1/volumes/\(Client.escape(name))")
+            let reply = try await client.send(VolumeAPI.put, name)
             let view: Answer<VolumeView> = try client.decode(reply)
             try output.show(json: view.body, names: [name]) { _ in
                 view.status == 201 ? "volume `\(name)` is created\n" : "volume `\(name)` exists already\n"

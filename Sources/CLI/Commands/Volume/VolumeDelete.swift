@@ -20,13 +20,13 @@ struct VolumeDelete: AsyncParsableCommand {
         let client = global.client(namespace: scope.namespace)
         // A volume that does not exist is an error before the question.
         if !yes, output.terminal.canAsk, names.count == 1 {
-            let _: Answer<VolumeView> = try await client.get("/v1/volumes/\(Client.escape(names[0]))")
+            _ = try await client.call(VolumeAPI.get, names[0])
         }
         let all = EachOf.list(names)
         try output.terminal.confirm(
             names.count == 1 ? "delete volume \(all) and its data" : "delete volumes \(all) and their data", yes: yes)
         try await EachOf.run(names) { name in
-            let reply = try await client.call("DELETE", "/v1/volumes/\(Client.escape(name))")
+            let reply = try await client.send(VolumeAPI.delete, name)
             try output.show(json: reply.body, names: [name]) { _ in "volume `\(name)` is deleted\n" }
         }
         output.next("volume ls")

@@ -20,7 +20,7 @@ struct VolumeInfo: AsyncParsableCommand {
 
     private func show(_ name: String, _ output: Output) async throws {
         let client = global.client(namespace: scope.namespace)
-        let view: Answer<VolumeView> = try await client.get("/v1/volumes/\(Client.escape(name))", read.query)
+        let view = try await client.call(VolumeAPI.get, name, query: read.query)
         let volume = view.value
         let users = try await VolumeUsers.names(of: [volume], client)[0]
         var block = Block()

@@ -28,7 +28,7 @@ struct VolumeList: AsyncParsableCommand {
         // Names are those of services in the words of `docker compose`, else of volumes.
         let named = output.terminal.project == nil ? part.services : []
         let use = named.isEmpty ? try await part.use(client, output.terminal) : nil
-        var volumes: Answer<ItemList<VolumeView>> = try await client.get("/v1/volumes", read.query)
+        var volumes = try await client.call(VolumeAPI.list, query: read.query)
         if let use { volumes.value.items = use.volumes(volumes.value.items) }
         for name in named where !volumes.value.items.contains(where: { $0.name == name }) {
             throw CLIError(.notFound, "volume `\(name)` does not exist", hint: "list what exists: hivemind volume ls")
@@ -63,8 +63,7 @@ struct VolumeList: AsyncParsableCommand {
         for volume in volumes {
             do {
                 let client = global.client(namespace: volume.namespace)
-                let answer: Answer<VolumeView> = try await client.get(
-                    "/v1/volumes/\(Client.escape(volume.name))", read.query)
+                let answer = try await client.call(VolumeAPI.get, volume.name, query: read.query)
                 result.append(answer.value)
             } catch let error as CLIError where error.exit == .notFound {
                 // It was deleted meanwhile.
@@ -79,7 +78,7 @@ enum VolumeUsers {
     static func names(of volumes: [VolumeView], _ client: Client) async throws -> [[String]] {
         guard volumes.contains(where: \.usedBy.isEmpty) else { return volumes.map(\.usedBy) }
         var crons: [CronView] = []
-        do { crons = try await client.get("/v1/crons", as: ItemList<CronView>.self).value.items } catch let error
+        do { crons = try await client.call(CronAPI.list).value.items } catch let error
             as CLIError
             where error.exit == .notFound || error.exit == .permission
         {

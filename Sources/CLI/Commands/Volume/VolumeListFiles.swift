@@ -23,8 +23,8 @@ struct VolumeListFiles: AsyncParsableCommand {
     func run() async throws {
         let name = try volume.required("volume")
         let output = try global.result(namespace: scope.namespace)
-        let answer: Answer<VolumeFilesView> = try await global.client(namespace: scope.namespace).get(
-            "/v1/volumes/\(Client.escape(name))/files", [("path", path)])
+        let answer = try await global.client(namespace: scope.namespace).call(
+            VolumeAPI.files, name, query: [("path", path)])
         let view = answer.value
         var table = Table(["NAME", "KIND", Table.Column("SIZE", right: true), "CHANGED"])
         table.rows = view.items.map { file in

@@ -36,11 +36,10 @@ struct VolumeMove: AsyncParsableCommand {
         }
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
-        let path = "/v1/volumes/\(Client.escape(name))/move"
         var view: Answer<VolumeMoveView>
         if let to {
             // Sizes are measured first, which takes a while where there are many files.
-            view = try await client.send("POST", path, body: VolumeMoveRequest(to: to), timeout: .seconds(120))
+            view = try await client.call(VolumeAPI.move, name, body: VolumeMoveRequest(to: to), timeout: .seconds(120))
             let others = view.value.volumes.filter { $0 != name }
             if !others.isEmpty {
                 let names = others.map { "`\($0)`" }.joined(separator: ", ")
@@ -50,14 +49,14 @@ struct VolumeMove: AsyncParsableCommand {
                         : "\(names) go with it: the same tasks use them")
             }
         } else if cancel {
-            view = try client.decode(try await client.call("DELETE", path))
+            view = try await client.call(VolumeAPI.cancelMove, name)
         } else {
-            view = try await client.get(path)
+            view = try await client.call(VolumeAPI.getMove, name)
         }
         if !noWait {
             let first = view
             let last: Answer<VolumeMoveView>? = try await output.terminal.untilInterrupted {
-                try await Self.follow(first, path, client, output)
+                try await Self.follow(first, name, client, output)
             }
             guard let last else {
                 throw CLIError(
@@ -78,7 +77,7 @@ struct VolumeMove: AsyncParsableCommand {
 
     /// Says each phase once, and now and then how much is copied.
     private static func follow(
-        _ first: Answer<VolumeMoveView>, _ path: String, _ client: Client, _ output: Output
+        _ first: Answer<VolumeMoveView>, _ name: String, _ client: Client, _ output: Output
     ) async throws -> Answer<VolumeMoveView> {
         var view = first
         var said: String?
@@ -88,11 +87,13 @@ struct VolumeMove: AsyncParsableCommand {
             if text != said { output.note(text) }
             said = text
             try await Task.sleep(for: .milliseconds(500))
-            do { view = try await client.get(path) } catch let error as CLIError where EventWatch.mayPass(error) {
+            do { view = try await client.call(VolumeAPI.getMove, name) } catch let error as CLIError
+                where EventWatch.mayPass(error)
+            {
                 // The node that answers may be one of the two, and start again.
                 output.note("the daemon does not answer: \(error.message.printable)")
                 try await Task.sleep(for: .seconds(2))
-                view = try await client.get(path)
+                view = try await client.call(VolumeAPI.getMove, name)
             }
         }
     }

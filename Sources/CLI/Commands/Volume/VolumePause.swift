@@ -12,10 +12,10 @@ struct VolumePause: Sendable {
 
     /// What uses it and is not stopped, and how much is in it. Of an app of several services only those that mount it.
     func look() async throws -> (running: [ServiceLife.Part], usedBytes: Int64?) {
-        let view: Answer<VolumeView> = try await client.get("/v1/volumes/\(Client.escape(volume))")
+        let view = try await client.call(VolumeAPI.get, volume)
         var running: [ServiceLife.Part] = []
         for app in view.value.usedBy {
-            let answer: Answer<AppView> = try await client.get("/v1/apps/\(Client.escape(app))")
+            let answer = try await client.call(AppAPI.get, app)
             if answer.value.status != .stopped, answer.value.status != .completed {
                 running += parts(of: answer.value)
             }
@@ -68,8 +68,7 @@ struct VolumePause: Sendable {
     }
 
     private func tell(_ user: ServiceLife.Part, _ action: ServiceAction) async throws {
-        _ = try await client.call(
-            "POST", "/v1/apps/\(Client.escape(user.app))/\(action.rawValue)", [("service", user.service)])
+        _ = try await client.send(AppAPI.endpoint(for: action), user.app, query: [("service", user.service)])
     }
 
     private func watch(_ app: String) -> RolloutWatch {

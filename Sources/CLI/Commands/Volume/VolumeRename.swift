@@ -27,8 +27,8 @@ struct VolumeRename: AsyncParsableCommand {
                 "what is the volume to be called? no name is given", hint: "write `hivemind volume rename \(name) NEW`")
         }
         let output = try global.result(namespace: scope.namespace)
-        let answer: Answer<VolumeView> = try await global.client(namespace: scope.namespace).send(
-            "POST", "/v1/volumes/\(Client.escape(name))/rename", body: RenameRequest(name: new))
+        let answer = try await global.client(namespace: scope.namespace).call(
+            VolumeAPI.rename, name, body: RenameRequest(name: new))
         try output.show(json: answer.body, names: [new]) { _ in "volume `\(name)` is called `\(new)` now\n" }
         let users = answer.value.usedBy.map { "`\($0)`" }.joined(separator: ", ")
         if name != new, !users.isEmpty { output.note("write `\(new)` where the files of \(users) say `\(name)`") }

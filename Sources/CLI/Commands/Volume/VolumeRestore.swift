@@ -56,9 +56,8 @@ struct VolumeRestore: AsyncParsableCommand {
         let source = file == "-" || remote != nil ? nil : terminal.absolutePath(file)
         if let source { try TarFile.check(source, as: file) }
         let client = global.client(namespace: scope.namespace)
-        let path = "/v1/volumes/\(Client.escape(name))"
-        let made = try await client.call("PUT", path)
-        let view: Answer<VolumeView> = try await client.get(path)
+        let made = try await client.send(VolumeAPI.put, name)
+        let view = try await client.call(VolumeAPI.get, name)
         if made.status != 201, view.value.usedBytes ?? 1 > 0 {
             try terminal.confirm("replace all files of volume `\(name)`", yes: yes)
         }
@@ -73,7 +72,8 @@ struct VolumeRestore: AsyncParsableCommand {
         let code: Int? = try await pause.without(users) {
             if let remote {
                 return try await SessionClient(client: client).work(
-                    "restore", on: name, remote, SessionClient.Streams(output: progress.take, errorOutput: faults.add))
+                    VolumeAPI.restore, on: name, remote,
+                    SessionClient.Streams(output: progress.take, errorOutput: faults.add))
             }
             return try await SessionClient(client: client).run(
                 .write, volume: name,

@@ -49,4 +49,13 @@ public enum AppAPI {
     public static let logs = Endpoint<NoBody, RawBody>(
         .get, "/v1/apps/{name}/logs", access: .read(.app), group: .apps, summary: "Read what an app printed",
         query: ["follow", "tail", "since", "service", "task"], replyType: "application/x-ndjson")
+
+    /// The endpoint that performs an action on an app or on one of its services.
+    public static func endpoint(for action: ServiceAction) -> Endpoint<NoBody, AppView> {
+        switch action {
+        case .start: start
+        case .stop: stop
+        case .restart: restart
+        }
+    }
 }
