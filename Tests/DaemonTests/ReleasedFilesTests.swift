@@ -26,4 +26,23 @@ import Testing
             #expect(backup.head.version == version && backup.head.clusterId == node.clusterId)
         }
     }
+
+    @Test(arguments: Released.versions.dropFirst())
+    func `the metrics files of a release are read`(version: String) async throws {
+        try await Released.withData(of: version) { directory in
+            let state = try StateMachine(path: directory.file("alpha/state.sqlite"))
+            let end = try await state.read { try $0.meta() }.logTime.milliseconds / 1_000
+            let store = MetricStore(directory: directory.file("alpha/\(MetricStore.directoryName)")) {
+                Issue.record("\($0)")
+            }
+            store.open()
+            for step: Int64 in [10, 300] {
+                let query = MetricQuery(
+                    expression: try MetricExpression("hivemind_task_memory_bytes"),
+                    span: try MetricSpan(from: end - 900, to: end, step: step, now: end), showsNodes: true)
+                let series = try store.series(query, node: "alpha")
+                #expect(series.contains { $0.labels["app"] == "web" && $0.values.contains { $0 > 0 } }, "step \(step)")
+            }
+        }
+    }
 }

@@ -12,11 +12,19 @@ import Testing
         let reasons = [
             Reason(.paused, quoted), Reason(.clockApart, "late", hint: "set it"), Reason(.exited, "with 1"),
         ]
-        guard case .bytes(let buffer) = ReleasedReasons.readable(try APIReply.json(reasons)).body else {
+        guard case .bytes(let buffer) = ReleasedReasons.readable(try APIReply.json(reasons), by: "hivemind").body else {
             Issue.record("the body is gone")
             return
         }
         let read = try JSON.decode([Reason].self, from: Data(buffer.readableBytesView))
         #expect(read == [Reason(.waiting, quoted), Reason(.waiting, "late", hint: "set it"), reasons[2]])
+    }
+
+    @Test(arguments: [
+        ("hivemind", FeatureLevel?.some(.level4)), ("hivemind/0.2.0", .level5), ("hivemind/0.3.0", .level6),
+        ("curl/8.0", nil), ("hivemind-fleet/0.3.0", nil),
+    ])
+    func `the user agent of a CLI gives the level it knows`(agent: String, level: FeatureLevel?) {
+        #expect(ReleasedReasons.level(ofUserAgent: agent) == level)
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Foundation
+import Model
 import TestSupport
 import Testing
 
@@ -82,10 +83,13 @@ extension BlackBox {
             try await node.ask("/v1/cluster")["feature_level"].int
         }
 
-        @Test func `a cluster in use goes from 0.1.0 to this program without a failed request or a lost write`()
-            async throws
-        {
-            let released = try await Released.program("0.1.0")
+        private static let newest = FeatureLevel.newest.rawValue
+
+        @Test(arguments: Released.versions)
+        func `a cluster in use goes from a release to this program without a failed request or a lost write`(
+            version: String
+        ) async throws {
+            let released = try await Released.program(version)
             try await withDevCluster("upgrade", program: released) { cluster in
                 let first = cluster.nodes[0]
                 let archive = cluster.directory.file("hello.tar")
@@ -112,12 +116,20 @@ extension BlackBox {
                         try await Self.replace(cluster, node)
                         guard place < 2 else { continue }
                         let status = try await node.json("cluster", "status")
-                        #expect(status["feature_level"].int == 4)
-                        #expect(status["versions"]["node3"].string == "0.1.0")
+                        #expect(status["feature_level"].int == FeatureLevel.known(to: version).rawValue)
+                        #expect(status["versions"]["node3"].string == version)
+                        guard version == "0.1.0" else {
+                            // Calls between nodes reach real containers on both versions.
+                            for (asked, replica) in zip(cluster.nodes, [2, 3, 1]) {
+                                try await asked.cli("top", "hello.\(replica)").checked()
+                                try await asked.cli("logs", "hello").checked()
+                            }
+                            continue
+                        }
                         let refusal = try await node.cli("cluster", "set", "--overlay-port", "4790")
                         #expect(refusal.status == 7 && refusal.stderr.contains("`node3` runs 0.1.0"), "\(refusal)")
                     }
-                    try await eventually("the level rises") { try await Self.level(first) == 5 }
+                    try await eventually("the level rises") { try await Self.level(first) == Self.newest }
                     #expect(try await first.ask("/v1/cluster")["versions"].string == nil)
                     #expect(try await tasks() == before, "the same containers")
                 } catch {
@@ -148,10 +160,11 @@ extension BlackBox {
             }
         }
 
-        @Test func `versions lead, follow, join and repair one another until the level rises, and none goes back then`()
-            async throws
-        {
-            let released = try await Released.program("0.1.0")
+        @Test(arguments: Released.versions)
+        func `versions lead, follow, join and repair one another until the level rises, and none goes back then`(
+            version: String
+        ) async throws {
+            let released = try await Released.program(version)
             try await withDevCluster("mixed", nodes: 4, runtime: "simulated", program: released) { cluster in
                 let (first, second, third, fourth) = (
                     cluster.nodes[0], cluster.nodes[1], cluster.nodes[2], cluster.nodes[3]
@@ -193,20 +206,21 @@ extension BlackBox {
                     // There and back while one is old.
                     try await Self.replace(cluster, third)
                     try await Self.replace(cluster, third, by: released)
-                    #expect(try await Self.level(first) == 4)
+                    #expect(try await Self.level(first) == FeatureLevel.known(to: version).rawValue)
                     for node in [third, second, fourth] { try await Self.replace(cluster, node) }
-                    try await eventually("the level rises") { try await Self.level(first) == 5 }
+                    try await eventually("the level rises") { try await Self.level(first) == Self.newest }
                 } catch {
                     try await load.process.kill9()
                     throw error
                 }
                 try await load.end(cluster)
 
-                try await eventually("\(third.name) has heard of it") { try await Self.level(third) == 5 }
+                try await eventually("\(third.name) has heard of it") { try await Self.level(third) == Self.newest }
                 try await cluster.stop(third)
                 try await cluster.start(third, program: released)
                 try await eventually("it is refused by name") {
-                    cluster.log(of: third).contains("the state was written with schema 5, this build reads 4")
+                    cluster.log(of: third).contains(
+                        "the state was written with schema \(Self.newest), this build reads 4")
                 }
                 try await cluster.start(third)
                 try await Self.ready(cluster, third)
@@ -233,15 +247,80 @@ extension BlackBox {
             try await ready(cluster, node)
         }
 
-        @Test func `what people asked of 0.1.0 is answered as it was`() async throws {
-            for version in Released.versions {
-                let replayed = try await Shell.run(
-                    [
-                        "\(Repository.root)/Tests/Released/surface", "replay", Repository.binary,
-                        Released.file(version, "answers.json"),
-                    ], timeout: .seconds(180))
-                #expect(replayed.succeeded, "\(replayed)")
+        @Test func `a cluster of 0.2.0 and this program keeps the features of 0.2.0, whichever version leads`()
+            async throws
+        {
+            let released = try await Released.program("0.2.0")
+            try await withDevCluster("features", runtime: "simulated", program: released) { cluster in
+                let (new, old) = (cluster.nodes[0], cluster.nodes[1])
+                try await Self.replace(cluster, new)
+                // Each command goes through a follower of the other version than the leader's.
+                for (name, leader, asked) in [("one", new, old), ("two", old, new)] {
+                    try await Self.lead(leader)
+                    try await Self.useLevel5(name, through: asked, beside: leader, cluster)
+                }
+                #expect(try await Self.level(new) == 5)
             }
+        }
+
+        private static func useLevel5(_ name: String, through node: Node, beside other: Node, _ cluster: TestDevCluster)
+            async throws
+        {
+            let secret = cluster.directory.file("secret")
+            try cluster.directory.write("value", to: "secret")
+            let commands = [
+                "secret set \(name) --file \(secret)",
+                "app deploy \(name) --image example/web:1 --replicas 3 --max-per-node 1 --secret \(name) --health-cmd true",
+                "exec \(name).1 -- true", "exec \(name).2 -- true", "exec \(name).3 -- true",
+                "pause \(name)", "unpause \(name)", "app stop \(name)", "app start \(name)",
+                "job run \(name)-job --image example/job:1 --constraint node.name==\(other.name) -- exit 0",
+                "cron create \(name)-cron --schedule @yearly --image example/job:1",
+                "route add \(name).example.com --app \(name) --port 80 --https off",
+                "security network-policy create \(name) --to \(name) --from 192.0.2.0/24",
+                "quota set \(name) --apps 1", "alert rule disable disk_filling",
+                "volume create \(name)", "volume move \(name) --to \(other.name)",
+                "volume move \(name) --to \(node.name)",
+            ]
+            for command in commands { try await node.cli(command.split(separator: " ").map(String.init)).checked() }
+            let lines = try await node.cli("logs", name, "-o", "json").checked().text.split(separator: "\n")
+            #expect(Set(try lines.map { try JSONValue(parsing: String($0))["task"].string }).count >= 3)
+            try await eventually("every node reports statistics") {
+                try await node.json("stats", name, "--no-stream").items.count == 3
+            }
+        }
+
+        @Test func `a volume backup of 0.2.0 is restored with its owners, modes and links`() async throws {
+            try await withTestDaemon("restore") { daemon in
+                let archive = Released.file("0.2.0", "volume-backups.tar.xz")
+                try await Shell.run(["tar", "-xJf", archive, "-C", daemon.directory.path]).checked()
+                let backup = try await Shell.run(["find", daemon.directory.file("backups"), "-name", "*.tar"]).text
+                try await daemon.cli("volume", "restore", "papers", "--from", backup, "--yes").checked()
+                let path = try #require(try await daemon.json("volume", "info", "papers")["path"].string)
+                let found = try await Shell.run(["sh", "-ec", "cat link; stat -c %a:%u:%g notes/one"], directory: path)
+                #expect(found.stdout == "kept\n640:70:71\n", "\(found)")
+            }
+        }
+
+        /// Runs the recorded steps of a release with the given daemon and CLI.
+        private static func replay(_ version: String, daemon: String, client: String) async throws {
+            let replayed = try await Shell.run(
+                [
+                    "\(Repository.root)/Tests/Released/surface", "replay", daemon, Released.directory(version),
+                    "--client", client,
+                ], timeout: .seconds(400))
+            #expect(replayed.succeeded, "\(replayed)")
+        }
+
+        @Test(arguments: Released.versions)
+        func `what people asked of a release is answered as it was`(version: String) async throws {
+            try await Self.replay(version, daemon: Repository.binary, client: Repository.binary)
+        }
+
+        @Test func `the CLI of 0.2.0 works with this daemon, and this CLI with the daemon of 0.2.0`() async throws {
+            let released = try await Released.program("0.2.0")
+            async let oldClient: Void = Self.replay("0.2.0", daemon: Repository.binary, client: released)
+            async let oldDaemon: Void = Self.replay("0.2.0", daemon: released, client: Repository.binary)
+            _ = try await (oldClient, oldDaemon)
         }
     }
 }

@@ -24,7 +24,11 @@ import Testing
     @Test func `it rises once every node knows the next level and answers`() throws {
         let meta = try Self.meta([1, 2])
         let all = [Self.node(1, "0.2.0"), Self.node(2, "0.2.0"), Self.node(3, "0.3.0")]
-        #expect(LevelPlan.next(meta, all) == .newest)
+        #expect(LevelPlan.next(meta, all) == .level5)
+        #expect(LevelPlan.next(try Self.meta([1], .level5), all) == nil, "0.2.0 does not know level 6")
+        let upgraded = [Self.node(1, "0.3.0"), Self.node(2, "0.3.0")]
+        #expect(LevelPlan.next(meta, upgraded) == .level6)
+        #expect(LevelPlan.next(try Self.meta([1], .level5), upgraded) == .level6)
         #expect(LevelPlan.next(try Self.meta([1], .newest), all) == nil, "it has")
         #expect(LevelPlan.next(meta, Array(all.dropFirst())) == nil, "a member nobody knows")
         #expect(LevelPlan.next(meta, all, silent: [2]) == nil, "it may come back with another program")
@@ -60,7 +64,8 @@ import Testing
             let (meta, nodes) = try state.read { (try $0.meta(), try $0.nodes()) }
             let number = Int.random(in: 1...5, using: &random)
             // A program that does not know the level does not get as far as writing its row.
-            let version = meta.level == .first ? ["0.1.0", "0.2.0"][Int.random(in: 0...1, using: &random)] : "0.2.0"
+            let levels = FeatureLevel.allCases.filter { $0 >= meta.level }
+            let version = try #require(levels.randomElement(using: &random)).release
             switch Int.random(in: 0..<8, using: &random) {
             case 0: try apply(.removeNode(NodeChange(node: NodeID("n\(number)"))))
             // Also when the leader has not looked, or is wrong.

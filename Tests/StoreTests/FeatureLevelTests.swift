@@ -19,7 +19,8 @@ import Testing
 
     @Test(arguments: [
         ("0.1.0", FeatureLevel.level4), ("0.1.9", .level4), ("0.2.0", .level5), ("0.2.0-rc1", .level5),
-        ("0.10.0", .level5), ("1.0.0", .level5), ("test", .level4), ("", .level4),
+        ("0.2.9", .level5), ("0.3.0", .level6), ("0.10.0", .level6), ("1.0.0", .level6), ("test", .level4),
+        ("", .level4),
     ])
     func `a program's version says what it knows`(version: String, level: FeatureLevel) {
         #expect(FeatureLevel.known(to: version) == level)
@@ -33,12 +34,12 @@ import Testing
 
     @Test func `a node with an older program, or one nobody knows, keeps the level where it is`() throws {
         let fixture = try F(withNode: false)
-        try fixture.apply(.putNode(Self.node("a", 1, version: "0.2.0")))
+        try fixture.apply(.putNode(Self.node("a", 1, version: BuildInfo.version)))
         try fixture.apply(.putNode(Self.node("b", 2, version: "0.1.0")))
         let refusal = try #require(try fixture.refusal(Self.raise))
         #expect(refusal.detail.contains("`b` runs 0.1.0") && !refusal.detail.contains("`a`"))
-        #expect(refusal.hint?.contains("0.2.0") == true)
-        try fixture.apply(.putNode(Self.node("b", 2, version: "0.2.0")))
+        #expect(refusal.hint?.contains(FeatureLevel.newest.release) == true)
+        try fixture.apply(.putNode(Self.node("b", 2, version: BuildInfo.version)))
         try fixture.adopt(Membership(voters: [1, 2, 3]))
         #expect(try fixture.refusal(Self.raise)?.detail.contains("member 3") == true)
         try fixture.apply(.putNode(Self.node("c", 3, version: "0.3.1")))
@@ -49,7 +50,7 @@ import Testing
 
     @Test func `a machine that does not know the cluster's level is not let in`() throws {
         let fixture = try F(withNode: false)
-        try fixture.apply(.putNode(Self.node("a", 1, version: "0.2.0")))
+        try fixture.apply(.putNode(Self.node("a", 1, version: BuildInfo.version)))
         let token = JoinTokenRow(
             id: "t", hash: "h", role: .auto, usesLeft: nil, createdAt: fixture.now, expiresAt: fixture.now + 1 << 40)
         try fixture.apply(.putJoinToken(token))
@@ -59,11 +60,12 @@ import Testing
         #expect(try admit("b", "0.1.0") == nil, "the cluster is as 0.1.0 knows it")
         let node = try #require(try fixture.state.read { try $0.node("b") })
         var upgraded = node
-        upgraded.version = "0.2.0"
+        upgraded.version = BuildInfo.version
         try fixture.apply(.putNode(upgraded))
         try fixture.apply(Self.raise)
-        #expect(try admit("c", "0.1.0")?.hint?.contains("install 0.2.0") == true)
-        #expect(try admit("c", "0.2.0") == nil)
+        #expect(try admit("c", "0.1.0")?.hint?.contains("install 0.3.0") == true)
+        #expect(try admit("c", "0.2.0")?.hint?.contains("install 0.3.0") == true)
+        #expect(try admit("c", BuildInfo.version) == nil)
     }
 
     @Test func `what a level brought is refused below it and unknown to programs before`() throws {
@@ -83,7 +85,7 @@ import Testing
         let directory = try TemporaryDirectory("level")
         defer { directory.remove() }
         let fixture = try F(withNode: false)
-        try fixture.apply(.putNode(Self.node("a", 1, version: "0.2.0")))
+        try fixture.apply(.putNode(Self.node("a", 1, version: BuildInfo.version)))
         let before = try fixture.state.digest()
         try fixture.apply(Self.raise)
         try fixture.apply(.setNetwork(SetNetwork(overlayPort: 4_790)))
@@ -104,7 +106,7 @@ import Testing
         let directory = try TemporaryDirectory("level")
         defer { directory.remove() }
         let fixture = try F(withNode: false)
-        try fixture.apply(.putNode(Self.node("a", 1, version: "0.2.0")))
+        try fixture.apply(.putNode(Self.node("a", 1, version: BuildInfo.version)))
         try fixture.apply(Self.raise)
         let path = directory.file("s")
         let state = try StateMachine(path: path)
@@ -132,7 +134,7 @@ import Testing
 
     @Test func `the ranges of a node that is alone change before it has apps, and not after`() throws {
         let fixture = try F(withNode: false)
-        try fixture.apply(.putNode(Self.node("a", 0, version: "0.2.0")))
+        try fixture.apply(.putNode(Self.node("a", 0, version: BuildInfo.version)))
         try fixture.apply(Self.raise)
         func ranges(_ containers: String, _ virtual: String) throws -> Change {
             .setNetwork(
@@ -151,7 +153,7 @@ import Testing
 
     @Test func `the overlay does not take a port that an app publishes`() throws {
         let fixture = try F(withNode: false)
-        try fixture.apply(.putNode(Self.node("a", 0, version: "0.2.0")))
+        try fixture.apply(.putNode(Self.node("a", 0, version: BuildInfo.version)))
         try fixture.apply(Self.raise)
         let port = PortSpec(hostPort: 4_790, containerPort: 53, protocol: .udp)
         try fixture.apply(F.put("dns", [F.service("a", ports: [port])]))

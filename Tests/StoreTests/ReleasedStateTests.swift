@@ -36,7 +36,7 @@ import Testing
                 kinds.insert(String("\(command.change)".prefix { $0 != "(" }))
             }
             // Or the record says little.
-            #expect(kinds.count >= 25, "\(kinds.sorted())")
+            #expect(kinds.count >= (version == "0.1.0" ? 25 : 70), "\(kinds.sorted())")
         }
     }
 
@@ -62,14 +62,41 @@ import Testing
             node.version = FeatureLevel.newest.release
             #expect(try apply(2, .putNode(node)) == .done(.changed))
             #expect(try apply(3, raise) == .done(.changed))
-            #expect(try apply(4, .setNetwork(SetNetwork(overlayPort: 4_790))) == .done(.changed))
+            #expect(try apply(4, .setNetwork(SetNetwork(overlayPort: 4_795))) == .done(.changed))
             let again = try StateMachine(path: directory.file("alpha/state.sqlite"))
             #expect(try await again.read { try $0.meta() }.level == .newest)
-            #expect(try await again.read { try $0.settings() }.overlayPort == 4_790)
+            #expect(try await again.read { try $0.settings() }.overlayPort == 4_795)
             // Everything else is as it was.
             let after = Set(try await StateFixture.dump(again))
             let gone = before.filter { !after.contains($0) }
-            #expect(gone.allSatisfy { $0.hasPrefix("meta ") || $0.hasPrefix("nodes ") }, "\(gone)")
+            #expect(
+                gone.allSatisfy { row in ["meta ", "nodes ", "settings "].contains(where: row.hasPrefix) }, "\(gone)")
+        }
+    }
+
+    /// A change to a released schema step would give upgraded nodes and new nodes different tables.
+    @Test(arguments: Released.versions)
+    func `the schema of a released level is unchanged`(version: String) async throws {
+        try await Released.withData(of: version) { directory in
+            let released = try StateMachine(path: directory.file("alpha/state.sqlite"))
+            let fixture = try StateFixture(withNode: false)
+            try fixture.apply(.raiseLevel(RaiseLevel(level: .known(to: version))))
+            let definitions = "SELECT sql FROM sqlite_master WHERE sql IS NOT NULL ORDER BY name"
+            let (old, new) = (try await released.query(definitions), try await fixture.state.query(definitions))
+            #expect(old.rows.count > 20)
+            #expect(old.rows.filter { !new.rows.contains($0) } == [], "changed or removed")
+            #expect(new.rows.filter { !old.rows.contains($0) } == [], "additions belong in `Schema.unreleased`")
+        }
+    }
+
+    @Test(arguments: Released.versions)
+    func `the commands in a released log are encoded as they were`(version: String) async throws {
+        try await Released.withData(of: version) { directory in
+            for entry in try Self.entries(directory.file("alpha/log")) {
+                guard case .command(let command) = try StateMachine.Input(entry).content else { continue }
+                #expect(try entry.payload == command.encoded(), "\(command)")
+                #expect(command.change.level <= .known(to: version), "\(command)")
+            }
         }
     }
 

@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Foundation
-internal import Glibc
 
 /// What released programs wrote and answered: `Tests/Released/VERSION`, recorded with `Tests/Released/surface`.
 public enum Released {
     /// Every version there is a record of, oldest first.
-    public static let versions = ["0.1.0"]
+    public static let versions = ["0.1.0", "0.2.0"]
 
-    public static func file(_ version: String, _ name: String) -> String {
-        "\(Repository.root)/Tests/Released/\(version)/\(name)"
-    }
+    public static func directory(_ version: String) -> String { "\(Repository.root)/Tests/Released/\(version)" }
+
+    public static func file(_ version: String, _ name: String) -> String { "\(directory(version))/\(name)" }
 
     /// The data directory `alpha` of a node whose cluster had another one for a while, its `backup`, and the contexts of a
     /// person in `.config/hivemind`.
@@ -37,7 +36,7 @@ public enum Released {
     }()
 
     public static let needsPrograms =
-        "needs the released programs: HIVEMIND_RELEASED=DIR with DIR/\(versions[0])/hivemind"
+        "needs the released programs: HIVEMIND_RELEASED=DIR with DIR/VERSION/hivemind for \(versions.joined(separator: " and "))"
     public static var hasPrograms: Bool {
         programs.map { directory in
             versions.allSatisfy { version in
@@ -53,14 +52,15 @@ public enum Released {
         if FileManager.default.isExecutableFile(atPath: "\(place)/hivemind") { return "\(place)/hivemind" }
         let kept = "\(URL(fileURLWithPath: Repository.binary).deletingLastPathComponent().path)/released-\(version)"
         if !FileManager.default.fileExists(atPath: kept) {
-            let new = "\(kept).\(getpid())"
+            // Tests may unpack the same release concurrently: the first one wins.
+            let new = "\(kept).\(UUID().uuidString)"
             try await Shell.run(
                 [
                     "sh", "-ec",
                     """
                     mkdir -p "$2"
                     for name in hivemind hivemind-log; do xz -dc "$1/$name.xz" >"$2/$name"; chmod 755 "$2/$name"; done
-                    mv "$2" "$3"
+                    mv -T "$2" "$3" 2>/dev/null || rm -r "$2"
                     """, "sh", place, new, kept,
                 ]
             ).checked()

@@ -4,24 +4,32 @@ internal import Model
 internal import NIOCore
 internal import Orchestrator
 
-/// The command line of 0.1.0 refuses a whole answer for one code of a reason that it does not know. It gets `waiting` in the place of
-/// such a code, with the same message.
+/// A released CLI rejects a whole answer that contains one reason code it does not know. It gets `waiting` instead of such a
+/// code, with the same message.
 enum ReleasedReasons {
-    /// Later ones add their version.
-    static let userAgent = "hivemind"
+    /// The feature level that a CLI knows; nil for other clients. Only 0.1.0 sends no version.
+    static func level(ofUserAgent agent: String?) -> FeatureLevel? {
+        guard let agent, agent == "hivemind" || agent.hasPrefix("hivemind/") else { return nil }
+        return .known(to: String(agent.dropFirst("hivemind/".count)))
+    }
 
     /// Keys are sorted, and quotes in a text are escaped: so begins a reason and no text.
-    private static let starts: [(later: [UInt8], known: [UInt8])] = Reason.Code.allCases
-        .filter { $0.level > FeatureLevel.first }
-        .flatMap { code in ["hint", "message"].map { (start(code, $0), start(.waiting, $0)) } }
+    private static func starts(above level: FeatureLevel) -> [(later: [UInt8], known: [UInt8])] {
+        Reason.Code.allCases.filter { $0.level > level }
+            .flatMap { code in ["hint", "message"].map { (start(code, $0), start(.waiting, $0)) } }
+    }
 
     private static func start(_ code: Reason.Code, _ next: String) -> [UInt8] {
         Array(#"{"code":"\#(code.rawValue)","\#(next)":""#.utf8)
     }
 
     /// Pure.
-    static func readable(_ reply: APIReply) -> APIReply {
-        guard case .bytes(let buffer) = reply.body, reply.headers[.contentType]?.hasSuffix("json") == true else {
+    static func readable(_ reply: APIReply, by userAgent: String?) -> APIReply {
+        guard let level = level(ofUserAgent: userAgent), level < .newest else { return reply }
+        let starts = starts(above: level)
+        guard !starts.isEmpty, case .bytes(let buffer) = reply.body,
+            reply.headers[.contentType]?.hasSuffix("json") == true
+        else {
             return reply
         }
         var rest: ArraySlice<UInt8> = buffer.array[...]

@@ -41,7 +41,7 @@ struct Responder: Sendable {
             if problem.code == .unauthenticated { reply.headers[.wwwAuthenticate] = "Bearer" }
             if let allow = (error as? RouteFault)?.allow { reply.headers[.allow] = allow }
         }
-        if request.headers[.userAgent] == ReleasedReasons.userAgent { reply = ReleasedReasons.readable(reply) }
+        reply = ReleasedReasons.readable(reply, by: request.headers[.userAgent])
         reply.headers[.requestID] = id
         let micros = UInt64(max(0, (NIODeadline.now() - started).nanoseconds / 1000))
         metrics.answered(status: reply.status.code, microseconds: micros)

@@ -78,16 +78,20 @@ enum Schema {
                     given_up TEXT,
                     PRIMARY KEY (namespace, app, release)
                 ) STRICT, WITHOUT ROWID;
-                """ + FileTables.statements + additions.map(\.statements).joined(),
+                """ + FileTables.statements + level5Features.map(\.statements).joined(),
             tables: [
                 ("settings", "name"), ("task_health", "task"), ("task_incidents", "task, at"),
                 ("task_replicas", "task"), ("registry_logins", "registry"),
                 ("stopped_apps", "namespace, app"), ("release_notes", "namespace, app, release"),
-            ] + FileTables.tables + additions.flatMap(\.tables)),
+            ] + FileTables.tables + level5Features.flatMap(\.tables)),
+        SchemaStep(
+            level: .level6, statements: unreleased.map(\.statements).joined(), tables: unreleased.flatMap(\.tables)),
     ]
 
-    /// What the newest level got since a build that was never released wrote a state of it.
-    private static let additions: [(statements: String, tables: [(name: String, key: String)])] = [
+    /// The tables of the newest level. Add new ones here, with `CREATE TABLE IF NOT EXISTS`: `completion` runs them again.
+    private static let unreleased: [(statements: String, tables: [(name: String, key: String)])] = []
+
+    private static let level5Features: [(statements: String, tables: [(name: String, key: String)])] = [
         (JobTables.statements, JobTables.tables), (AlertTables.statements, AlertTables.tables),
         (WebTables.statements, WebTables.tables), (AutoscalerTable.statements, AutoscalerTable.tables),
         (PolicyTables.statements, PolicyTables.tables), (VolumeTables.statements, VolumeTables.tables),
@@ -106,9 +110,9 @@ enum Schema {
         (AutoscalerFaultTable.statements, AutoscalerFaultTable.tables),
     ]
 
-    /// Gives such a state the tables it lacks: nothing where all is there.
+    /// Creates the tables that are missing from a state which an earlier build of the unreleased level wrote.
     static func completion(at level: FeatureLevel) -> String {
-        level >= .level5 ? additions.map(\.statements).joined() : ""
+        level == .newest ? unreleased.map(\.statements).joined() : ""
     }
 
     /// Those a state of this level has: what members of mixed versions compare.
