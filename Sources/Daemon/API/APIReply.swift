@@ -35,15 +35,6 @@ struct APIReply: Sendable {
         return reply
     }
 
-    /// The same bytes as from the general encoder, in a fraction of its time.
-    static func json(_ value: ConfigView, index: UInt64, version: UInt64) -> APIReply {
-        var reply = APIReply(.ok, index: index)
-        reply.headers[.contentType] = "application/json"
-        reply.headers[.eTag] = "\"\(version)\""
-        reply.body = .bytes(ByteBuffer(bytes: value.json))
-        return reply
-    }
-
     static func text(_ text: String, type: String) -> APIReply {
         var reply = APIReply(.ok)
         reply.headers[.contentType] = type

@@ -8,7 +8,6 @@ internal import Store
 /// A request as handlers see it: names and query decoded, body read.
 struct APIRequest: Sendable {
     let id: String
-    let backend: any Backend
     let metrics: APIMetrics
     let caller: Caller
     /// From the path.
@@ -28,11 +27,10 @@ struct APIRequest: Sendable {
     var archive: String?
 
     init(
-        id: String, backend: any Backend, metrics: APIMetrics, caller: Caller, names: [String: String], query: String?,
+        id: String, metrics: APIMetrics, caller: Caller, names: [String: String], query: String?,
         headers: HTTPFields
     ) throws(Problem) {
         self.id = id
-        self.backend = backend
         self.metrics = metrics
         self.caller = caller
         self.names = names
@@ -118,12 +116,6 @@ extension APIRequest {
         return key
     }
 
-    func configKey() throws(Problem) -> ObjectKey {
-        let key = ObjectKey(namespace: try namespaceFilter() ?? ObjectKey.defaultNamespace, name: name)
-        try Validation.configName(key.name)
-        return key
-    }
-
     /// `?app=`
     func app() throws(Problem) -> String? {
         guard let app = query["app"] else { return nil }
@@ -142,64 +134,6 @@ extension APIRequest {
         }
     }
 
-    func logFilter() throws(Problem) -> LogFilter {
-        var filter = LogFilter(
-            service: query["service"], task: query["task"], tail: nil, since: nil, follow: try flag("follow"))
-        if let service = filter.service { try Validation.name(service, kind: "service") }
-        if let text = query["tail"] {
-            guard let tail = Int(text), (0...1_000_000).contains(tail) else {
-                throw Problem(.badRequest, "tail \(Validation.shown(text)) is not a number of 0...1000000")
-            }
-            filter.tail = tail
-        }
-        filter.since = try time("since")
-        return filter
-    }
-
-    private func time(_ name: String) throws(Problem) -> Timestamp? {
-        guard let text = query[name] else { return nil }
-        guard let time = Timestamp(text) else {
-            throw Problem(
-                .badRequest, "\(name) \(Validation.shown(text)) is not an RFC 3339 time",
-                hint: "write it like 2026-03-01T12:30:05Z, a + as %2B")
-        }
-        return time
-    }
-
-    /// Of `GET /v1/logs`.
-    func logSelection() throws(Problem) -> LogSelection {
-        let filter = try logFilter()
-        var selection = LogSelection(namespace: try namespaceFilter(), targets: [])
-        // What is there and empty is a mistake, and not every app.
-        func list(_ name: String) -> [Substring] {
-            query[name]?.split(separator: ",", omittingEmptySubsequences: false) ?? []
-        }
-        for text in list("target") { selection.targets.append(try .init(text)) }
-        for text in list("task") {
-            guard !text.isEmpty else {
-                throw Problem(.badRequest, "task names none", hint: "give an id, or leave it out")
-            }
-            selection.targets.append(LogSelection.Target(task: String(text)))
-        }
-        guard selection.targets.count <= LogSelection.targetsMax else {
-            throw Problem(
-                .badRequest, "\(selection.targets.count) targets are more than \(LogSelection.targetsMax)",
-                hint: "leave them out for all apps")
-        }
-        (selection.tail, selection.since, selection.follow) = (filter.tail, filter.since, filter.follow)
-        selection.until = try time("until")
-        selection.isPrevious = try flag("previous")
-        if let text = query["grep"] {
-            do throws(LinePattern.Flaw) { selection.pattern = try LinePattern(text) } catch {
-                throw Problem(.badRequest, "grep \(Validation.shown(text)): \(error.message)", hint: error.hint)
-            }
-        }
-        guard !selection.follow || (selection.until == nil && !selection.isPrevious) else {
-            throw Problem(
-                .badRequest, "what has an end cannot be followed", hint: "leave out follow, or until and previous")
-        }
-        return selection
-    }
 }
 
 // MARK: Conditions
@@ -242,18 +176,11 @@ extension APIRequest {
 extension APIRequest {
     var hasBody: Bool { body.readableBytes > 0 }
 
+    /// Decodes the body as the type that the endpoint declares.
+    func json<Body, Reply>(for endpoint: Endpoint<Body, Reply>) throws(Problem) -> Body { try json(Body.self) }
+
     /// - Throws: `badRequest` naming the field and what is wrong with it.
     func json<Value: Decodable>(_ type: Value.Type) throws(Problem) -> Value {
-        try decoded(type)
-    }
-
-    /// Reads what clients usually send without the general decoder, which takes much longer.
-    func json(_ type: PutConfigRequest.Type) throws(Problem) -> PutConfigRequest {
-        if let plain = body.withUnsafeReadableBytes({ PutConfigRequest(plain: $0) }) { return plain }
-        return try decoded(type)
-    }
-
-    private func decoded<Value: Decodable>(_ type: Value.Type) throws(Problem) -> Value {
         guard body.readableBytes > 0 else {
             throw Problem(.badRequest, "the request has no body", hint: "send a JSON object")
         }

@@ -15,10 +15,10 @@ internal import Synchronization
 struct APIServer: Service {
     let socketPath: String
     let dataDirectory: String
-    let backend: any Backend
+    let routes: RouteTable
+    let node: any APINode
     let eventLoopGroup: any EventLoopGroup
     let logger: Logger
-    let version: VersionView
     let limits: RequestLimits
     let metrics: APIMetrics
     let authentication: Authentication
@@ -29,37 +29,22 @@ struct APIServer: Service {
     ///   - socketPath: absolute, at most 107 bytes; `<socketPath>.lock` is made beside it and stays.
     ///   - dataDirectory: uploads are stored in `spool` below it while their request lasts.
     init(
-        socketPath: String, dataDirectory: String, backend: any Backend,
+        socketPath: String, dataDirectory: String, routes: RouteTable, node: any APINode,
         eventLoopGroup: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton, logger: Logger,
-        version: VersionView, limits: RequestLimits = RequestLimits(), metrics: APIMetrics = APIMetrics(),
+        limits: RequestLimits = RequestLimits(), metrics: APIMetrics = APIMetrics(),
         authentication: Authentication = .socket,
         onListening: @escaping @Sendable () async -> Void = {}
     ) {
         self.socketPath = socketPath
         self.dataDirectory = dataDirectory
-        self.backend = backend
+        self.routes = routes
+        self.node = node
         self.eventLoopGroup = eventLoopGroup
         self.logger = logger
-        self.version = version
         self.limits = limits
         self.metrics = metrics
         self.authentication = authentication
         self.onListening = onListening
-    }
-
-    static func routes(version: VersionView) -> RouteTable {
-        RouteTable(
-            routes: AppRoutes.all + TaskRoutes.all + VolumeRoutes.all + ImageRoutes.all + ConfigRoutes.all
-                + SecretRoutes.all + JobRoutes.all + TimelineRoutes.all + AlertRoutes.all + DomainRoutes.all
-                + PolicyRoutes.all + QuotaRoutes.all + LogTargetRoutes.all + WeightsRoutes.all
-                + ExternalServiceRoutes.all + PageRoutes.all
-                + MetricsRoutes.all
-                + NodeRoutes.all + ClusterRoutes.all + MembershipRoutes.all + SecurityRoutes.all + NetworkRoutes.all
-                + EventRoutes.all + TokenRoutes.all + RegistryRoutes.all + SessionRoutes.all
-                + MonitorRoutes.all
-                + ComposeRoutes.all
-                + OpenAIRoutes.all + ModelRoutes.all + ManagerRoutes.all
-                + SystemRoutes.all(version: version))
     }
 
     /// - Throws: `APIServerError` when the socket is another daemon's or cannot be made.
@@ -71,7 +56,7 @@ struct APIServer: Service {
         // The other one has made it ready.
         if !isForContainers { try spool.prepare() }
         let responder = Responder(
-            routes: Self.routes(version: version), authentication: authentication, backend: backend, spool: spool,
+            routes: routes, authentication: authentication, node: node, spool: spool,
             limits: limits, metrics: metrics, logger: logger)
         let connection = LoopBoundConnection(responder)
         let opened = OpenedFlag()

@@ -6,18 +6,15 @@ internal import Store
 extension Authorization {
     /// What a request is in the record of who changed or entered what; nil for one that only reads.
     static func act(of caller: Caller, _ route: Route, _ request: APIRequest) -> Act? {
-        let (verb, kind) = subject(of: route)
+        let (verb, kind) = (route.verb, route.kind)
         // Whoever may do nothing in particular is nobody.
-        guard verb == .write, caller.kind != .anybody, route.method != .get else { return nil }
+        guard verb == .write, caller.kind != .anybody, route.method != .get, route.isAudited else { return nil }
         // Whoever opens a session names a task by its id, which nobody knows later: `entering` says more. What goes through
         // it is not ours to keep.
         if kind == .exec { return nil }
-        let texts = route.meaning.parts.map { part in
+        let texts = Route.parts(of: route.endpoint.original.path).map { part in
             if case .text(let text) = part { text } else { "" }
         }
-        // It changes nothing.
-        if kind == .app, texts.last == "plan" { return nil }
-        if texts.count > 1, texts[1] == "hub" { return nil }
         // `POST /v1/apps/{name}/scale` scales.
         let last = texts.last.flatMap { $0.isEmpty || texts.count < 4 ? nil : $0 }
         let what =

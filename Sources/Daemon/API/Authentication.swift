@@ -18,34 +18,34 @@ enum Authentication: Sendable {
     /// Browsers of this machine: by a token, or a login to the page.
     case browser(RateLimitedLogger)
     /// Containers of this node, over a socket that is mounted into them: by the token of their task.
-    case container(TaskIdentities, RateLimitedLogger)
+    case container(any TaskAuthenticator, RateLimitedLogger)
 
     static let header = "Bearer "
 
     /// - Throws: `unauthenticated`, saying whether the token is absent, malformed, unknown or expired.
-    func caller(_ headers: HTTPFields, _ backend: any Backend, _ channel: any Channel) async throws -> Caller {
+    func caller(_ headers: HTTPFields, _ node: any APINode, _ channel: any Channel) async throws -> Caller {
         switch self {
         case .socket: return .root
         case .remote:
-            if let caller = try await Self.shown(headers, backend) { return caller }
-            if let caller = try await Self.caller(certificateOf: channel, backend) { return caller }
+            if let caller = try await Self.shown(headers, node) { return caller }
+            if let caller = try await Self.caller(certificateOf: channel, node) { return caller }
             throw Problem(
                 .unauthenticated, "the request has no token", hint: "send `Authorization: Bearer hm_…`; \(Self.advice)")
         case .browser:
-            if let caller = try await Self.shown(headers, backend) { return caller }
+            if let caller = try await Self.shown(headers, node) { return caller }
             throw Problem(.unauthenticated, "nobody is logged in", hint: "open the page with: hivemind ui")
         case .container(let identities, _):
-            return try await identities.caller(headers[.authorization], now: Clock.now())
+            return try await identities.caller(headers[.authorization], now: Clock.now(), isOpen: false)
         }
     }
 
     /// By a token or a cookie; nil for neither.
-    private static func shown(_ headers: HTTPFields, _ backend: any Backend) async throws -> Caller? {
-        if let text = headers[.authorization] { return try await caller(text, backend) }
-        guard let cookie = PageCookie.value(headers, backend.page) else { return nil }
+    private static func shown(_ headers: HTTPFields, _ node: any APINode) async throws -> Caller? {
+        if let text = headers[.authorization] { return try await caller(text, node) }
+        guard let cookie = PageCookie.value(headers, node.page) else { return nil }
         guard let proof = headers[.pageProof] else { throw PageCookie.stranger }
-        if let known = backend.page.caller(cookie, proof: proof, now: Clock.now()),
-            let renewed = try await today(known, backend)
+        if let known = node.page.caller(cookie, proof: proof, now: Clock.now()),
+            let renewed = try await today(known, node)
         {
             return renewed
         }
@@ -53,13 +53,13 @@ enum Authentication: Sendable {
     }
 
     /// What whoever logged in to the page may do by now; nil where the token was revoked, or the node removed.
-    private static func today(_ caller: Caller, _ backend: any Backend) async throws -> Caller? {
+    private static func today(_ caller: Caller, _ node: any APINode) async throws -> Caller? {
         switch caller.kind {
         case .token:
-            let row = try await backend.apiToken(caller.token ?? "")
+            let row = try await node.apiToken(caller.token ?? "")
             return row.flatMap { $0.expiresAt > Clock.now() ? Caller($0) : nil }
         case .certificate:
-            return try await backend.nodes().items.contains { $0.name == caller.name } ? caller : nil
+            return try await node.hasNode(named: caller.name) ? caller : nil
         case .socket, .task, .anybody: return caller
         }
     }
@@ -69,20 +69,20 @@ enum Authentication: Sendable {
 
     /// Checks the caller again while a stream is sent; nil for a caller whose right never ends.
     func watch(
-        _ headers: HTTPFields, _ backend: any Backend, _ channel: any Channel
+        _ headers: HTTPFields, _ node: any APINode, _ channel: any Channel
     ) -> (@Sendable () async throws -> Void)? {
         if case .socket = self { return nil }
         if case .container(let identities, _) = self {
             return { _ = try await identities.caller(headers[.authorization], now: Clock.now(), isOpen: true) }
         }
-        return { _ = try await caller(headers, backend, channel) }
+        return { _ = try await caller(headers, node, channel) }
     }
 
     private static let advice = "an admin makes one on a node: hivemind auth token create"
 
     // MARK: - Tokens
 
-    static func caller(_ text: String, _ backend: any Backend) async throws -> Caller {
+    static func caller(_ text: String, _ node: any APINode) async throws -> Caller {
         guard text.utf8.count <= header.utf8.count + APIToken.textBytesMax,
             text.prefix(header.count).lowercased() == header.lowercased(),
             let token = APIToken(String(text.dropFirst(header.count)))
@@ -91,7 +91,7 @@ enum Authentication: Sendable {
                 .unauthenticated, "the token is malformed: mistyped, cut off, or no API token",
                 hint: "it begins with `hm_` and is one word, as `hivemind auth token create` printed it")
         }
-        let row = try await backend.apiToken(token.id)
+        let row = try await node.apiToken(token.id)
         // The same work whether there is such a token or not: an answer's time tells nothing.
         let isRight = ConstantTime.isEqual(
             digest(of: token), row.flatMap { Hexadecimal.bytes($0.hash) } ?? [UInt8](repeating: 0, count: 32))
@@ -112,11 +112,11 @@ enum Authentication: Sendable {
 
     /// The handshake has checked that the cluster's authority signed it. It must also belong to a node that is in the
     /// cluster now.
-    private static func caller(certificateOf channel: any Channel, _ backend: any Backend) async throws -> Caller? {
+    private static func caller(certificateOf channel: any Channel, _ node: any APINode) async throws -> Caller? {
         let certificate = try await channel.nioSSL_peerCertificate().get()
         guard let certificate else { return nil }
         let names = try PeerCertificates.names(of: certificate)
-        guard let name = try await backend.node(named: names) else {
+        guard let name = try await node.node(named: names) else {
             throw Problem(
                 .unauthenticated, "the certificate names no node of this cluster: removed, or of another use",
                 hint: "use a token instead; \(advice)")

@@ -1,47 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import HTTPTypes
 internal import Model
 
-/// Who asks.
-struct Caller: Hashable, Sendable {
-    enum Kind: String, Sendable { case socket, certificate, token, task, anybody }
-
-    var kind: Kind
-    /// Of the token or the node.
-    var name: String
-    /// Id of the token, or of the task.
-    var token: String?
-    var role: APIRole
-    /// Nil: all.
-    var namespace: String?
-    var expiresAt: Timestamp?
-    /// Rights of its role that it does not have.
-    var without: [APIRight] = []
-
-    /// Whoever may open the socket.
-    static let root = Caller(kind: .socket, name: "root", role: .admin)
-    /// Asks for what anybody may see.
-    static let nobody = Caller(kind: .anybody, name: "", role: .viewer)
-}
-
-/// Who may do what: the role that reading and writing take, for each kind of object. A path that is not in the table
-/// takes an admin.
+/// Who may do what: the role that reading and writing take, for each kind of object.
 enum Authorization {
-    enum Verb: String, Sendable { case read, write }
-
-    /// What paths are about; named as people name it to `can-i`.
-    enum Kind: String, Sendable, CaseIterable {
-        case app, service, task, operation, volume, config, secret, event, job, cron, timeline, alert, route
-        case policy, quota
-        case why
-        case image, login
-        /// Programs and files in containers, and their ports.
-        case exec, forward
-        case node, status, cluster, network, identity
-        case query, metrics
-        case membership, security, snapshot, token
-        case other
-    }
+    typealias Verb = EndpointAccess.Verb
+    typealias Kind = EndpointAccess.Kind
 
     /// What a token that is bound to a namespace can do with a kind.
     enum Reach: Sendable {
@@ -82,87 +45,10 @@ enum Authorization {
         }
     }
 
-    /// What a route does to what.
-    static func subject(of route: Route) -> (verb: Verb, kind: Kind) {
-        let meaning = route.meaning
-        let texts = meaning.parts.map { part in
-            if case .text(let text) = part { text } else { "" }
-        }
-        let verb: Verb = meaning.method == .get ? .read : .write
-        if texts.first == "api" { return (verb, monitored(texts.dropFirst())) }
-        if texts == ["ws"] { return (verb, .event) }
-        // A model is asked, and stays as it is.
-        if texts.first == "openai" { return (.read, .app) }
-        guard texts.first == "v1", texts.count > 1 else { return (verb, texts == ["metrics"] ? .metrics : .other) }
-        switch texts[1] {
-        case "apps": return (verb, .app)
-        // What becomes of a file is said, and nothing is changed.
-        case "compose", "models": return (.read, .app)
-        case "services", "external-services": return (verb, .service)
-        case "tasks", "logs", "stats", "metrics": return (verb, .task)
-        case "operations": return (verb, .operation)
-        // Files of models are volumes; a hub is asked by the node, which reaches more than whoever asks.
-        case "volumes", "weights", "weights-rooms", "hub": return (verb, .volume)
-        case "configs": return (verb, .config)
-        case "secrets": return (verb, .secret)
-        case "events": return (verb, .event)
-        case "jobs": return (verb, .job)
-        case "crons": return (verb, .cron)
-        case "timeline": return (verb, .timeline)
-        case "alerts": return (verb, .alert)
-        case "routes", "route-checks", "route-logs": return (verb, .route)
-        case "network-policies", "egress-policies", "network-matrix", "network-default": return (verb, .policy)
-        case "quotas": return (verb, .quota)
-        // A rule is one for all namespaces.
-        case "certificate-authority", "alert-rules": return verb == .read ? (verb, .status) : (verb, .security)
-        // An address of a webhook or log target is a secret of the cluster.
-        case "notify", "log-targets": return (verb, .token)
-        // For whoever asks, as which it may do what it may.
-        case "page": return (.read, .identity)
-        // Who did what is the business of those who say who may.
-        case "audit": return (verb, .token)
-        case "why": return (verb, .why)
-        // All of it acts on a container; which right it takes depends on what it is for.
-        case "sessions": return (.write, .exec)
-        // All files of an image: those of a container take an operator, too.
-        case "images" where texts.dropFirst(2) == ["archive"]: return (.write, .image)
-        // Most of what a disk has are images, and those are what is removed.
-        case "images", "system": return (verb, .image)
-        case "registries": return (verb, .login)
-        // What the API takes is no secret of anybody's.
-        case "status", "schema", "openapi.json": return (verb, .status)
-        // Whoever says which addresses are believed says who clients are.
-        case "network", "networks", "route-fronts": return (verb, .network)
-        case "whoami", "can-i": return (verb, .identity)
-        // SQL travels in a body, and cannot write.
-        case "query": return (.read, .query)
-        case "rebalance": return (verb, .node)
-        case "nodes": return meaning.method == .delete ? (verb, .membership) : (verb, .node)
-        // All below it is about who belongs to it.
-        case "cluster": return texts.count == 2 ? (verb, .cluster) : (verb, .membership)
-        case "snapshots", "backup": return (verb, .snapshot)
-        case "tokens": return (verb, .token)
-        case "security": return (verb, .security)
-        default: return (verb, .other)
-        }
-    }
-
-    /// What the paths of monitors are about: the same as those that say it otherwise.
-    private static func monitored(_ texts: ArraySlice<String>) -> Kind {
-        switch texts.joined(separator: "/") {
-        case "health/detailed", "status/features", "status/connectivity": .status
-        case "metrics/runtime": .metrics
-        case "realtime/events": .event
-        case "realtime/logs": .task
-        default: .other
-        }
-    }
-
     /// - Parameter namespace: that the request names; nil for all, or for none in particular.
     /// - Throws: `forbidden`, saying what would be needed.
     static func judge(_ caller: Caller, _ route: Route, namespace: String?) throws(Problem) {
-        if route.isPublic { return }
-        let (verb, kind) = subject(of: route)
+        guard let (verb, kind) = route.endpoint.access.subject else { return }
         var caller = caller
         // What a session is for stands in its body: `SessionRoutes` asks for the right to that.
         if kind == .exec { caller.without = [] }
@@ -292,24 +178,6 @@ extension Authorization {
             .forbidden,
             "\(caller) is bound to namespace `\(own)` and may not have the node call \(Validation.shown(endpoint))",
             hint: "use https, or \(hint)")
-    }
-}
-
-extension Caller {
-    /// For people who look at what was done.
-    var label: String { kind == .token && name.isEmpty ? token ?? "" : name }
-}
-
-extension Caller: CustomStringConvertible {
-    /// For refusals and logs.
-    var description: String {
-        switch kind {
-        case .socket: "whoever opened the socket"
-        case .anybody: "anybody"
-        case .certificate: "node `\(name)`"
-        case .task: "a container of `\(name)`"
-        case .token: name.isEmpty ? "token \(token ?? "")" : "token \(token ?? "") (`\(name)`)"
-        }
     }
 }
 

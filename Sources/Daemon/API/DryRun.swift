@@ -9,6 +9,16 @@ struct DryRun: Sendable {
         var changes: [DryRunView.Item]
     }
 
+    /// Whether a route accepts `?dry_run=true`.
+    enum Support: Hashable, Sendable {
+        /// For a handler that only reads before its first write, and decides nothing after it.
+        case supported
+        case rejected(hint: String)
+
+        static let unsupported = rejected(
+            hint: "this does more than one change of the cluster's state; leave it out to make the change")
+    }
+
     @TaskLocal static var current: DryRun?
 
     /// `?without=`: apps that count as deleted, for the steps that follow a deletion.
@@ -16,44 +26,14 @@ struct DryRun: Sendable {
 
     private static let goneMax = 256
 
-    /// Handlers that only read before their first write, and whose first write is all they decide. All others refuse.
-    private static let prepared: [HTTPRequest.Method: [String]] = [
-        .post: [
-            "apps/{name}/scale", "apps/{name}/restart", "apps/{name}/stop", "apps/{name}/start", "apps/{name}/rollout",
-            "apps/{name}/rename", "apps/{name}/rollback", "volumes/{name}/rename", "volumes/{name}/move", "jobs",
-            "jobs/{name}/cancel", "jobs/{name}/retry", "crons/{name}/pause", "crons/{name}/resume",
-            "crons/{name}/trigger", "alerts/answer", "rebalance",
-        ],
-        .put: [
-            "apps/{name}/autoscale", "secrets/{name}", "configs/{name...}", "volumes/{name}", "quotas/{name}",
-            "network-policies/{name}", "egress-policies/{name}", "network-default", "routes/{name...}", "route-fronts",
-            "certificate-authority", "external-services/{name}", "crons/{name}", "alert-rules/{name}",
-        ],
-        .patch: ["nodes/{id}"],
-        .delete: [
-            "apps/{name}", "apps/{name}/autoscale", "secrets/{name}", "configs/{name...}", "volumes/{name}",
-            "volumes/{name}/move", "volumes/{name}/backups", "nodes/{id}", "quotas/{name}", "network-policies/{name}",
-            "routes/{name...}", "route-fronts", "certificate-authority", "external-services/{name}", "jobs/{name}",
-            "crons/{name}", "notify/{name}", "log-targets/{name}", "registries/{name...}", "tokens/{id}",
-            "cluster/tokens/{id}", "weights/{name}",
-        ],
-    ]
-
-    static func isPossible(_ route: Route) -> Bool {
-        prepared[route.method, default: []].contains { Route.parts(of: "/v1/\($0)") == route.parts }
-    }
+    static func isPossible(_ route: Route) -> Bool { route.dryRun == .supported }
 
     /// Nil for a request that does not ask for one, or only reads.
     /// - Throws: `badRequest` where the route is not prepared for it.
     static func asked(by request: APIRequest, of route: Route) throws(Problem) -> DryRun? {
         guard route.method != .get, route.reads == nil, try request.flag("dry_run") else { return nil }
-        guard isPossible(route) else {
-            let isDeploy = route.parts == Route.parts(of: "/v1/apps/{name}")
-            throw Problem(
-                .badRequest, "dry_run is not possible here: nothing was changed",
-                hint: isDeploy
-                    ? "POST the same to /v1/apps/{name}/plan"
-                    : "this does more than one change of the cluster's state; leave it out to make the change")
+        if case .rejected(let hint) = route.dryRun {
+            throw Problem(.badRequest, "dry_run is not possible here: nothing was changed", hint: hint)
         }
         let names = (request.query["without"] ?? "").split(separator: ",").map { String($0) }
         guard names.count <= goneMax else { throw Problem(.badRequest, "without names more than \(goneMax) apps") }

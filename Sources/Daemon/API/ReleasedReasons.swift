@@ -2,7 +2,6 @@
 internal import HTTPTypes
 internal import Model
 internal import NIOCore
-internal import Orchestrator
 
 /// A released CLI rejects a whole answer that contains one reason code it does not know. It gets `waiting` instead of such a
 /// code, with the same message.

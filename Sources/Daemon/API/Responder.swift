@@ -9,7 +9,7 @@ internal import NIOCore
 struct Responder: Sendable {
     let routes: RouteTable
     let authentication: Authentication
-    let backend: any Backend
+    let node: any APINode
     let spool: Spool
     let limits: RequestLimits
     let metrics: APIMetrics
@@ -36,7 +36,7 @@ struct Responder: Sendable {
         } catch {
             var problem = Problem.from(error, logger: named(id))
             problem.requestId = id
-            reply = .refusal(problem, at: request.uri.path)
+            reply = routes.refusal(problem, at: request.uri.path)
             authentication.note(problem, request, channel)
             if problem.code == .unauthenticated { reply.headers[.wwwAuthenticate] = "Bearer" }
             if let allow = (error as? RouteFault)?.allow { reply.headers[.allow] = allow }
@@ -79,9 +79,9 @@ struct Responder: Sendable {
         _ channel: any Channel, _ started: NIODeadline
     ) async throws -> APIReply {
         let (route, names) = try routes.find(request.method, path: request.uri.path)
-        let caller = route.isPublic ? .nobody : try await authentication.caller(request.headers, backend, channel)
+        let caller = route.isPublic ? .nobody : try await authentication.caller(request.headers, node, channel)
         var context = try APIRequest(
-            id: id, backend: backend, metrics: metrics, caller: caller, names: names, query: request.uri.query,
+            id: id, metrics: metrics, caller: caller, names: names, query: request.uri.query,
             headers: request.headers)
         context.isEncrypted = authentication.isEncrypted
         try Authorization.judge(caller, route, namespace: try context.namespaceFilter())
@@ -129,7 +129,7 @@ struct Responder: Sendable {
         }
         if var act, ready.dryRun == nil, case .success(let reply) = result, reply.status.code < 400 {
             act.note(reply)
-            backend.record(act)
+            node.record(act)
         }
         if let archive = ready.archive { await spool.remove(archive, logger: named(id)) }
         return try result.get()
@@ -161,8 +161,8 @@ struct Responder: Sendable {
         if let standard = route.reads {
             let consistency = request.consistency ?? standard
             if consistency == .linearizable { return try await readWhileConfirmed(route, request) }
-            try await request.backend.readBarrier(consistency)
-            if consistency == .local, let alone = request.backend.leaderlessMilliseconds {
+            try await node.readBarrier(consistency)
+            if consistency == .local, let alone = node.leaderlessMilliseconds {
                 var reply = try await route.handler(request)
                 reply.headers[.hivemindLeaderless] = String(alone)
                 return reply
@@ -174,9 +174,9 @@ struct Responder: Sendable {
     /// Reads while the members still confirm which index is current. The result counts if the state had reached that
     /// index before the read, as it usually has when little is written; else it is read again.
     private func readWhileConfirmed(_ route: Route, _ request: APIRequest) async throws -> APIReply {
-        let applied = request.backend.appliedIndex
+        let applied = node.appliedIndex
         async let early = outcome(of: route, request)
-        let needed = try await request.backend.readBarrier(.linearizable)
+        let needed = try await node.readBarrier(.linearizable)
         let reply = await early
         return try applied >= needed ? reply.get() : await route.handler(request)
     }
@@ -248,7 +248,7 @@ struct Responder: Sendable {
         do {
             try await BodyStream(
                 source: source, isWebSocket: acceptance != nil, limits: limits,
-                mayGoOn: authentication.watch(request.headers, backend, channel)
+                mayGoOn: authentication.watch(request.headers, node, channel)
             ).send(to: bodyWriter, of: request, on: channel)
         } catch {
             if let problem = error as? Problem { authentication.note(problem, request, channel) }

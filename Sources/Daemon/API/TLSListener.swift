@@ -11,11 +11,11 @@ internal import ServiceLifecycle
 struct TLSListener: Service {
     let address: PeerAddress
     let dataDirectory: String
-    let backend: any Backend
+    let routes: RouteTable
+    let node: any APINode
     let certificates: PeerCertificates
     let eventLoopGroup: any EventLoopGroup
     let logger: Logger
-    let version: VersionView
     let limits: RequestLimits
     let metrics: APIMetrics
     /// Called once with the port, when clients can connect.
@@ -31,9 +31,8 @@ struct TLSListener: Service {
         }
         let spool = Spool(dataDirectory: dataDirectory, limits: limits)
         let responder = Responder(
-            routes: APIServer.routes(version: version), authentication: .remote(RateLimitedLogger(logger)),
-            backend: backend,
-            spool: spool, limits: limits, metrics: metrics, logger: logger)
+            routes: routes, authentication: .remote(RateLimitedLogger(logger)),
+            node: node, spool: spool, limits: limits, metrics: metrics, logger: logger)
         let plain = LoopBoundConnection(responder)
         var quiet = logger
         quiet.logLevel = max(quiet.logLevel, .notice)

@@ -9,10 +9,12 @@ extension NodeBackend {
     static let apiTokenLifeMax = Duration.seconds(3_650 * 86_400)
     static let apiTokenNameBytesMax = 64
 
+    /// As this node knows it: nobody else is needed.
     func apiToken(_ id: String) async throws -> APITokenRow? {
         try await state.read { try $0.apiToken(id) }
     }
 
+    /// Name of the node of this cluster that is named by one of the alternative names of a certificate.
     func node(named names: [String]) async throws -> String? {
         try await state.read { [identity] view in
             let clusters = [identity.clusterID, identity.formerClusterID].compactMap { $0 }

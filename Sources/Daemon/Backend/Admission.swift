@@ -6,6 +6,7 @@ internal import Store
 
 /// Answers to machines that want to join, and to nodes that want to come back.
 extension NodeBackend {
+    /// For a machine that wants to know whether it could join.
     func preflight(_ question: PreflightQuestion) async throws -> PreflightAnswer {
         _ = try duties()
         // This node's state may not know the newest token yet, or still have a node that was removed.
@@ -74,6 +75,7 @@ extension NodeBackend {
         return findings
     }
 
+    /// Lets a machine join. The leader decides, whichever node was asked.
     func admit(_ application: JoinApplication) async throws -> JoinWelcome {
         guard let welcome = try await duties().ask(.admit(application)).welcome else {
             throw Problem(.internal, "the leader let the machine in without a welcome")
@@ -89,6 +91,7 @@ extension NodeBackend {
             authorities: try await state.read { try $0.authorities() }.filter { $0.phase != .gone }.map(\.certificate))
     }
 
+    /// A new certificate for a node whose own has expired. The leader decides, whichever node was asked.
     func renew(_ proof: IdentityProof) async throws -> JoinWelcome {
         try await duties().takeBack(proof)
     }

@@ -5,6 +5,7 @@ internal import Store
 
 /// Alerts, and who is told of them.
 extension NodeBackend {
+    /// - Parameter all: also those that are over.
     func alerts(all: Bool) async throws -> ItemList<AlertView> {
         try await list { try $0.alerts().filter { all || $0.endedAt == nil }.map { AlertView($0) } }
     }
@@ -25,6 +26,7 @@ extension NodeBackend {
         }
     }
 
+    /// - Returns: the commit index.
     func switchAlertRule(_ rule: AlertRule, isOn: Bool) async throws -> UInt64 {
         try await write(.switchAlertRule(SwitchAlertRule(rule: rule.rawValue, isOn: isOn))).index
     }
@@ -66,6 +68,8 @@ extension NodeBackend {
         return (host, text)
     }
 
+    /// Sends a word there now.
+    /// - Throws: `notFound`; `conflict` and `timeout` when it is not taken.
     func testNotifyTarget(_ name: String) async throws -> NotifyTestView {
         guard let target = try await state.read({ try $0.notifyTargets() }).first(where: { $0.name == name }) else {
             throw Problem(

@@ -5,6 +5,7 @@ internal import Store
 
 /// What tasks print, on whichever node they run.
 extension NodeBackend {
+    /// - Throws: `notFound` for an unknown app, service or task before the first line.
     func logs(_ key: ObjectKey, _ filter: LogFilter) async throws -> LogLines {
         guard let picture = try await state.read({ try AppPicture($0, key) }) else { throw Self.unknownApp(key) }
         if let service = filter.service {
@@ -22,6 +23,7 @@ extension NodeBackend {
         return try await clusterLogs.read(LogSelection(key, filter, isJob: picture.job != nil))
     }
 
+    /// - Throws: `notFound` for a target that does not exist, before the first line.
     func logs(_ selection: LogSelection) async throws -> LogLines {
         if let address = selection.requests?.address { try await requireRoute(address, namespace: selection.namespace) }
         let unknown = try await state.read { view in

@@ -36,6 +36,8 @@ extension NodeBackend {
         return view
     }
 
+    /// Accepts the spec and starts a rollout; returns before the tasks run.
+    /// - Parameter canary: how many replicas get the release for now; nil for all.
     func putApp(
         _ spec: AppSpec, _ condition: Precondition, canary: CanaryShare?, pull: [String: PullPolicy]
     ) async throws -> Written<AppView> {
@@ -244,6 +246,7 @@ extension NodeBackend {
         return Written(value: try await app(key), created: false, index: index, operation: id)
     }
 
+    /// Starts the removal; the app is listed as `deleting` until its last task is gone.
     func deleteApp(_ key: ObjectKey, _ condition: Precondition) async throws -> UInt64 {
         try await write(.deleteApp(AppChange(app: key, condition: condition))).index
     }

@@ -48,6 +48,7 @@ extension NodeBackend {
         return view
     }
 
+    /// Asks nodes to renew their certificates; answers with those they still use.
     func renewCertificates(_ request: CertificateRenewRequest) async throws -> CertificatesView {
         _ = try duties()
         try await catchUp()
@@ -61,6 +62,8 @@ extension NodeBackend {
         return try await certificates()
     }
 
+    /// Begins to exchange the authority.
+    /// - Throws: `conflict` while it is exchanged already.
     func rotateAuthority() async throws -> CertificatesView {
         _ = try await duties().ask(.rotateAuthority)
         _ = try await readBarrier(.linearizable)

@@ -71,6 +71,7 @@ extension NodeBackend {
         }
     }
 
+    /// As this node knows it; never waits for another member.
     func cluster() async throws -> ClusterView {
         let status = core.status
         let (nodes, meta, settings) = try await state.read { (try $0.nodes(), try $0.meta(), try $0.settings()) }
@@ -160,6 +161,8 @@ extension NodeBackend {
         return membership.isVoter(member) ? "voter" : membership.contains(member) ? "standby" : "observer"
     }
 
+    /// Hands leadership to the member of that name or id, nil for the voter that is furthest, and waits for the result.
+    /// - Throws: `notFound` for no member, `conflict` for one that does not vote, `timeout`, `noLeader`.
     func transferLeader(to member: String?) async throws -> LeaderView {
         let before = core.status
         let membership = before.consensus.configuration?.membership ?? Membership(voters: [core.member])

@@ -153,6 +153,7 @@ extension NodeBackend {
         return ClusterJoinView(id: welcome.clusterId, node: identity.name, member: welcome.member)
     }
 
+    /// What keeps this machine from joining; changes nothing.
     func checkJoin(_ request: ClusterJoinRequest) async throws -> ClusterJoinCheckView {
         let token = try JoinToken(request.token)
         guard membership.cluster == nil else {

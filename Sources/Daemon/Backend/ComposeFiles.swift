@@ -35,6 +35,8 @@ final class ComposeDesk: Sendable {
 }
 
 extension NodeBackend {
+    /// What a Compose file would become; changes nothing.
+    /// - Throws: `busy`.
     func checkCompose(_ request: ComposeCheckRequest, namespace: String) async throws -> ComposeCheckView {
         let volumes = Set(try await volumes(namespace: namespace).items.map(\.name))
         return try await composeDesk.check(request, volumes: volumes)

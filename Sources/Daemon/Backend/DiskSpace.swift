@@ -11,6 +11,7 @@ extension NodeBackend {
         try await askEverybody(.disk, \.disk) { try await $0.view() }
     }
 
+    /// What nobody needs, neither now nor for going back to an earlier release.
     func leftovers(withVolumes: Bool) async throws -> NodesList<LeftoverView> {
         let found = try await askEverybody(.leftovers(withVolumes: withVolumes), \.leftovers) {
             try await $0.leftovers(withVolumes: withVolumes)
@@ -18,6 +19,7 @@ extension NodeBackend {
         return NodesList(items: found.items.flatMap(\.self), index: found.index, silent: found.silent ?? [])
     }
 
+    /// - Returns: what was removed, or should have been.
     func prune(_ request: PruneRequest) async throws -> NodesList<LeftoverView> {
         try await catchUp()
         let names = Set(request.items.filter { $0.kind == .image }.map(\.name))

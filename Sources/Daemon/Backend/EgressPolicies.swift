@@ -12,6 +12,7 @@ extension NodeBackend {
         }
     }
 
+    /// - Throws: `conflict` when there is one of this name that says something else.
     func putEgressPolicy(_ key: ObjectKey, _ spec: EgressPolicySpec) async throws -> Written<EgressPolicyView> {
         if let open = try await serviceOfNode(spec.from, in: key.namespace) {
             throw Problem(

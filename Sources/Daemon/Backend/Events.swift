@@ -7,6 +7,8 @@ internal import Store
 
 /// What happened, and what it happened to.
 extension NodeBackend {
+    /// The next events in order, without their objects. A position above the applied index gives an empty page.
+    /// - Throws: `compacted` when events after `position` are no longer kept.
     func events(after position: EventPosition, limit: Int) async throws -> EventPage {
         // What a stream asks every second while nothing happens.
         if position.sub == nil, position.index == core.proposals.appliedIndex {
@@ -54,6 +56,7 @@ extension NodeBackend {
         step == .running ? "job.started" : "job.\(step.rawValue)"
     }
 
+    /// What the event is about, if its version is still the event's.
     func object(of event: EventView) async throws -> EventView.Object? {
         let question = SharedReads.At(index: try await stateIndex(), question: event)
         return try await sharedReads.objects.answer(to: question) { [self] in try await readObject(of: event) }
@@ -99,6 +102,7 @@ extension NodeBackend {
         return try await state.read({ try $0.version(of: stored) }) == event.version ? object : nil
     }
 
+    /// Waits until this node has applied more than `index`, at most as long as `limit`.
     func waitForIndex(beyond index: UInt64, limit: Duration) async throws {
         let end = Clock.monotonic() + max(0, Int64(limit / .milliseconds(1)))
         try await core.proposals.watch(for: index + 1, deadline: end)
@@ -106,5 +110,6 @@ extension NodeBackend {
 
     func isReady() async -> Bool { core.status.isCaughtUp && core.status.isAdopted }
 
+    /// For the `Hivemind-Index` header.
     func appliedIndex() async -> UInt64 { core.status.appliedIndex }
 }

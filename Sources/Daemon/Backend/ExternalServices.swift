@@ -8,6 +8,7 @@ extension NodeBackend {
         try await list { try $0.externalServices(namespace: namespace).map { ExternalServiceView($0) } }
     }
 
+    /// - Throws: `conflict` when an app is called so.
     func putExternalService(_ key: ObjectKey, _ place: ExternalPlace) async throws -> Written<ExternalServiceView> {
         let (index, effect) = try await write(.putExternalService(PutExternalService(service: key, place: place)))
         guard let row = try await state.read({ try $0.externalService(key) }) else {

@@ -6,6 +6,7 @@ internal import Store
 
 /// Images of this node.
 extension NodeBackend {
+    /// Of this node.
     func images() async throws -> ItemList<ImageSummary> {
         do { return ownImages(try await effects.runtime.images()) } catch { throw problem(for: error) }
     }
@@ -22,6 +23,7 @@ extension NodeBackend {
         }
     }
 
+    /// Images on their way to this node, or to all nodes that answer.
     func imagePulls(everywhere: Bool) async throws -> ItemList<PullProgress> {
         func named(_ pulls: [PullProgress], _ node: String) -> [PullProgress] {
             pulls.map { pull in
@@ -46,6 +48,7 @@ extension NodeBackend {
         }
     }
 
+    /// Those of the digests whose blobs this node has: an archive may leave out such layers.
     func blobs(_ digests: [String]) async throws -> ItemList<String> {
         var held: [String] = []
         do {
@@ -69,6 +72,7 @@ extension NodeBackend {
         }
     }
 
+    /// - Throws: before the first byte, when one of them is not all there.
     func archive(of references: [String]) async throws -> ImageArchiveStream {
         do {
             let runtime = effects.runtime
@@ -84,6 +88,7 @@ extension NodeBackend {
         }
     }
 
+    /// Images on their way from this node to registries.
     func imagePushes() async -> ItemList<PullProgress> {
         let pushes = await effects.runtime.pushes().map { push in
             var push = push
@@ -118,4 +123,11 @@ extension NodeBackend {
         }
         do { try await effects.runtime.removeImage(reference) } catch { throw problem(for: error, absent: .notFound) }
     }
+}
+
+/// The parts of an image archive, and a way to read its blobs.
+struct ImageArchiveStream: Sendable {
+    let parts: [ImageArchivePart]
+    /// Bytes of a blob from an offset on; nil when it is not there.
+    let read: @Sendable (_ digest: String, _ offset: Int64, _ count: Int) async throws -> [UInt8]?
 }

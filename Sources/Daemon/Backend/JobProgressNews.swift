@@ -4,6 +4,8 @@ internal import Store
 
 /// How far jobs are, for lists and events.
 extension NodeBackend {
+    /// Running jobs that say something else of how far they are than what is known, with that. It is looked at every second, and
+    /// only while somebody asks.
     func progressedJobs(since known: [ObjectKey: JobProgress], namespace: String?) async throws -> [JobView] {
         let news = await jobProgress.current().filter { key, progress in
             (namespace == nil || key.namespace == namespace) && known[key] != progress

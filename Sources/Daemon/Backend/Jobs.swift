@@ -5,6 +5,10 @@ internal import Store
 
 /// Jobs: what runs to its end.
 extension NodeBackend {
+    /// Newest first.
+    /// - Parameters:
+    ///   - name: of the job or its schedule.
+    ///   - limit: of them, at most.
     func jobs(namespace: String?, name: String?, state: JobState?, limit: Int) async throws -> ItemList<JobView> {
         let said = await jobProgress.current()
         let reasons = PlacementReasons(core)
@@ -14,6 +18,7 @@ extension NodeBackend {
         }
     }
 
+    /// By its id, or the newest of that name.
     func job(_ key: ObjectKey) async throws -> JobView {
         let reasons = PlacementReasons(core)
         let found = try await state.read { state -> JobView? in
@@ -196,6 +201,7 @@ extension NodeBackend {
         return Written(value: try await job(id), created: false, index: index)
     }
 
+    /// Another job with the same spec, but for `change`.
     func retryJob(_ key: ObjectKey, idempotencyKey: String?, change: JobSpecChange) async throws -> Written<JobView> {
         if let made = try await job(madeBy: idempotencyKey, in: key.namespace) { return made }
         let id = try await id(of: key)
@@ -237,3 +243,6 @@ struct JobProgress: Hashable {
         text = text.map { String($0.prefix(200)) }
     }
 }
+
+/// Throws where the job is not to run so.
+typealias JobSpecChange = @Sendable (JobSpec) throws -> JobSpec

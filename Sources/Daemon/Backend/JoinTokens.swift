@@ -35,6 +35,7 @@ extension NodeBackend {
         return JoinTokenView(row, token: token.text)
     }
 
+    /// - Parameter id: nil for the only one there is.
     func rotateJoinToken(_ id: String?) async throws -> JoinTokenView {
         _ = try duties()
         try await catchUp()

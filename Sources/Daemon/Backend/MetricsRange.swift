@@ -6,6 +6,8 @@ internal import Store
 extension NodeBackend {
     private static let historyDeadline = Duration.seconds(5)
 
+    /// Of all nodes that answer.
+    /// - Throws: `notFound` when what is asked about is not known.
     func metrics(_ query: MetricQuery) async throws -> MetricsRangeView {
         let nodes = try await state.read { try $0.nodes() }
         async let here = calls.series(query)
@@ -36,6 +38,7 @@ extension NodeBackend {
             hint: "`hivemind ps` lists apps and tasks, `hivemind node ls` nodes")
     }
 
+    /// Tasks that tell numbers of their own, by the labels of their services.
     func scrapeTargets(namespace: String?) async throws -> [ScrapeTarget] {
         let (tasks, nodes) = try await state.read { (try $0.tasks(namespace: namespace), try $0.nodes()) }
         return ScrapeTarget.all(tasks, nodes)
@@ -61,4 +64,11 @@ extension ScrapeTarget {
             return address.isEmpty ? nil : ScrapeTarget(targets: ["\(address):\(port)"], labels: labels)
         }
     }
+}
+
+/// A container that tells numbers of its own, as Prometheus finds it.
+struct ScrapeTarget: Hashable, Codable, Sendable {
+    /// `address:port`
+    var targets: [String]
+    var labels: [String: String]
 }

@@ -12,6 +12,7 @@ extension NodeBackend {
         }
     }
 
+    /// - Throws: `conflict` when there is one of this name that says something else.
     func putNetworkPolicy(
         _ key: ObjectKey, _ spec: NetworkPolicySpec
     ) async throws -> Written<NetworkPolicyView> {
@@ -34,6 +35,7 @@ extension NodeBackend {
         return Written(value: view, created: effect == .created, index: index)
     }
 
+    /// Also one for calls of an app.
     func removeNetworkPolicy(_ key: ObjectKey) async throws -> UInt64 {
         try await write(.removeNetworkPolicy(NetworkPolicyChange(policy: key))).index
     }

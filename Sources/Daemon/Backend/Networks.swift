@@ -26,6 +26,7 @@ extension NodeBackend {
         }
     }
 
+    /// The way from every node to every other one, tried out now.
     func diagnoseNetwork() async throws -> NetworkDoctorView {
         let answers = try await calls.askAll(.probe, deadline: NodeCalls.probeLimit * 2)
         let names = Dictionary(answers.map { ($0.node.id, $0.node.name) }, uniquingKeysWith: { first, _ in first })

@@ -10,7 +10,9 @@ internal import Synchronization
 
 /// What the API's routes do, one file for each noun: reads go to this node's state, writes through the log, images and logs to
 /// the runtime.
-final class NodeBackend: Backend {
+///
+/// Every refusal is thrown as a `Problem`; any other error becomes `internal` and is logged.
+final class NodeBackend: Sendable {
     let state: StateMachine
     let core: CoreOwner
     let effects: Effects
@@ -27,14 +29,12 @@ final class NodeBackend: Backend {
     let notifier: Notifier
     let logTargetDesk: LogTargetDesk
     let page = PageSessions()
-    let overviewNews = OverviewNews()
     let pageListener: PageListener
     let composeDesk: ComposeDesk
     let jobProgress: JobProgressBoard
     let installationBoard = ProgressBoard<[JobView]>(empty: [], interval: .milliseconds(500))
     let readModel: ServedModelReader
     let sessions = OpenSessions()
-    let modelCalls = OpenAICalls()
     let sharedReads = SharedReads()
     let log: Logger
     /// For reads of a few rows.
@@ -97,6 +97,10 @@ final class NodeBackend: Backend {
 
     var appliedIndex: UInt64 { core.proposals.appliedIndex }
 
+    /// Waits until what is read here afterwards is as current as asked. Nothing to wait for with `.local`.
+    /// - Returns: the entry through which a state is as current as asked; 0 when any is.
+    /// - Throws: `noLeader` when nobody confirmed it in bounded time; `busy`.
+    @discardableResult
     func readBarrier(_ consistency: ReadConsistency) async throws -> UInt64 {
         switch consistency {
         case .local: return 0

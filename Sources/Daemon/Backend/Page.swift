@@ -3,6 +3,7 @@ internal import Model
 
 /// Links into the web page.
 extension NodeBackend {
+    /// A link that logs its reader in once, as whoever asks for it.
     func pageLink(for caller: Caller) async throws -> PageLinkView {
         // A browser of this machine needs no certificate; whoever asks over TCP has a way to that address.
         guard caller.kind != .task else {

@@ -12,6 +12,8 @@ extension NodeBackend {
         try await list { try $0.registryLogins().map { RegistryLoginView($0) } }
     }
 
+    /// Stores the login once the registry has accepted it.
+    /// - Throws: `registryDenied` when it did not.
     func putRegistryLogin(_ registry: String, _ request: RegistryLoginRequest) async throws -> RegistryLoginView {
         let login = RegistryLogin(username: request.username, secret: request.password)
         try Self.check(login)

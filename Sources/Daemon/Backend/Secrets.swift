@@ -4,6 +4,7 @@ internal import Store
 
 /// Secrets: written and never shown.
 extension NodeBackend {
+    /// What is known of them but their values.
     func secrets(namespace: String?) async throws -> ItemList<SecretView> {
         try await list { try $0.secrets(namespace: namespace) }
     }
@@ -16,6 +17,7 @@ extension NodeBackend {
         return secret
     }
 
+    /// A new version, which the apps that use it are given one task after the other.
     func putSecret(_ key: ObjectKey, _ data: SecretBytes) async throws -> Written<SecretView> {
         // Before a key is made for it.
         try await core.require(.level5)
@@ -53,6 +55,7 @@ extension NodeBackend {
         return Written(value: view, created: false, index: newest.version, operation: nil)
     }
 
+    /// - Throws: `conflict` while an app uses it.
     func deleteSecret(_ key: ObjectKey) async throws -> UInt64 {
         let index = try await write(.deleteSecret(SecretChange(secret: key))).index
         log.notice("a secret is deleted", metadata: ["secret": "\(key)"])

@@ -4,6 +4,7 @@ internal import Store
 
 /// Snapshots of the whole state.
 extension NodeBackend {
+    /// Of this node, newest first.
     func snapshots() async throws -> ItemList<SnapshotView> {
         let all: [(SnapshotView.Kind, SnapshotStore)] = [
             (.log, core.snapshots.store), (.scheduled, core.snapshots.scheduled), (.manual, core.snapshots.manual),
@@ -14,12 +15,14 @@ extension NodeBackend {
             index: core.status.appliedIndex)
     }
 
+    /// Everything the cluster is, as this node has it, made while it is read.
     func backup() async throws -> BackupStream {
         let worker = core.snapshots
         let reader = try await worker.run { try worker.fresh() }
         return BackupStream(reader: reader, worker: worker, node: identity.name)
     }
 
+    /// Takes one of the state as it is now; running writes are not held up.
     func takeSnapshot() async throws -> SnapshotView {
         let worker = core.snapshots
         return try await worker.run {
@@ -36,4 +39,11 @@ extension SnapshotView {
             sha256: Hexadecimal.text(manifest.sha256),
             path: store.file(of: manifest), kind: kind)
     }
+}
+
+/// A backup that is being read. Its snapshot is kept until this value is released.
+struct BackupStream: Sendable {
+    let reader: SnapshotReader
+    let worker: SnapshotWorker
+    let node: String
 }

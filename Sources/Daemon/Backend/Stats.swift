@@ -44,6 +44,7 @@ extension NodeBackend {
         return NodesList(items: items, index: index, silent: silent)
     }
 
+    /// - Throws: `conflict` when it does not run, `runtimeUnavailable` when its node does not answer.
     func processes(of task: TaskID) async throws -> ItemList<TaskProcess> {
         let (row, nodes, index) = try await state.read {
             (try $0.task(task), try $0.nodes(), try $0.meta().appliedIndex)

@@ -6,6 +6,9 @@ internal import Store
 extension NodeBackend {
     private static let signalLimit = Duration.seconds(5)
 
+    /// To the container of a task, on whichever node.
+    /// - Parameter signal: a normalised name.
+    /// - Throws: `conflict` when it does not run.
     func signal(_ id: TaskID, _ signal: String) async throws {
         let (task, nodes, meta) = try await state.read { (try $0.task(id), try $0.nodes(), try $0.meta()) }
         guard let task else {

@@ -35,6 +35,7 @@ extension NodeBackend {
         return first
     }
 
+    /// Without `all`, only tasks that have not ended.
     func tasks(namespace: String?, app: String?, all: Bool) async throws -> TaskListView {
         let reasons = PlacementReasons(core)
         return try await state.read { state in
@@ -73,6 +74,7 @@ extension NodeBackend {
         }
     }
 
+    /// By id or a prefix of it that only one task has.
     func task(_ idOrPrefix: String) async throws -> TaskView {
         let (found, nodes, health, incidents) = try await state.read {
             (try $0.tasks(prefix: idOrPrefix), try $0.nodes(), try $0.health(), try $0.incidents())

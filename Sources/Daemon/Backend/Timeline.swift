@@ -4,6 +4,7 @@ internal import Store
 
 /// What happened, and who did it.
 extension NodeBackend {
+    /// Newest first.
     func timeline(_ filter: TimelineFilter) async throws -> ItemList<TimelineView> {
         try await list { state in
             try state.timeline(filter).map { row in
@@ -15,5 +16,6 @@ extension NodeBackend {
         }
     }
 
+    /// Notes who did what; never waits.
     func record(_ act: Act) { acts.record(act) }
 }

@@ -47,6 +47,7 @@ extension NodeBackend {
         return view
     }
 
+    /// - Parameter isFirstNow: one is made at once, beside those of the rule.
     func putVolumeBackups(
         _ key: ObjectKey, _ rule: VolumeBackupRule, isFirstNow: Bool
     ) async throws -> Written<VolumeBackupsView> {
@@ -86,12 +87,14 @@ extension NodeBackend {
         return Written(value: try await volumeBackups(key, looks: false), created: effect == .created, index: index)
     }
 
+    /// The files stay.
     func endVolumeBackups(_ key: ObjectKey) async throws -> UInt64 {
         try await write(.putVolumeBackup(PutVolumeBackup(volume: key, rule: nil))).index
     }
 
     // MARK: - One at once
 
+    /// A session that makes one now. It says how many bytes there are so far, at last what was made.
     func backUpVolume(
         _ key: ObjectKey, _ order: VolumeBackupOrder
     ) async throws -> (any ContainerSession, node: String) {
@@ -110,6 +113,7 @@ extension NodeBackend {
         return (noted, node.name)
     }
 
+    /// The same for a backup that becomes the files of the volume, or is tried: then it says what came of that.
     func restoreVolume(
         _ key: ObjectKey, _ request: VolumeRestoreRequest
     ) async throws -> (any ContainerSession, node: String) {

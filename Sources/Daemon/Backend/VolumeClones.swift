@@ -4,6 +4,7 @@ internal import Store
 
 /// Copies of volumes under another name.
 extension NodeBackend {
+    /// A session that says nothing but how it ended: then the new volume is there with all files, or not at all.
     func cloneVolume(
         _ key: ObjectKey, _ request: VolumeCloneRequest
     ) async throws -> (any ContainerSession, node: String) {

@@ -5,6 +5,7 @@ internal import Store
 
 /// Volumes on their way to other nodes.
 extension NodeBackend {
+    /// Begins to move a volume, and what the same tasks mount, to another node.
     func moveVolume(_ key: ObjectKey, _ request: VolumeMoveRequest) async throws -> Written<VolumeMoveView> {
         try await catchUp()
         let target = try await nodeRow(request.to)
@@ -92,6 +93,7 @@ extension NodeBackend {
         return total
     }
 
+    /// The one that is under way, or the last one.
     func volumeMove(_ key: ObjectKey) async throws -> VolumeMoveView {
         let (row, nodes) = try await state.read { (try $0.volumeMove(of: key), try $0.nodes()) }
         guard let row else {
@@ -105,6 +107,7 @@ extension NodeBackend {
             changedAt: row.changedAt)
     }
 
+    /// - Throws: `conflict` when it is decided already where the volume is.
     func cancelVolumeMove(_ key: ObjectKey) async throws -> VolumeMoveView {
         let reason = Reason(.stopped, "the move was broken off")
         // Its phase may change at the same moment.

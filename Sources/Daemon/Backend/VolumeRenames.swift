@@ -6,6 +6,7 @@ internal import Store
 extension NodeBackend {
     private static let renameDeadline = Duration.seconds(10)
 
+    /// What uses it runs on. Asked again, it finishes what was broken off.
     func renameVolume(_ key: ObjectKey, to name: String) async throws -> Written<VolumeView> {
         try await catchUp()
         let new = ObjectKey(namespace: key.namespace, name: name)

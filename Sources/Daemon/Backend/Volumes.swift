@@ -70,6 +70,7 @@ extension NodeBackend {
         return try await state.read { view in try users.filter { try view.job($0)?.endedAt != nil } }
     }
 
+    /// `created` is false when it existed.
     func putVolume(_ key: ObjectKey) async throws -> Written<VolumeView> {
         let (index, effect) = try await write(.putVolume(PutVolume(volume: key, node: identity.id)))
         return Written(value: try await volume(key), created: effect == .created, index: index, operation: nil)

@@ -147,6 +147,7 @@ extension NodeBackend {
 
     func webFronts() async throws -> WebFronts { try await state.read { try $0.webFronts() } }
 
+    /// - Parameter fronts: nil: nobody is believed any more.
     func setWebFronts(_ fronts: WebFronts?) async throws -> UInt64 {
         try await write(.setWebFronts(SetWebFronts(fronts: fronts))).index
     }
@@ -163,12 +164,14 @@ extension NodeBackend {
         }
     }
 
+    /// - Parameter settings: nil: nobody is asked for certificates any more.
     func setACME(_ settings: ACMESettings?) async throws -> UInt64 {
         try await write(.setACME(SetACME(settings: settings))).index
     }
 
     // MARK: - Trying
 
+    /// Tries what a browser would.
     func checkWebRoute(_ address: WebAddress, namespace: String) async throws -> WebRouteCheckView {
         let route = try await webRoute(address, namespace: namespace)
         typealias Step = WebRouteCheckView.Step

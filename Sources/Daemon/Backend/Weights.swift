@@ -107,6 +107,7 @@ extension NodeBackend {
 
     // MARK: - Room
 
+    /// Of all nodes that answer.
     func weightsRooms() async throws -> [WeightsRoomView] {
         let own = identity.id
         let (nodes, rows, volumes, devices) = try await state.read { view in
@@ -142,6 +143,7 @@ extension NodeBackend {
 
     // MARK: - Changes
 
+    /// Makes their volumes, which their nodes fill; nothing changes when they are there.
     func installWeights(
         _ request: InstallWeightsRequest, namespace: String
     ) async throws -> Written<WeightsView> {
@@ -213,6 +215,8 @@ extension NodeBackend {
         }
     }
 
+    /// With their volumes.
+    /// - Parameter unfinished: only if not all of them are there.
     func removeWeights(_ key: ObjectKey, unfinished: Bool) async throws -> UInt64 {
         try await catchUp()
         let volumes = try await state.read { try $0.weightsVolumes(of: key) }.map(\.key)

@@ -7,6 +7,7 @@ internal import Store
 extension NodeBackend {
     private static let recallLimit = Duration.seconds(2)
 
+    /// What the hub says, or said last while it is silent.
     func searchModels(_ request: HubSearchRequest) async throws -> HubSearchView {
         let hub = try hubReader(of: request.endpoint, request.token)
         let found = try await asking { try await hub.find(hub.question(request.query), takesOld: true) }
@@ -14,6 +15,7 @@ extension NodeBackend {
         return HubSearchView(items: Array(items), index: appliedIndex, answeredAt: found.answeredAt)
     }
 
+    /// Asks it once more, so that the answers of this node are new.
     func refreshHub(_ request: HubRefreshRequest) async throws -> [HubRefreshView] {
         try await hubReader(of: request.endpoint, request.token).refresh(request.models)
     }

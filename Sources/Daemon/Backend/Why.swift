@@ -5,6 +5,7 @@ internal import Store
 
 /// Answers to `hivemind why`: why an app, a task or a node is as it is.
 extension NodeBackend {
+    /// - Parameter kind: app, task or node.
     func why(kind: String, name: String, namespace: String) async throws -> WhyView {
         var view = try await answer(kind: kind, name: name, namespace: namespace)
         if let condition = core.status.condition {

@@ -93,9 +93,3 @@ struct JoinWelcome: Codable, Sendable {
     var authorities: [String]
     var seeds: [NodeFile.Seed]
 }
-
-/// What everybody may know before joining.
-struct AuthorityView: Codable, Sendable {
-    /// PEM.
-    var authorities: [String]
-}

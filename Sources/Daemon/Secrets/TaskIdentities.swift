@@ -73,7 +73,7 @@ struct TaskIdentities: Sendable {
     ///   - text: of the header.
     ///   - isOpen: a stream that began with a good token goes on for as long as the task lives.
     /// - Throws: `unauthenticated`.
-    func caller(_ text: String?, now: Timestamp, isOpen: Bool = false) async throws -> Caller {
+    func verify(_ text: String?, now: Timestamp, isOpen: Bool) async throws -> (task: TaskID, holder: Holder) {
         let hint = "send `Authorization: Bearer` with what \(ContainerIdentity.tokenPath) says now"
         guard let text else { throw Problem(.unauthenticated, "the request has no token", hint: hint) }
         guard let (task, end) = claim(text) else {
@@ -87,13 +87,11 @@ struct TaskIdentities: Sendable {
                 .unauthenticated, "task `\(task)` has ended, or may not use the API",
                 hint: "deploy its app with --identity viewer")
         }
-        // Without the token's end: what it opened is its own with the next token, too.
-        return Caller(
-            kind: .task, name: holder.name, token: task.raw, role: holder.role, namespace: holder.app.namespace)
+        return (task, holder)
     }
 
     private func claim(_ text: String) -> (task: TaskID, end: Timestamp)? {
-        let head = Authentication.header + Self.tokenPrefix
+        let head = "Bearer " + Self.tokenPrefix
         guard text.utf8.count <= 256, text.lowercased().hasPrefix(head.lowercased()) else { return nil }
         let parts = text.dropFirst(head.count).split(separator: "_", omittingEmptySubsequences: false)
         guard parts.count == 3, let seconds = Int64(parts[1]), (0..<100_000_000_000).contains(seconds),

@@ -107,20 +107,21 @@ struct Services {
         let logTargetDesk = LogTargetDesk(node: identity.id, state: state, seal: seal, traces: metrics.traces)
         calls.connect(logTargetDesk)
         let pageListener = PageListener(
-            dataDirectory: configuration.dataDirectory, version: Self.version, metrics: metrics, log: log)
+            dataDirectory: configuration.dataDirectory, metrics: metrics, log: log)
         let backend = NodeBackend(
             state: state, core: core, effects: effects, publisher: publisher, networkRepair: networkRepair,
             identity: identity, members: Members(cluster, peers?.transport), membership: membership(peers, lone),
             webObstacles: webObstacles, calls: calls, seal: seal, acts: acts, notifier: notifier,
             logTargetDesk: logTargetDesk, history: history,
             pageListener: pageListener, readers: readers, log: log)
-        pageListener.serve(backend)
+        let routes = RouteTable.all(backend, version: Self.version)
+        pageListener.serve(routes, node: backend)
         let disk = NodeDisk(
             own: identity.id, state: state, runtime: effects.runtime, volumes: effects.volumes, log: log)
         var services: [any Service] = peers.map { [$0.transport] } ?? []
         services += [
             publisher, networkRepair, release, agent, coreFailure, restart, bootstrap(addresses), acts,
-            socketServer(backend, metrics), CertificateReload(transport: peers?.transport, log: log),
+            socketServer(routes, backend, metrics), CertificateReload(transport: peers?.transport, log: log),
             MemoryTrimmer(log: log),
             ImageCleaner(disk: disk, log: log), pageListener,
             AlertWatcher(
@@ -155,7 +156,7 @@ struct Services {
                     own: identity.id, state: state, core: core, runtime: runtime, networking: effects.networking,
                     names: effects.names, api: metrics, store: history))
         }
-        services += containerServices(backend, metrics, identities)
+        services += containerServices(routes, backend, metrics, identities)
         if let runtime = effects.runtime as? any DeviceFinding {
             services.append(DeviceWatcher(node: identity.id, core: core, state: state, runtime: runtime, log: log))
         }
@@ -170,7 +171,7 @@ struct Services {
         }
         if let lone { services.append(lone) }
         if let certificates = peers?.transport.certificates ?? lone?.certificates {
-            services += tlsServers(backend, metrics, certificates)
+            services += tlsServers(routes, backend, metrics, certificates)
         }
         services += peerServices(peers)
         try await body(Assembly(backend: backend, network: network, services: services))
@@ -322,16 +323,16 @@ struct Services {
 
     private static let version = VersionView(version: BuildInfo.version, api: BuildInfo.apiVersion)
 
-    private func socketServer(_ backend: NodeBackend, _ metrics: APIMetrics) -> APIServer {
+    private func socketServer(_ routes: RouteTable, _ backend: NodeBackend, _ metrics: APIMetrics) -> APIServer {
         APIServer(
-            socketPath: configuration.socketPath, dataDirectory: configuration.dataDirectory, backend: backend,
-            logger: log, version: Self.version, metrics: metrics,
+            socketPath: configuration.socketPath, dataDirectory: configuration.dataDirectory, routes: routes,
+            node: backend, logger: log, metrics: metrics,
             onListening: { [identity] in SystemdNotice.send("READY=1\nSTATUS=node \(identity.name) runs") })
     }
 
     /// The API for containers that may use it.
     private func containerServices(
-        _ backend: NodeBackend, _ metrics: APIMetrics, _ identities: TaskIdentities
+        _ routes: RouteTable, _ backend: NodeBackend, _ metrics: APIMetrics, _ identities: TaskIdentities
     ) -> [any Service] {
         guard identities.socketPath.utf8.count <= SocketLock.pathBytesMax else {
             log.warning(
@@ -341,8 +342,8 @@ struct Services {
         }
         return [
             APIServer(
-                socketPath: identities.socketPath, dataDirectory: configuration.dataDirectory, backend: backend,
-                logger: log, version: Self.version, metrics: metrics,
+                socketPath: identities.socketPath, dataDirectory: configuration.dataDirectory, routes: routes,
+                node: backend, logger: log, metrics: metrics,
                 authentication: .container(identities, RateLimitedLogger(log))),
             IdentityRenewer(
                 node: identity.id, state: state, runtime: effects.runtime, identities: identities, log: log),
@@ -350,13 +351,14 @@ struct Services {
     }
 
     private func tlsServers(
-        _ backend: NodeBackend, _ metrics: APIMetrics, _ certificates: PeerCertificates
+        _ routes: RouteTable, _ backend: NodeBackend, _ metrics: APIMetrics, _ certificates: PeerCertificates
     ) -> [any Service] {
         ListenAddress.all(asked: configuration.listen, advertised: cluster?.api).map { address -> any Service in
             TLSListener(
-                address: address, dataDirectory: configuration.dataDirectory, backend: backend,
-                certificates: certificates, eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: log,
-                version: Self.version, limits: RequestLimits(), metrics: metrics)
+                address: address, dataDirectory: configuration.dataDirectory, routes: routes,
+                node: backend, certificates: certificates, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
+                logger: log,
+                limits: RequestLimits(), metrics: metrics)
         }
     }
 

@@ -8,23 +8,15 @@ enum OpenAPIDocument {
     typealias Node = AppSchema.Node
 
     /// - Returns: JSON, and what could not be described: a test wants nothing.
-    static func make(_ routes: [Route], version: VersionView) throws -> (text: String, faults: [String]) {
+    static func make(_ table: RouteTable, version: VersionView) throws -> (text: String, faults: [String]) {
         let book = SchemaBook()
         let problem = book.schema(of: Problem.self)
         var paths: [String: [String: Node]] = [:]
-        var faults: [String] = []
-        let known = Dictionary(
-            APIOperation.all.flatMap { group in group.operations.map { ($0.route, (group.group, $0)) } },
-            uniquingKeysWith: { first, _ in first })
-        // The page's own paths are no part of it.
-        for route in routes where !isPage(route) {
-            let path = path(of: route)
-            guard let (group, operation) = known["\(route.method.rawValue) \(path)"] else {
-                faults.append("\(route.method.rawValue) \(path) is not described")
-                continue
-            }
-            paths[path, default: [:]][route.method.rawValue.lowercased()] = describe(
-                operation, route, group: group, problem: problem, book)
+        for route in table.routes {
+            guard let group = route.endpoint.group else { continue }
+            paths[path(of: route), default: [:]][route.method.rawValue.lowercased()] = describe(
+                route, group: group.rawValue, errors: table.errorFormat(at: route.endpoint.path), problem: problem, book
+            )
         }
         var schemas = book.definitions
         schemas["ServiceSpec"] = .object([
@@ -41,7 +33,7 @@ enum OpenAPIDocument {
             ]),
             "servers": .list([.object(["url": "/"])]),
             "security": .list([.object(["token": .list([])])]),
-            "tags": .list(APIOperation.all.map { .object(["name": .text($0.group)]) }),
+            "tags": .list(EndpointDescription.Group.allCases.map { .object(["name": .text($0.rawValue)]) }),
             "paths": .object(paths.mapValues { .object($0) }),
             "components": .object([
                 "schemas": .object(schemas),
@@ -53,12 +45,7 @@ enum OpenAPIDocument {
                 ]),
             ]),
         ])
-        return (String(decoding: try JSON.encodeExact(document), as: UTF8.self), faults + book.faults)
-    }
-
-    private static func isPage(_ route: Route) -> Bool {
-        guard case .text(let first)? = route.parts.first else { return true }
-        return first == "page"
+        return (String(decoding: try JSON.encodeExact(document), as: UTF8.self), book.faults)
     }
 
     private static func path(of route: Route) -> String {
@@ -71,10 +58,10 @@ enum OpenAPIDocument {
     }
 
     private static func describe(
-        _ operation: APIOperation, _ route: Route, group: String, problem: Node, _ book: SchemaBook
+        _ route: Route, group: String, errors: RouteTable.ErrorFormat?, problem: Node, _ book: SchemaBook
     ) -> Node {
-        let (verb, kind) = Authorization.subject(of: route)
-        let need = Authorization.need(verb, kind)
+        let operation = route.endpoint
+        let need = Authorization.need(route.verb, route.kind)
         var parameters: [Node] = route.parts.compactMap { part in
             switch part {
             case .text: nil
@@ -85,26 +72,24 @@ enum OpenAPIDocument {
         if need.reach == .namespace, !route.isPublic, !query.contains("namespace") { query.append("namespace") }
         if route.reads != nil { query.append("consistency") }
         for name in query {
-            parameters.append(parameter(name, in: "query", isNeeded: operation.needed.contains(name)))
+            parameters.append(parameter(name, in: "query", isNeeded: operation.requiredQuery.contains(name)))
         }
         if route.takesCondition {
             parameters += ["If-Match", "If-None-Match"].map { parameter($0, in: "header", isNeeded: false) }
         }
-        // As `APIReply.refusal` answers.
-        let isOpenAI = operation.route.contains(" /openai/")
-        let refusal =
-            isOpenAI
-            ? content(.json(OpenAIFailure.self), book)
-            : .object(["application/problem+json": .object(["schema": problem])])
+        let refusal: Node? =
+            if let errors { content(.json(errors.body), book) } else {
+                .object(["application/problem+json": .object(["schema": problem])])
+            }
         var responses: [String: Node] = [
             "default": .object([
                 "description": "What is wrong, and what to do about it.", "content": refusal ?? .object([:]),
             ])
         ]
-        for status in operation.status {
+        for status in operation.statuses {
             responses["\(status)"] = .object(
                 ["description": .text(status == 204 ? "Done." : "So it is.")].merging(
-                    content(operation.answer, book).map { ["content": $0] } ?? [:]
+                    content(operation.reply, book).map { ["content": $0] } ?? [:]
                 ) { $1 })
         }
         var result: [String: Node] = [
@@ -147,7 +132,7 @@ enum OpenAPIDocument {
         }
     }
 
-    private static func content(_ content: APIOperation.Content, _ book: SchemaBook) -> Node? {
+    private static func content(_ content: EndpointDescription.Content, _ book: SchemaBook) -> Node? {
         switch content {
         case .nothing: nil
         case .json(let type): .object(["application/json": .object(["schema": book.schema(of: type)])])
@@ -156,10 +141,25 @@ enum OpenAPIDocument {
     }
 
     /// `getAppsLogs` for `GET /v1/apps/{name}/logs`.
-    private static func name(of operation: APIOperation) -> String {
-        let words = operation.route.split { !$0.isLetter && !$0.isNumber }.filter { $0 != "v1" }
+    private static func name(of operation: EndpointDescription) -> String {
+        let words = "\(operation.method.rawValue) \(operation.path)".split { !$0.isLetter && !$0.isNumber }.filter {
+            $0 != "v1"
+        }
         return words.enumerated().map { index, word in
             index == 0 ? word.lowercased() : word.prefix(1).uppercased() + word.dropFirst()
         }.joined()
+    }
+}
+
+extension RouteTable {
+    /// This table with one more route, which serves the OpenAPI document of all routes.
+    func addingOpenAPI(version: VersionView) -> RouteTable {
+        // The document describes its own route too, so the route exists before it has its handler.
+        var route = Route(SystemAPI.openAPI) { _ in APIReply(.ok) }
+        let described = RouteTable(routes: routes + [route], errorFormats: errorFormats)
+        route.handler = { _ in
+            .text(try OpenAPIDocument.make(described, version: version).text, type: "application/json")
+        }
+        return RouteTable(routes: routes + [route], errorFormats: errorFormats)
     }
 }

@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import HTTPTypes
+internal import Model
+
+/// An endpoint of the API with its handler, and the settings that only the server needs.
+struct Route: Sendable {
+    /// What the request's body is.
+    enum Body: Sendable {
+        /// Ignored.
+        case none
+        /// Read whole before the handler runs.
+        case json
+        /// The same, for bytes of any kind.
+        case bytes
+        /// Stored in a file before the handler runs, which is deleted after it.
+        case archive
+        /// Of any length: handed to `take` as it comes, before the handler runs.
+        case pieces
+    }
+
+    /// What becomes of the next piece of the body, at once; an empty one is its end, also where it broke off.
+    typealias Take = @Sendable (APIRequest, [UInt8]) async throws -> Void
+
+    enum Part: Hashable, Sendable {
+        case text(String)
+        case name(String)
+        /// Everything that is left, for names with slashes.
+        case rest(String)
+    }
+
+    let endpoint: EndpointDescription
+    let parts: [Part]
+    /// Takes as long as images take.
+    var isImageWork: Bool
+    /// How current the state must be that the handler reads, unless the request says otherwise; nil when it reads none.
+    var reads: ReadConsistency?
+    /// Every wait in the handler has a limit of its own, so the request needs no deadline around it.
+    var endsByItself: Bool
+    /// Whether `If-Match` and `If-None-Match` have a meaning for this write.
+    var takesCondition: Bool
+    var dryRun: DryRun.Support
+    /// False for a request that requires write access but changes nothing. The audit log leaves it out.
+    var isAudited: Bool
+    var take: Take?
+    var handler: @Sendable (APIRequest) async throws -> APIReply
+
+    var method: HTTPRequest.Method {
+        switch endpoint.method {
+        case .get: .get
+        case .put: .put
+        case .post: .post
+        case .patch: .patch
+        case .delete: .delete
+        }
+    }
+
+    var body: Body {
+        if take != nil { return .pieces }
+        return switch endpoint.body {
+        case .nothing: .none
+        case .json, .other("application/json"): .json
+        case .other("application/x-tar"): .archive
+        case .other: .bytes
+        }
+    }
+
+    /// Open to anybody, also without a token.
+    var isPublic: Bool { endpoint.access.subject == nil }
+    /// The permission that the route requires. A public route counts as a read of no known kind.
+    var verb: Authorization.Verb { endpoint.access.subject?.verb ?? .read }
+    var kind: Authorization.Kind { endpoint.access.subject?.kind ?? .other }
+
+    static func parts(of pattern: String) -> [Part] {
+        pattern.split(separator: "/").map { part in
+            guard part.hasPrefix("{") else { return .text(String(part)) }
+            let name = part.dropFirst().dropLast()
+            return name.hasSuffix("...") ? .rest(String(name.dropLast(3))) : .name(String(name))
+        }
+    }
+
+    /// Names found in the path; nil when the path does not match.
+    func match(_ path: [String]) -> [String: String]? {
+        var names: [String: String] = [:]
+        for (index, part) in parts.enumerated() {
+            guard index < path.count else { return nil }
+            switch part {
+            case .text(let text): if path[index] != text { return nil }
+            case .name(let name): names[name] = path[index]
+            case .rest(let name):
+                names[name] = path[index...].joined(separator: "/")
+                return names
+            }
+        }
+        return parts.count == path.count ? names : nil
+    }
+}
+
+extension Route {
+    /// A route that replies with the JSON type of its endpoint.
+    init<Request, Reply: Encodable>(
+        _ endpoint: Endpoint<Request, Reply>, isImageWork: Bool = false, endsByItself: Bool = false,
+        reads: ReadConsistency? = nil, takesCondition: Bool = false, dryRun: DryRun.Support = .unsupported,
+        isAudited: Bool = true,
+        handler: @escaping @Sendable (APIRequest) async throws -> JSONReply<Reply>
+    ) {
+        self.init(
+            endpoint: endpoint.description, parts: Self.parts(of: endpoint.description.path), isImageWork: isImageWork,
+            reads: reads, endsByItself: endsByItself, takesCondition: takesCondition, dryRun: dryRun,
+            isAudited: isAudited, take: nil, handler: { try await handler($0).untyped })
+    }
+
+    /// A route that replies with no body, a stream or bytes.
+    init<Request, Reply: UntypedReply>(
+        _ endpoint: Endpoint<Request, Reply>, isImageWork: Bool = false, endsByItself: Bool = false,
+        reads: ReadConsistency? = nil, takesCondition: Bool = false, dryRun: DryRun.Support = .unsupported,
+        isAudited: Bool = true, take: Take? = nil,
+        handler: @escaping @Sendable (APIRequest) async throws -> APIReply
+    ) {
+        self.init(
+            endpoint: endpoint.description, parts: Self.parts(of: endpoint.description.path), isImageWork: isImageWork,
+            reads: reads, endsByItself: endsByItself, takesCondition: takesCondition, dryRun: dryRun,
+            isAudited: isAudited, take: take, handler: handler)
+    }
+}
+
+/// Marks the replies of endpoints that have no JSON type.
+protocol UntypedReply {}
+
+extension NoBody: UntypedReply {}
+extension RawBody: UntypedReply {}

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Model
+
+/// Installations of models as jobs, `NAME.install`. Each is a view of its model: it has no row, and is there as long as that is.
+enum Installations {
+    /// With the command that begins it in our own words.
+    static func own(_ job: JobView, _ model: WeightsView) -> JobView {
+        var job = job
+        job.spec.service.command = ["hivemind", "model", "install", model.model]
+        return job
+    }
+
+    static func job(_ model: WeightsView, index: UInt64) -> JobView {
+        own(JobView(installing: model, index: index), model)
+    }
+
+    /// Why it is as it is: what each volume that lacks files does or waits for.
+    static func why(_ model: WeightsView) -> WhyView {
+        let job = JobView(installing: model, index: 0)
+        var answer = "job `\(job.id)` is \(job.state.rawValue)"
+        if let reason = job.reason { answer += ": \(reason.message)" }
+        let items = model.volumes.compactMap { volume -> WhyView.Item? in
+            let doing: String
+            switch volume.phase {
+            case .ready: return nil
+            case .waiting: doing = "waits until another volume has the files"
+            case .fetching: doing = "is fetched from the hub on `\(volume.node)`"
+            case .copying: doing = "is copied to `\(volume.node)` from another node"
+            case .failed: doing = "has failed"
+            }
+            return WhyView.Item(about: "volume \(volume.volume)", reason: volume.reason ?? Reason(.waiting, doing))
+        }
+        return WhyView(kind: "job", name: job.id, answer: answer, items: items)
+    }
+
+    /// The queue does not know installations: a job can follow only one that has completed.
+    /// - Throws: `conflict` for any other.
+    static func checkFollowable(_ model: WeightsView) throws(Problem) {
+        guard !model.isReady else { return }
+        let id = InstallationJob.id(of: model.name)
+        throw Problem(
+            .conflict, "installation `\(id)` has not completed, and a job cannot wait for one in the queue",
+            hint: "hivemind job \(model.isUnderWay ? "wait" : "retry") \(id), then run this job")
+    }
+}

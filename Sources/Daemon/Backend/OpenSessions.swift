@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Model
+
+/// Sessions that clients of this node have open. Each is its opener's alone, and ends with the stream of its output.
+actor OpenSessions {
+    static let sessionsMax = 256
+    /// For the stream of its output to begin.
+    static let patience = Duration.seconds(15)
+
+    private struct Entry {
+        var session: any ContainerSession
+        var owner: Caller
+        var isRead = false
+    }
+
+    private var entries: [String: Entry] = [:]
+
+    /// Takes it over.
+    /// - Returns: its id, which nobody can guess.
+    /// - Throws: `busy`; the session is closed then.
+    func add(_ session: any ContainerSession, of owner: Caller) async throws(Problem) -> String {
+        guard entries.count < Self.sessionsMax else {
+            await session.close()
+            throw Problem(
+                .busy, "\(Self.sessionsMax) sessions are open on this node already",
+                hint: "end some, or ask another node")
+        }
+        let id = newID() + newID()
+        entries[id] = Entry(session: session, owner: owner)
+        Task { [weak self] in
+            try? await Task.sleep(for: Self.patience)
+            await self?.closeUnread(id)
+        }
+        return id
+    }
+
+    /// For whoever reads the output, once.
+    func begin(_ id: String, _ caller: Caller) throws(Problem) -> any ContainerSession {
+        let session = try find(id, caller)
+        guard entries[id]?.isRead == false else {
+            throw Problem(.conflict, "the output of this session is read already", hint: "open another session")
+        }
+        entries[id]?.isRead = true
+        return session
+    }
+
+    func find(_ id: String, _ caller: Caller) throws(Problem) -> any ContainerSession {
+        // That there is one is nobody else's to know.
+        guard let entry = entries[id], entry.owner == caller else {
+            throw Problem(
+                .notFound, "this node has no such session", hint: "it has ended, or was opened through another node")
+        }
+        return entry.session
+    }
+
+    func close(_ id: String) async { await entries.removeValue(forKey: id)?.session.close() }
+
+    private func closeUnread(_ id: String) async {
+        if entries[id]?.isRead == false { await close(id) }
+    }
+}

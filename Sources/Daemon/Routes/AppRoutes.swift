@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import HTTPTypes
+internal import Model
+
+enum AppRoutes {
+    static func routes(_ backend: NodeBackend) -> [Route] {
+        [
+            Route(AppAPI.list, reads: .local) { request in
+                let list = try await backend.apps(namespace: try request.namespaceFilter())
+                return try .json(list, index: list.index)
+            },
+            Route(AppAPI.get, reads: .linearizable) { request in
+                let key = try request.key("app")
+                // Read before the app, so that the app is at least as new as the index that is answered.
+                let index = await backend.appliedIndex()
+                let app = try await backend.app(key)
+                return try .json(app, index: index, version: app.version)
+            },
+            Route(AppAPI.put, takesCondition: true, dryRun: .rejected(hint: "POST the same to /v1/apps/{name}/plan")) {
+                request in
+                let condition = try request.condition()
+                let body = try request.json(for: AppAPI.put)
+                let spec = try Validation.app(AppSpec(key: try request.key("app"), services: body.services))
+                try Authorization.judge(request.caller, spec)
+                let canary = try body.canary.map { try CanaryShare($0) }
+                let written: Written<AppView>
+                if let plan = request.query["plan"] {
+                    guard canary == nil else {
+                        throw Problem(
+                            .invalidSpec, "a plan is of a release for all replicas",
+                            hint: "leave out `canary` or `plan`")
+                    }
+                    written = try await backend.putApp(
+                        spec, condition, plan: plan, given: body.given ?? [:], pull: body.pull ?? [:])
+                } else {
+                    written = try await backend.putApp(spec, condition, canary: canary, pull: body.pull ?? [:])
+                }
+                return try accepted(written, written.operation == nil ? .ok : .accepted)
+            },
+            Route(AppAPI.plan, reads: .linearizable, isAudited: false) { request in
+                let body = try request.json(for: AppAPI.plan)
+                let spec = try Validation.app(AppSpec(key: try request.key("app"), services: body.services))
+                try Authorization.judge(request.caller, spec)
+                let index = await backend.appliedIndex()
+                let plan = try await backend.planApp(
+                    spec, given: body.given ?? [:], expecting: request.query["plan"], pull: body.pull ?? [:])
+                return try .json(plan, index: index)
+            },
+            Route(AppAPI.delete, takesCondition: true, dryRun: .supported) { request in
+                let key = try request.key("app"), condition = try request.condition()
+                return APIReply(.accepted, index: try await backend.deleteApp(key, condition))
+            },
+            Route(AppAPI.scale, dryRun: .supported) { request in
+                let key = try request.key("app")
+                let scale = try request.json(for: AppAPI.scale)
+                try Validation.replicas(scale.replicas)
+                if let service = scale.service { try Validation.name(service, kind: "service") }
+                return try accepted(
+                    try await backend.scaleApp(key, scale, idempotencyKey: request.idempotencyKey))
+            },
+            Route(AppAPI.getAutoscale, reads: .local) { request in
+                let list = try await backend.autoscaling(of: try request.key("app"))
+                return try .json(list, index: list.index)
+            },
+            Route(AppAPI.putAutoscale, dryRun: .supported) { request in
+                let key = try request.key("app"), rule = try request.json(for: AppAPI.putAutoscale)
+                try rule.validate()
+                if rule.command != nil { try request.permit(.write, .exec) }
+                return try .json(try await backend.autoscale(key, rule))
+            },
+            Route(AppAPI.deleteAutoscale, dryRun: .supported) { request in
+                let service = request.query["service"]
+                if let service { try Validation.name(service, kind: "service") }
+                return APIReply(
+                    .noContent,
+                    index: try await backend.endAutoscaling(of: try request.key("app"), service: service))
+            },
+            Route(AppAPI.restart, dryRun: .supported) { request in
+                if let written = try await changedService(request, backend, .restart) { return try accepted(written) }
+                return try accepted(
+                    try await backend.restartApp(
+                        try request.key("app"), idempotencyKey: request.idempotencyKey))
+            },
+            Route(AppAPI.stop, dryRun: .supported) { request in
+                if let written = try await changedService(request, backend, .stop) { return try accepted(written) }
+                return try accepted(
+                    try await backend.stopApp(try request.key("app"), idempotencyKey: request.idempotencyKey))
+            },
+            Route(AppAPI.start, dryRun: .supported) { request in
+                if let written = try await changedService(request, backend, .start) { return try accepted(written) }
+                return try accepted(
+                    try await backend.startApp(try request.key("app"), idempotencyKey: request.idempotencyKey))
+            },
+            Route(AppAPI.rollout, dryRun: .supported) { request in
+                let key = try request.key("app"), step = try request.json(for: AppAPI.rollout).step
+                let written = try await backend.guideRollout(key, step, idempotencyKey: request.idempotencyKey)
+                return try accepted(written, written.operation == nil ? .ok : .accepted)
+            },
+            Route(AppAPI.rename, dryRun: .supported) { request in
+                let key = try request.key("app"), name = try request.json(for: AppAPI.rename).name
+                try Validation.name(name, kind: "app")
+                let written = try await backend.renameApp(key, to: name, idempotencyKey: request.idempotencyKey)
+                return try accepted(written, .ok)
+            },
+            Route(AppAPI.releases, reads: .linearizable) { request in
+                let list = try await backend.releases(
+                    try request.key("app"), withSpecs: try request.flag("specs"))
+                return try .json(list, index: list.index)
+            },
+            Route(AppAPI.rollback, dryRun: .supported) { request in
+                let key = try request.key("app"), caller = request.caller
+                // A body is not needed: without one it is the release before.
+                let release = request.body.readableBytes > 0 ? try request.json(for: AppAPI.rollback).to : nil
+                let written = try await backend.rollBackApp(
+                    key, to: release, idempotencyKey: request.idempotencyKey
+                ) { spec in try Authorization.judge(caller, spec) }
+                return try accepted(written, written.operation == nil ? .ok : .accepted)
+            },
+            Route(AppAPI.logs, reads: .local) { request in
+                let key = try request.key("app")
+                let filter = try request.logFilter()
+                var reply = APIReply(.ok, index: await backend.appliedIndex())
+                reply.body = .stream(
+                    LogStream(lines: try await backend.logs(key, filter), follow: filter.follow))
+                return reply
+            },
+            Route(OperationAPI.get, reads: .linearizable) { request in
+                let index = await backend.appliedIndex()
+                let id = request.names["id"] ?? ""
+                let operation = try await backend.operation(id)
+                guard request.isVisible(operation.namespace) else {
+                    throw Problem(.notFound, "no operation \(Validation.shown(id))")
+                }
+                return try .json(operation, index: index)
+            },
+        ]
+    }
+
+    /// Nil where the whole app is meant.
+    private static func changedService(_ request: APIRequest, _ backend: NodeBackend, _ action: ServiceAction)
+        async throws -> Written<AppView>?
+    {
+        guard let service = request.query["service"] else { return nil }
+        try Validation.name(service, kind: "service")
+        return try await backend.changeService(
+            service, of: try request.key("app"), action, idempotencyKey: request.idempotencyKey)
+    }
+
+    private static func accepted(
+        _ written: Written<AppView>, _ status: HTTPResponse.Status = .accepted
+    ) throws -> JSONReply<AppView> {
+        try JSONReply.json(written.value, status, index: written.index, version: written.value.version)
+            .location(written.operation.map { "/v1/operations/\($0)" })
+    }
+}

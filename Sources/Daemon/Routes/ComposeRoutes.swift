@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import HTTPTypes
+internal import Model
+
+/// Compose files of clients that cannot read them, as the web page.
+enum ComposeRoutes {
+    /// Of the file, and of its variables.
+    private static let bytesMax = 1 << 20
+
+    static func routes(_ backend: NodeBackend) -> [Route] {
+        [
+            Route(ComposeAPI.check, reads: .local) { request in
+                let namespace = try request.namespaceFilter() ?? ObjectKey.defaultNamespace
+                let file = try request.json(for: ComposeAPI.check)
+                if let name = file.name { try Validation.name(name, kind: "app") }
+                for (what, text) in [("text", file.text), ("variables", file.variables ?? "")]
+                where text.utf8.count > bytesMax {
+                    throw Problem(
+                        .payloadTooLarge, "\(what) has \(text.utf8.count) bytes, more than \(bytesMax)",
+                        hint: "deploy it from a machine that has the file: hivemind up")
+                }
+                return try .json(try await backend.checkCompose(file, namespace: namespace))
+            }
+        ]
+    }
+}

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import HTTPTypes
+internal import Model
+
+/// Small versioned documents with compare-and-set. Slashes of a name may be written as they are or as `%2F`.
+enum ConfigRoutes {
+    static func routes(_ backend: NodeBackend) -> [Route] {
+        [
+            Route(ConfigAPI.list, reads: .local) { request in
+                let list = try await backend.configs(
+                    namespace: try request.namespaceFilter(), prefix: request.query["prefix"] ?? "")
+                return try .json(list, index: list.index)
+            },
+            Route(ConfigAPI.get, endsByItself: true, reads: .linearizable) { request in
+                let key = try request.configKey()
+                let index = await backend.appliedIndex()
+                let config = try await backend.config(key)
+                return .encoded(config.json, index: index, version: config.version)
+            },
+            Route(ConfigAPI.put, endsByItself: true, takesCondition: true, dryRun: .supported) { request in
+                let key = try request.configKey(), condition = try request.condition()
+                // Reads what clients usually send without the general decoder, which takes much longer.
+                let plain = request.body.withUnsafeReadableBytes { PutConfigRequest(plain: $0) }
+                let body: PutConfigRequest
+                if let plain { body = plain } else { body = try request.json(for: ConfigAPI.put) }
+                try Validation.configData(body.data)
+                let written = try await backend.putConfig(key, body.data, condition)
+                return JSONReply.encoded(written.value.json, index: written.index, version: written.value.version)
+                    .location(written.operation.map { "/v1/operations/\($0)" })
+            },
+            Route(ConfigAPI.delete, endsByItself: true, takesCondition: true, dryRun: .supported) { request in
+                let key = try request.configKey(), condition = try request.condition()
+                return APIReply(.noContent, index: try await backend.deleteConfig(key, condition))
+            },
+        ]
+    }
+}
+
+extension APIRequest {
+    fileprivate func configKey() throws(Problem) -> ObjectKey {
+        let key = ObjectKey(namespace: try namespaceFilter() ?? ObjectKey.defaultNamespace, name: name)
+        try Validation.configName(key.name)
+        return key
+    }
+}

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import HTTPTypes
+internal import Model
+
+/// What changes, from any index that is still kept.
+enum EventRoutes {
+    static func routes(_ backend: NodeBackend) -> [Route] {
+        // All streams share it, so that each update is read and encoded once.
+        let news = OverviewNews()
+        return [
+            Route(EventAPI.stream, reads: .local) { request in try await follow(request, backend, news) },
+            Route(ManagerAPI.events, reads: .local) { request in try await follow(request, backend, news) },
+            Route(MonitorAPI.events, reads: .local) { request in try await follow(request, backend, news) },
+            Route(MonitorAPI.webSocket, reads: .local) { request in
+                guard request.headers[.upgrade] != nil else {
+                    throw Problem(
+                        .badRequest, "this path speaks WebSocket alone",
+                        hint: "open it as a WebSocket, or read GET /v1/events")
+                }
+                return try await follow(request, backend, news)
+            },
+        ]
+    }
+
+    private static func follow(_ request: APIRequest, _ backend: NodeBackend, _ news: OverviewNews) async throws
+        -> APIReply
+    {
+        let filter = try request.eventFilter()
+        let now = await backend.appliedIndex()
+        // Without a position to resume from, the stream begins now.
+        let start = try request.resumePosition() ?? EventPosition(index: now)
+        let first = try await backend.events(after: start, limit: EventStream.pageEventsMax)
+        var reply = APIReply(.ok, index: now)
+        reply.headers[.cacheControl] = "no-store"
+        if try request.flag("overview") {
+            let audience = OverviewNews.Audience(filter: filter, isBound: request.caller.namespace != nil)
+            reply.body = .stream(
+                OverviewStream(backend: backend, news: news, audience: audience, start: start, first: first))
+        } else {
+            reply.body = .stream(EventStream(backend: backend, filter: filter, start: start, first: first))
+        }
+        return reply
+    }
+}
+
+extension APIRequest {
+    /// `Last-Event-ID`, which a client that reconnects sends, else `?after=`.
+    func resumePosition() throws(Problem) -> EventPosition? {
+        let given =
+            headers[.lastEventID].map { ("Last-Event-ID", $0) } ?? query["after"].map { ("after", $0) }
+        guard let (name, text) = given, !text.isEmpty else { return nil }
+        guard let position = EventPosition(text) else {
+            throw Problem(
+                .badRequest, "\(name) \(Validation.shown(text)) is not the id of an event",
+                hint: "give the id of the last event seen, like 57 or 57.2")
+        }
+        return position
+    }
+
+    /// `?kind=app,task` and `?namespace=`.
+    func eventFilter() throws(Problem) -> EventFilter {
+        var filter = EventFilter(kinds: nil, namespace: try namespaceFilter())
+        guard let text = query["kind"] else { return filter }
+        let kinds = text.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
+        if let unknown = kinds.first(where: { !EventView.kinds.contains($0) }) {
+            throw Problem(
+                .badRequest, "unknown kind \(Validation.shown(unknown))",
+                hint: "use some of \(EventView.kinds.joined(separator: ","))")
+        }
+        filter.kinds = Set(kinds)
+        return filter
+    }
+}

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Model
+
+/// Names that lead out of the cluster.
+enum ExternalServiceRoutes {
+    static func routes(_ backend: NodeBackend) -> [Route] {
+        [
+            Route(ExternalServiceAPI.list, reads: .local) { request in
+                let list = try await backend.externalServices(namespace: try request.namespaceFilter())
+                return try .json(list, index: list.index)
+            },
+            Route(ExternalServiceAPI.put, dryRun: .supported) { request in
+                let key = try request.key("service")
+                let wanted = try request.json(for: ExternalServiceAPI.put)
+                let written = try await backend.putExternalService(key, try ExternalPlace(wanted.external))
+                return try .json(
+                    written.value, written.created ? .created : .ok, index: written.index,
+                    version: written.value.version)
+            },
+            Route(ExternalServiceAPI.delete, dryRun: .supported) { request in
+                APIReply(.noContent, index: try await backend.removeExternalService(try request.key("service")))
+            },
+        ]
+    }
+}

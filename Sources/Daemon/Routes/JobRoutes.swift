@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import HTTPTypes
+internal import Model
+
+/// Jobs, and the schedules that make them.
+enum JobRoutes {
+    private static let limitMax = 20_000
+
+    static func routes(_ backend: NodeBackend) -> [Route] {
+        [
+            Route(JobAPI.list, reads: .local) { request in
+                let wantsInstallations = try request.flag("installations")
+                let model = wantsInstallations ? request.query["name"].flatMap { InstallationJob.model(of: $0) } : nil
+                let name = model ?? request.query["name"]
+                if let name { try Validation.name(name, kind: "job") }
+                let state = try request.query["state"].map { text throws(Problem) in
+                    guard let state = JobState(rawValue: text) else {
+                        let all = JobState.allCases.map(\.rawValue).joined(separator: ", ")
+                        throw Problem(.badRequest, "state \(Validation.shown(text)) is none of \(all)")
+                    }
+                    return state
+                }
+                let limit = try request.query["limit"].map { text throws(Problem) in
+                    guard let limit = Int(text), (1...limitMax).contains(limit) else {
+                        throw Problem(.badRequest, "limit \(Validation.shown(text)) is not in 1...\(limitMax)")
+                    }
+                    return limit
+                }
+                var list = try await backend.jobs(
+                    namespace: try request.namespaceFilter(), name: name, state: state, limit: limit ?? limitMax)
+                if wantsInstallations {
+                    var all: [JobView] = model == nil ? list.items : []
+                    for one in try await InstallationRequest(request, backend).models(name: name) {
+                        let job = Installations.job(one, index: list.index)
+                        guard state == nil || job.state == state else { continue }
+                        all.insert(job, at: all.firstIndex { $0.createdAt < job.createdAt } ?? all.endIndex)
+                    }
+                    list.items = Array(all.prefix(limit ?? limitMax))
+                }
+                return try .json(list, index: list.index)
+            },
+            Route(JobAPI.create, dryRun: .supported) { request in
+                var body = try request.json(for: JobAPI.create)
+                try Validation.jobName(body.name, kind: "job")
+                body.spec = try Validation.job(body.spec, named: body.name)
+                let namespace = try request.namespaceFilter() ?? ObjectKey.defaultNamespace
+                try Authorization.judge(request.caller, body.spec, in: namespace)
+                return try created(
+                    try await backend.runJob(body, namespace: namespace, idempotencyKey: request.idempotencyKey))
+            },
+            Route(JobAPI.get, reads: .linearizable) { request in
+                let index = await backend.appliedIndex()
+                if let model = try InstallationRequest(request, backend).named() {
+                    return try .json(
+                        Installations.job(try await InstallationRequest(request, backend).model(model), index: index),
+                        index: index)
+                }
+                let job = try await backend.job(try request.key("job"))
+                return try .json(job, index: index, version: job.version)
+            },
+            Route(JobAPI.results, reads: .linearizable) { request in
+                if let model = try InstallationRequest(request, backend).named() {
+                    throw Problem(
+                        .notFound, "an installation has no results but its files",
+                        hint: "hivemind model info \(model.name)"
+                    )
+                }
+                let index = await backend.appliedIndex()
+                return try .json(try await backend.results(ofJob: try request.key("job")), index: index)
+            },
+            Route(JobAPI.delete, dryRun: .supported) { request in
+                if let model = try InstallationRequest(request, backend).named() {
+                    throw Problem(
+                        .conflict, "an installation is listed as long as its model is there",
+                        hint: "hivemind model rm \(model.name)")
+                }
+                return APIReply(.noContent, index: try await backend.removeJob(try request.key("job")))
+            },
+            Route(JobAPI.cancel, dryRun: .supported) { request in
+                if let model = try InstallationRequest(request, backend).named() {
+                    let ended = try await InstallationRequest(request, backend).cancel(model)
+                    return try .json(Installations.own(ended.job, ended.model), index: ended.index)
+                }
+                let written = try await backend.cancelJob(try request.key("job"))
+                return try .json(written.value, index: written.index, version: written.value.version)
+            },
+            Route(JobAPI.retry, dryRun: .supported) { request in
+                if let model = try InstallationRequest(request, backend).named() {
+                    let written = try await InstallationRequest(request, backend).retry(model)
+                    return try .json(
+                        Installations.job(written.value, index: written.index), .accepted, index: written.index)
+                }
+                return try created(
+                    try await backend.retryJob(
+                        try request.key("job"), idempotencyKey: request.idempotencyKey,
+                        change: try JobParameters.change(askedBy: request)))
+            },
+
+            Route(CronAPI.list, reads: .local) { request in
+                let list = try await backend.crons(namespace: try request.namespaceFilter())
+                return try .json(list, index: list.index)
+            },
+            Route(CronAPI.get, reads: .linearizable) { request in
+                let key = try request.key("schedule")
+                let index = await backend.appliedIndex()
+                let cron = try await backend.cron(key)
+                return try .json(cron, index: index, version: cron.version)
+            },
+            Route(CronAPI.put, dryRun: .supported) { request in
+                let key = try request.key("schedule")
+                var body = try request.json(for: CronAPI.put)
+                try Validation.jobName(key.name, kind: "schedule")
+                body.spec = try Validation.job(body.spec, named: key.name)
+                if let window = body.windowMilliseconds, !(1000...31_536_000_000).contains(window) {
+                    throw Problem(.badRequest, "window_milliseconds: \(window) is not within 1 s to a year")
+                }
+                try Authorization.judge(request.caller, body.spec, in: key.namespace)
+                let written = try await backend.putCron(key, body)
+                return try .json(
+                    written.value, written.created ? .created : .ok, index: written.index,
+                    version: written.value.version)
+            },
+            Route(CronAPI.delete, dryRun: .supported) { request in
+                APIReply(.noContent, index: try await backend.deleteCron(try request.key("schedule")))
+            },
+            Route(CronAPI.pause, dryRun: .supported) { try await pause($0, backend, true) },
+            Route(CronAPI.resume, dryRun: .supported) { try await pause($0, backend, false) },
+            Route(CronAPI.trigger, dryRun: .supported) { request in
+                try created(
+                    try await backend.triggerCron(
+                        try request.key("schedule"), idempotencyKey: request.idempotencyKey,
+                        change: try JobParameters.change(askedBy: request)))
+            },
+        ]
+    }
+
+    private static func created(_ written: Written<JobView>) throws -> JSONReply<JobView> {
+        try .json(written.value, .created, index: written.index, version: written.value.version)
+    }
+
+    private static func pause(_ request: APIRequest, _ backend: NodeBackend, _ paused: Bool) async throws -> JSONReply<
+        CronView
+    > {
+        let written = try await backend.pauseCron(try request.key("schedule"), paused)
+        return try .json(written.value, index: written.index, version: written.value.version)
+    }
+}
+
+extension Authorization {
+    static func judge(_ caller: Caller, _ spec: JobSpec, in namespace: String) throws(Problem) {
+        try judge(
+            caller, AppSpec(key: ObjectKey(namespace: namespace, name: spec.service.name), services: [spec.service]))
+    }
+}

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import HTTPTypes
+internal import Model
+internal import NIOCore
+
+/// What was used, and where Prometheus finds more.
+enum MetricsRoutes {
+    static func routes(_ backend: NodeBackend) -> [Route] {
+        [
+            Route(MetricsAPI.range, reads: .local) { request in
+                let index = await backend.appliedIndex()
+                let view = try await backend.metrics(try query(request, now: Clock.now()))
+                return .encoded(view.json, index: index)
+            },
+            // As Prometheus wants it: a list and nothing around it.
+            Route(MetricsAPI.targets, reads: .local) { request in
+                let index = await backend.appliedIndex()
+                return try .json(
+                    try await backend.scrapeTargets(namespace: try request.namespaceFilter()), index: index)
+            },
+        ]
+    }
+
+    private static func query(_ request: APIRequest, now: Timestamp) throws(Problem) -> MetricQuery {
+        let expression = try MetricExpression(request.query["name"] ?? "")
+        // What nodes use is in no namespace.
+        let showsNodes = request.caller.namespace == nil
+        if let own = request.caller.namespace, expression.metrics.allSatisfy(\.isOfNodes) {
+            throw Problem(
+                .forbidden, "\(request.caller) is bound to namespace `\(own)` and may not read what nodes use",
+                hint: "ask for what tasks use, as hivemind_task_cpu_percent")
+        }
+        var step: Int64?
+        if let text = request.query["step"] {
+            guard let seconds = Int64(text) else {
+                throw Problem(
+                    .badRequest, "step \(Validation.shown(text)) is not a number", hint: "give seconds, as step=60")
+            }
+            step = seconds
+        }
+        return MetricQuery(
+            expression: expression,
+            span: try MetricSpan(
+                from: try seconds("from", request), to: try seconds("to", request), step: step,
+                now: now.milliseconds / 1000),
+            target: try request.query["target"].map { (text) throws(Problem) in try MetricTarget(text) },
+            namespace: try request.namespaceFilter(), showsNodes: showsNodes)
+    }
+
+    private static func seconds(_ name: String, _ request: APIRequest) throws(Problem) -> Int64? {
+        guard let text = request.query[name] else { return nil }
+        if let seconds = Int64(text) { return seconds }
+        guard let time = Timestamp(text) else {
+            throw Problem(
+                .badRequest, "\(name) \(Validation.shown(text)) is not a time",
+                hint: "write it as 2026-03-01T12:30:05Z, or in seconds since 1970")
+        }
+        return time.milliseconds / 1000
+    }
+}
+
+extension MetricsAPI {
+    static let targets = Endpoint<NoBody, [ScrapeTarget]>(
+        .get, "/v1/metrics/targets", access: .read(.task), group: .apps, summary: "List what Prometheus may scrape")
+}

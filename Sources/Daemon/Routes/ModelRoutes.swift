@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import HTTPTypes
+internal import Model
+
+/// Served models as those who look after them see them; `OpenAIRoutes` are for those who ask them.
+enum ModelRoutes {
+    private static let definitionBytesMax = 1 << 20
+
+    static func routes(_ backend: NodeBackend) -> [Route] {
+        [
+            Route(ModelAPI.list, reads: .local) { request in
+                let models: ItemList<ServedModelView> = try await served(request, backend)
+                return try .json(models, index: models.index)
+            },
+            Route(ModelAPI.check) { request in try await check(request, backend) },
+        ]
+    }
+
+    /// Each with the version that runs: an app keeps the number of a release that it has gone back from.
+    static func served(_ request: APIRequest, _ backend: NodeBackend) async throws -> ItemList<ServedModelView> {
+        let apps = try await backend.apps(namespace: try request.namespaceFilter())
+        var models: [ServedModelView] = []
+        for app in apps.items {
+            guard var model = ServedModelView(app) else { continue }
+            if app.rollout?.state == .rolledBack {
+                let key = ObjectKey(namespace: app.namespace, name: app.name)
+                do {
+                    let releases: [ReleaseView] = try await backend.releases(key, withSpecs: false).items
+                    model.version = version(among: releases) ?? model.version
+                } catch let problem as Problem where problem.code == .notFound {
+                    // It was deleted since it was listed.
+                    continue
+                }
+            }
+            models.append(model)
+        }
+        return ItemList(items: models, index: apps.index)
+    }
+
+    /// The one that a rollback has led to, also after several in a row; nil when it is no longer kept.
+    /// - Parameter releases: the newest first.
+    static func version(among releases: [ReleaseView]) -> Int? {
+        releases.first(where: { $0.state == .succeeded })?.release
+    }
+
+    static func check(_ request: APIRequest, _ backend: NodeBackend) async throws -> JSONReply<ServedModelReport> {
+        let file = try request.json(ServedModelCheckRequest.self)
+        guard file.text.utf8.count <= definitionBytesMax else {
+            throw Problem(
+                .payloadTooLarge, "text has \(file.text.utf8.count) bytes, more than \(definitionBytesMax)",
+                hint: "write one model a file")
+        }
+        return try .json(try await backend.checkModel(file))
+    }
+}

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import HTTPTypes
+internal import Model
+
+/// The network as a whole.
+enum NetworkRoutes {
+    static func routes(_ backend: NodeBackend) -> [Route] {
+        [
+            Route(NetworkAPI.list, reads: .local) { _ in
+                let list = try await backend.networks()
+                return try .json(list, index: list.index)
+            },
+            Route(NetworkAPI.get, reads: .local) { request in
+                let list = try await backend.networks()
+                let name = request.names["name"] ?? ""
+                guard let network = list.items.first(where: { $0.name == name }) else {
+                    throw Problem(
+                        .notFound, "no network \(Validation.shown(name))",
+                        hint: "there are \(list.items.map(\.name).joined(separator: " and "))")
+                }
+                return try .json(network, index: list.index)
+            },
+            Route(NetworkAPI.doctor, endsByItself: true, reads: .local) { _ in
+                try .json(try await backend.diagnoseNetwork(), index: nil)
+            },
+            Route(NetworkAPI.addresses, endsByItself: true, reads: .local) { _ in
+                try .json(try await backend.checkAddresses(), index: nil)
+            },
+        ]
+    }
+}

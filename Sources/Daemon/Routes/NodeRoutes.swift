@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import HTTPTypes
+internal import Model
+
+/// Nodes, and this one in particular.
+enum NodeRoutes {
+    static func routes(_ backend: NodeBackend) -> [Route] {
+        [
+            Route(NodeAPI.list, reads: .local) { _ in
+                let list = try await backend.nodes()
+                return try .json(list, index: list.index)
+            },
+            Route(NodeAPI.get, reads: .linearizable) { request in
+                let index = await backend.appliedIndex()
+                return try .json(try await backend.node(request.names["id"] ?? ""), index: index)
+            },
+            Route(NodeAPI.patch, dryRun: .supported) { request in
+                let patch = try request.json(for: NodeAPI.patch)
+                // Choosing who votes takes more rights than moving tasks.
+                if patch.role != nil { try request.permit(.write, .membership) }
+                let node = try await backend.patchNode(request.names["id"] ?? "", patch)
+                return try .json(node, index: await backend.appliedIndex())
+            },
+            Route(NodeAPI.planRebalance, reads: .linearizable) { request in
+                try await rebalance(request, backend, begins: false)
+            },
+            Route(NodeAPI.rebalance, dryRun: .supported) { request in
+                try await rebalance(request, backend, begins: true)
+            },
+            Route(SystemAPI.why, reads: .local) { request in
+                let index = await backend.appliedIndex()
+                let kind = request.names["kind"] ?? ""
+                if kind == "task" {
+                    let task = try await backend.task(request.names["id"] ?? "")
+                    guard request.isVisible(task.namespace) else { throw Problem(.notFound, "no task \(task.id)") }
+                } else if kind == "node" {
+                    try permitAllNamespaces(request)
+                }
+                let why = try await backend.why(
+                    kind: kind, name: request.names["id"] ?? "",
+                    namespace: try request.namespaceFilter() ?? ObjectKey.defaultNamespace)
+                return try .json(why, index: index)
+            },
+            Route(NodeAPI.delete, dryRun: .supported) { request in
+                APIReply(.noContent, index: try await backend.removeNode(request.names["id"] ?? ""))
+            },
+            Route(SystemAPI.status, reads: .local) { _ in try await status(backend) },
+            Route(ManagerAPI.systemInfo, reads: .local) { _ in try await status(backend) },
+        ]
+    }
+
+    private static func status(_ backend: NodeBackend) async throws -> JSONReply<StatusView> {
+        let status = try await backend.status()
+        return try .json(status, index: status.appliedIndex)
+    }
+
+    /// For answers that tell about the tasks of all namespaces.
+    private static func permitAllNamespaces(_ request: APIRequest) throws(Problem) {
+        guard let own = request.caller.namespace else { return }
+        throw Problem(
+            .forbidden, "this speaks of the tasks of all namespaces, and \(request.caller) is bound to `\(own)`",
+            hint: "ask with a token without --namespace")
+    }
+
+    private static func rebalance(_ request: APIRequest, _ backend: NodeBackend, begins: Bool) async throws
+        -> JSONReply<RebalanceView>
+    {
+        if begins { try request.permit(.write, .node) }
+        try permitAllNamespaces(request)
+        let view = try await backend.rebalance(
+            namespace: try request.namespaceFilter(), app: try request.app(), begins: begins)
+        return try .json(view, begins ? .accepted : .ok, index: await backend.appliedIndex())
+    }
+}

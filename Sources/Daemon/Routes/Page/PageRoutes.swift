@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import HTTPTypes
+internal import Model
+
+/// The web page, and how one logs in to it.
+enum PageRoutes {
+    static func routes(_ backend: NodeBackend) -> [Route] {
+        [
+            Route(PageAPI.index) { try file("index.html", $0) },
+            Route(PageAPI.enter) { request in
+                guard let login = backend.page.enter(request.names["code"] ?? "", now: Clock.now()) else {
+                    // Who opens it again in the same browser is logged in; all others are asked for a token.
+                    if request.headers[.accept]?.contains("text/html") == true {
+                        return APIReply(.seeOther).location("/")
+                    }
+                    throw Problem(
+                        .unauthenticated, "this link was used already, or is older than two minutes",
+                        hint: "make another one: hivemind ui")
+                }
+                // What stands behind `#` is for the page alone, which keeps it and takes it out of the address.
+                var reply = APIReply(.seeOther).location("/#login=\(login.proof)")
+                reply.headers[.setCookie] = PageCookie.text(login.cookie, until: login.until, request, backend.page)
+                reply.headers[.cacheControl] = "no-store"
+                return reply
+            },
+            // After the path of links, which this one would match, too.
+            Route(PageAPI.file) { try file($0.name, $0) },
+            Route(PageAPI.logIn) { request in
+                try judge(request)
+                let token = try request.json(for: PageAPI.logIn).token.text
+                let caller = try await Authentication.caller("\(Authentication.header)\(token)", backend)
+                let login = backend.page.begin(caller, now: Clock.now())
+                var reply = APIReply(.noContent)
+                reply.headers[.setCookie] = PageCookie.text(login.cookie, until: login.until, request, backend.page)
+                reply.headers[.pageProof] = login.proof
+                reply.headers[.cacheControl] = "no-store"
+                return reply
+            },
+            Route(PageAPI.logOut) { request in
+                try judge(request)
+                if let cookie = PageCookie.value(request.headers, backend.page) { backend.page.end(cookie) }
+                var reply = APIReply(.noContent)
+                reply.headers[.setCookie] = PageCookie.text("", until: Clock.now(), request, backend.page)
+                return reply
+            },
+            Route(TokenAPI.createPageLink) { request in
+                try JSONReply.json(try await backend.pageLink(for: request.caller), .created).uncached
+            },
+        ]
+    }
+
+    /// Any site can have a browser send a form here, but none can have it add a header.
+    private static func judge(_ request: APIRequest) throws(Problem) {
+        guard request.headers[.pageProof] != nil else { throw PageCookie.stranger }
+    }
+
+    /// - Parameter path: `main.js`, or with its edition, `5c009c9830e0feef/main.js`.
+    private static func file(_ path: String, _ request: APIRequest) throws(Problem) -> APIReply {
+        let parts = path.split(separator: "/").map(String.init)
+        guard parts.count <= 2, let file = parts.last.flatMap({ PageFile.all[$0] }) else {
+            throw Problem(.notFound, "the page has no file \(Validation.shown(path))")
+        }
+        return file.reply(to: request.headers, edition: parts.count == 2 ? parts[0] : nil)
+    }
+}
+
+private struct PageLoginRequest: Codable, Sendable {
+    var token: Secret
+}
+
+/// The endpoints that only the web UI uses. The OpenAPI document leaves them out.
+private enum PageAPI {
+    static let index = Endpoint<NoBody, RawBody>(
+        .get, "/", access: .public, group: nil, summary: "Get the web UI", replyType: "text/html")
+    static let enter = Endpoint<NoBody, NoBody>(
+        .get, "/page/enter/{code}", access: .public, group: nil, summary: "Log in with a link", statuses: [303])
+    static let file = Endpoint<NoBody, RawBody>(
+        .get, "/page/{name...}", access: .public, group: nil, summary: "Get a file of the web UI", replyType: "*/*")
+    static let logIn = Endpoint<PageLoginRequest, NoBody>(
+        .post, "/page/login", access: .public, group: nil, summary: "Log in with a token", statuses: [204])
+    static let logOut = Endpoint<NoBody, NoBody>(
+        .post, "/page/logout", access: .public, group: nil, summary: "Log out", statuses: [204])
+}

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Model
+
+/// How much namespaces may have. The name of the path is that of the namespace.
+enum QuotaRoutes {
+    static func routes(_ backend: NodeBackend) -> [Route] {
+        [
+            Route(QuotaAPI.list, reads: .local) { request in
+                let list = try await backend.quotas(namespace: try request.namespaceFilter())
+                return try .json(list, index: list.index)
+            },
+            Route(QuotaAPI.get, reads: .linearizable) { request in
+                let namespace = try request.quotaNamespace()
+                let index = await backend.appliedIndex()
+                return try .json(try await backend.quota(of: namespace), index: index)
+            },
+            Route(QuotaAPI.put, dryRun: .supported) { request in
+                let namespace = try request.quotaNamespace()
+                let limits = try request.json(for: QuotaAPI.put)
+                try limits.validate()
+                let written = try await backend.putQuota(namespace, limits)
+                return try .json(written.value, written.created ? .created : .ok, index: written.index)
+            },
+            Route(QuotaAPI.delete, dryRun: .supported) { request in
+                APIReply(.noContent, index: try await backend.removeQuota(of: try request.quotaNamespace()))
+            },
+        ]
+    }
+}
+
+extension APIRequest {
+    /// Whoever is bound to a namespace sees the quota of that one.
+    fileprivate func quotaNamespace() throws(Problem) -> String {
+        try Validation.name(name, kind: "namespace")
+        guard isVisible(name) else {
+            throw Problem(
+                .forbidden, "\(caller) is bound to another namespace than \(Validation.shown(name))",
+                hint: "ask for the quota of your own")
+        }
+        return name
+    }
+}

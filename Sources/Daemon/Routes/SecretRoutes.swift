@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import HTTPTypes
+internal import Model
+
+/// What is written here is never answered.
+enum SecretRoutes {
+    static func routes(_ backend: NodeBackend) -> [Route] {
+        [
+            Route(SecretAPI.list, reads: .local) { request in
+                let list = try await backend.secrets(namespace: try request.namespaceFilter())
+                return try .json(list, index: list.index)
+            },
+            Route(SecretAPI.get, reads: .linearizable) { request in
+                let key = try request.secretKey()
+                let index = await backend.appliedIndex()
+                let secret = try await backend.secret(key)
+                return try .json(secret, index: index, version: secret.version)
+            },
+            Route(SecretAPI.put, dryRun: .supported) { request in
+                let key = try request.secretKey()
+                let data = try request.json(for: SecretAPI.put).content()
+                let written = try await backend.putSecret(key, data)
+                return try .json(
+                    written.value, written.created ? .created : .ok, index: written.index,
+                    version: written.value.version)
+            },
+            Route(SecretAPI.delete, dryRun: .supported) { request in
+                APIReply(.noContent, index: try await backend.deleteSecret(try request.secretKey()))
+            },
+        ]
+    }
+}
+
+extension APIRequest {
+    fileprivate func secretKey() throws(Problem) -> ObjectKey {
+        let key = ObjectKey(namespace: try namespaceFilter() ?? ObjectKey.defaultNamespace, name: name)
+        try Validation.secretName(key.name)
+        return key
+    }
+}

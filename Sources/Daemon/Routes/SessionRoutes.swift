@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import HTTPTypes
+internal import Model
+
+/// Programs, files and ports in running containers. A session is opened, then its output is read while its input is sent.
+enum SessionRoutes {
+    /// For input nobody reads; what is not taken by then is sent again.
+    private static let inputLimit = Duration.seconds(20)
+
+    static func routes(_ backend: NodeBackend) -> [Route] {
+        [
+            Route(SessionAPI.create) { request in
+                let wanted = try request.json(for: SessionAPI.create)
+                try check(wanted.purpose)
+                if case .port = wanted.purpose {
+                    try request.permit(.write, .forward)
+                } else {
+                    try request.permit(.write, .exec)
+                }
+                let task = try await backend.task(wanted.task)
+                guard request.isVisible(task.namespace) else {
+                    throw Problem(.notFound, "no task \(Validation.shown(wanted.task))")
+                }
+                let isSingleRun = try request.flag("remove")
+                guard !isSingleRun || wanted.purpose == .attach else {
+                    throw Problem(.badRequest, "`remove` goes with `attach` alone", hint: "leave it out")
+                }
+                var session = try await backend.openSession(wanted.purpose, in: task.id)
+                if isSingleRun {
+                    let key = ObjectKey(namespace: task.namespace, name: task.app)
+                    session = SingleRunSession(session) {
+                        // Nobody is there to be told. An app that cannot be deleted now is listed as ended.
+                        _ = try? await backend.deleteApp(key, .none)
+                    }
+                }
+                let id = try await backend.sessions.add(session, of: request.caller)
+                backend.record(Authorization.entering(task, by: request.caller, for: wanted.purpose))
+                return try .json(SessionView(id: id, task: task.id, node: task.node), .created)
+            },
+            Route(VolumeAPI.transferFiles) { request in
+                let key = try request.key("volume")
+                guard let purpose = FilePurpose(rawValue: request.query["to"] ?? ""), [.read, .write].contains(purpose)
+                else {
+                    throw Problem(.badRequest, "`to` says neither read nor write", hint: "add ?to=read or ?to=write")
+                }
+                let (session, node) = try await backend.openVolume(key, purpose)
+                let id = try await backend.sessions.add(session, of: request.caller)
+                return try .json(SessionView(id: id, task: nil, node: node), .created)
+            },
+            Route(SessionAPI.output) { request in
+                let id = request.names["id"] ?? "", sessions = backend.sessions
+                var reply = APIReply(.ok)
+                reply.body = .stream(
+                    SessionStream(id: id, session: try await sessions.begin(id, request.caller), sessions: sessions))
+                return reply
+            },
+            Route(SessionAPI.writeInput) { request in
+                let session = try await backend.sessions.find(request.names["id"] ?? "", request.caller)
+                let bytes = request.body.array
+                let taken = bytes.isEmpty ? 0 : try await session.write(bytes, within: inputLimit)
+                if try request.flag("end"), taken == bytes.count { try await session.endInput() }
+                return try .json(SessionInputView(taken: taken))
+            },
+            Route(SessionAPI.streamInput, endsByItself: true, take: { try await pass($0, backend, $1) }) { _ in
+                APIReply(.noContent)
+            },
+            Route(SessionAPI.resize) { request in
+                let session = try await backend.sessions.find(request.names["id"] ?? "", request.caller)
+                try await session.resize(try request.json(for: SessionAPI.resize))
+                return APIReply(.noContent)
+            },
+            Route(SessionAPI.signal) { request in
+                let session = try await backend.sessions.find(request.names["id"] ?? "", request.caller)
+                try await session.signal(try SignalName.asked(try request.json(for: SessionAPI.signal).signal))
+                return APIReply(.noContent)
+            },
+        ]
+    }
+
+    /// All of the input in one request.
+    private static func pass(_ request: APIRequest, _ backend: NodeBackend, _ bytes: [UInt8]) async throws {
+        var rest = bytes[...]
+        repeat {
+            // One that has ended is not found any more.
+            let session = try await backend.sessions.find(request.names["id"] ?? "", request.caller)
+            guard !bytes.isEmpty else { return try await session.endInput() }
+            rest = rest.dropFirst(try await session.write(Array(rest), within: inputLimit))
+        } while !rest.isEmpty
+    }
+
+    private static func check(_ purpose: SessionPurpose) throws(Problem) {
+        switch purpose {
+        case .run(let program):
+            guard let first = program.command.first, !first.isEmpty else {
+                throw Problem(.badRequest, "there is no command to run", hint: "name one, as in [\"ls\", \"-l\"]")
+            }
+            guard !program.command.contains(where: { $0.utf8.contains(0) }),
+                program.environment.allSatisfy({ name, value in
+                    !name.isEmpty && !name.contains("=") && !name.utf8.contains(0) && !value.utf8.contains(0)
+                })
+            else { throw Problem(.badRequest, "a word or variable of the command has a character no program can have") }
+            if let directory = program.workingDirectory { try absolute(directory) }
+        case .readFiles(let path): try absolute(path)
+        case .writeFiles(let target): try absolute(target.path)
+        case .port(0): throw Problem(.badRequest, "there is no port 0", hint: "name one of 1...65535")
+        case .port, .attach, .join: break
+        }
+    }
+
+    private static func absolute(_ path: String) throws(Problem) {
+        guard path.hasPrefix("/"), path.utf8.count < 4_096, !path.utf8.contains(0) else {
+            throw Problem(
+                .badRequest, "\(Validation.shown(path)) is not a path from the container's root",
+                hint: "begin it with /")
+        }
+    }
+}

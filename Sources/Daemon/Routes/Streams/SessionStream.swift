@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Model
+internal import NIOCore
+
+/// What comes out of a session, as frames. Its end, also the client's, is that of the session.
+struct SessionStream: BodySource {
+    let id: String
+    let session: any ContainerSession
+    let sessions: OpenSessions
+
+    var contentType: String { "application/vnd.hivemind.session" }
+    var isEndless: Bool { true }
+
+    func produce(to writer: BodyStreamWriter, limits: RequestLimits) async throws {
+        do {
+            try await withTaskCancellationHandler {
+                while let output = try await session.read() { try await send(SessionFrame(output), writer) }
+            } onCancel: {
+                Task { [sessions, id] in await sessions.close(id) }
+            }
+        } catch  where !Task.isCancelled {
+            await sessions.close(id)
+            return try await send(.failed(of: error), writer)
+        } catch {
+            await sessions.close(id)
+            throw error
+        }
+        await sessions.close(id)
+    }
+
+    private func send(_ frame: SessionFrame, _ writer: BodyStreamWriter) async throws {
+        var bytes: [UInt8] = []
+        frame.append(to: &bytes)
+        try await writer.write(.init(bytes: bytes))
+    }
+}

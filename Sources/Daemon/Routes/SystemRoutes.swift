@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import HTTPTypes
+internal import Model
+
+/// SQL, disks, version and what supervisors and scrapers ask for.
+enum SystemRoutes {
+    static func routes(_ backend: NodeBackend, version: VersionView) -> [Route] {
+        [
+            Route(SystemAPI.query, reads: .local) { request in
+                let index = await backend.appliedIndex()
+                let answer = try await backend.query(
+                    try request.json(for: SystemAPI.query).sql, withSecrets: request.caller.role == .admin)
+                return try .json(answer, index: index)
+            },
+            Route(SystemAPI.diskUsage, isImageWork: true) { _ in
+                let list = try await backend.diskUse()
+                return try .json(list, index: list.index)
+            },
+            Route(SystemAPI.prunable, isImageWork: true) { request in
+                let list = try await backend.leftovers(withVolumes: try request.flag("volumes"))
+                return try .json(list, index: list.index)
+            },
+            Route(SystemAPI.prune, isImageWork: true) { request in
+                let list = try await backend.prune(try request.json(for: SystemAPI.prune))
+                return try .json(list, index: list.index)
+            },
+            // Editors fetch it, and show no token.
+            Route(SystemAPI.appSchema) { _ in
+                .text(try AppSchema.document(), type: "application/schema+json")
+            },
+            Route(SystemAPI.version) { _ in try .json(version) },
+            Route(SystemAPI.health) { _ in try .json(["status": "ok"]) },
+            Route(SystemAPI.ready) { _ in
+                guard await backend.isReady() else {
+                    throw Problem(
+                        .runtimeUnavailable, "this node is not ready yet", hint: "GET /v1/status says what is missing")
+                }
+                return try .json(["status": "ready"], index: await backend.appliedIndex())
+            },
+            Route(MetricsAPI.prometheus) { request in
+                .text(await backend.metrics() + request.metrics.text, type: "text/plain; version=0.0.4")
+            },
+        ]
+    }
+}

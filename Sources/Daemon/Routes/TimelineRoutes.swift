@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import HTTPTypes
+internal import Model
+internal import Store
+
+/// What happened and who did it.
+enum TimelineRoutes {
+    private static let limitMax = 5_000
+
+    static func routes(_ backend: NodeBackend) -> [Route] {
+        [
+            Route(EventAPI.timeline, reads: .local) { request in
+                let list = try await backend.timeline(try filter(request, actsOnly: false))
+                return try .json(list, index: list.index)
+            },
+            Route(EventAPI.audit, reads: .local) { request in
+                let list = try await backend.timeline(try filter(request, actsOnly: true))
+                return try .json(list, index: list.index)
+            },
+        ]
+    }
+
+    private static func filter(_ request: APIRequest, actsOnly: Bool) throws(Problem) -> TimelineFilter {
+        var filter = TimelineFilter(
+            namespace: try request.namespaceFilter(), app: try request.app(), since: try time("since", request),
+            until: try time("until", request), actsOnly: actsOnly)
+        if let text = request.query["limit"] {
+            guard let limit = Int(text), (1...limitMax).contains(limit) else {
+                throw Problem(.badRequest, "limit \(Validation.shown(text)) is not in 1...\(limitMax)")
+            }
+            filter.limit = limit
+        }
+        return filter
+    }
+
+    private static func time(_ name: String, _ request: APIRequest) throws(Problem) -> Timestamp? {
+        guard let text = request.query[name] else { return nil }
+        guard let time = Timestamp(text) else {
+            throw Problem(
+                .badRequest, "\(name) \(Validation.shown(text)) is not a time", hint: "write it as 2026-03-01T12:30:05Z"
+            )
+        }
+        return time
+    }
+}

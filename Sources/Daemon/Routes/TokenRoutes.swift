@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import HTTPTypes
+internal import Model
+
+/// Tokens of people and programs, and what whoever asks may do.
+enum TokenRoutes {
+    static func routes(_ backend: NodeBackend) -> [Route] {
+        [
+            Route(TokenAPI.list, reads: .linearizable) { _ in
+                let list = try await backend.apiTokens()
+                return try .json(list, index: list.index)
+            },
+            Route(TokenAPI.create) { request in
+                let wanted = request.body.readableBytes > 0 ? try request.json(for: TokenAPI.create) : APITokenRequest()
+                let token = try await backend.createAPIToken(wanted)
+                return try JSONReply.json(token, .created, index: await backend.appliedIndex()).uncached
+            },
+            Route(TokenAPI.delete, dryRun: .supported) { request in
+                APIReply(.noContent, index: try await backend.revokeAPIToken(request.names["id"] ?? ""))
+            },
+            Route(TokenAPI.whoAmI) { request in
+                let caller = request.caller
+                var view = IdentityView(
+                    kind: caller.kind.rawValue, name: caller.name, token: caller.token, role: caller.role.rawValue,
+                    namespace: caller.namespace, expiresAt: caller.expiresAt,
+                    node: try await backend.status().node)
+                if !caller.without.isEmpty { view.without = caller.without }
+                return try .json(view)
+            },
+            Route(TokenAPI.canI) { request in
+                let verb = try Authorization.verb(request.query["verb"] ?? "")
+                let kind = try Authorization.kind(request.query["kind"] ?? "")
+                do {
+                    try Authorization.judge(request.caller, verb, kind, namespace: try request.namespaceFilter())
+                } catch let problem as Problem where problem.code == .forbidden {
+                    return try .json(PermissionView(allowed: false, reason: problem.detail, hint: problem.hint))
+                }
+                return try .json(PermissionView(allowed: true))
+            },
+        ]
+    }
+}

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import HTTPTypes
+internal import Model
+
+enum VolumeRoutes {
+    static func routes(_ backend: NodeBackend) -> [Route] {
+        [
+            Route(VolumeAPI.list, reads: .local) { request in
+                let list = try await backend.volumes(namespace: try request.namespaceFilter())
+                return try .json(list, index: list.index)
+            },
+            Route(VolumeAPI.get, reads: .linearizable) { request in
+                let key = try request.key("volume")
+                let index = await backend.appliedIndex()
+                return try .json(try await backend.volume(key), index: index)
+            },
+            Route(VolumeAPI.put, dryRun: .supported) { request in
+                let key = try request.key("volume")
+                let written = try await backend.putVolume(key)
+                let reply = try JSONReply.json(written.value, written.created ? .created : .ok, index: written.index)
+                return reply.location(written.created ? "/v1/volumes/\(key.name)" : nil)
+            },
+            Route(VolumeAPI.delete, dryRun: .supported) { request in
+                APIReply(.noContent, index: try await backend.deleteVolume(try request.key("volume")))
+            },
+            Route(VolumeAPI.rename, dryRun: .supported) { request in
+                let key = try request.key("volume"), name = try request.json(for: VolumeAPI.rename).name
+                try Validation.name(name, kind: "volume")
+                let written = try await backend.renameVolume(key, to: name)
+                return try .json(written.value, index: written.index)
+            },
+            Route(VolumeAPI.move, dryRun: .supported) { request in
+                let key = try request.key("volume")
+                let written = try await backend.moveVolume(key, try request.json(for: VolumeAPI.move))
+                return try .json(written.value, .accepted, index: written.index)
+            },
+            Route(VolumeAPI.getMove, reads: .linearizable) { request in
+                let index = await backend.appliedIndex()
+                return try .json(try await backend.volumeMove(try request.key("volume")), index: index)
+            },
+            Route(VolumeAPI.cancelMove, dryRun: .supported) { request in
+                let view = try await backend.cancelVolumeMove(try request.key("volume"))
+                return try .json(view, index: await backend.appliedIndex())
+            },
+            Route(VolumeAPI.clone) { request in
+                let key = try request.key("volume")
+                let wanted = try request.json(for: VolumeAPI.clone)
+                try Validation.key(ObjectKey(namespace: key.namespace, name: wanted.name), kind: "volume")
+                let (session, node) = try await backend.cloneVolume(key, wanted)
+                let id = try await backend.sessions.add(session, of: request.caller)
+                return try .json(SessionView(id: id, task: nil, node: node), .created)
+            },
+            Route(VolumeAPI.files, reads: .linearizable) { request in
+                let key = try request.key("volume"), path = request.query["path"] ?? "/"
+                guard path.utf8.count < 4_096, !path.utf8.contains(0) else {
+                    throw Problem(
+                        .badRequest, "\(Validation.shown(path)) is no path", hint: "name it from the volume's root")
+                }
+                let index = await backend.appliedIndex()
+                return try .json(try await backend.volumeFiles(key, path), index: index)
+            },
+            Route(VolumeAPI.backups, reads: .linearizable) { request in
+                let index = await backend.appliedIndex()
+                let looks = try request.flag("look")
+                return try .json(
+                    try await backend.volumeBackups(try request.key("volume"), looks: looks), index: index)
+            },
+            Route(VolumeAPI.putBackupRule) { request in
+                let key = try request.key("volume")
+                let rule = try request.json(for: VolumeAPI.putBackupRule).validated()
+                try judge(request, rule.order)
+                let written = try await backend.putVolumeBackups(
+                    key, rule, isFirstNow: try request.flag("now"))
+                return try .json(written.value, written.created ? .created : .ok, index: written.index)
+            },
+            Route(VolumeAPI.deleteBackupRule, dryRun: .supported) { request in
+                APIReply(.noContent, index: try await backend.endVolumeBackups(try request.key("volume")))
+            },
+            Route(VolumeAPI.backUp) { request in
+                let key = try request.key("volume")
+                let order = try request.json(for: VolumeAPI.backUp).validated()
+                try judge(request, order)
+                let (session, node) = try await backend.backUpVolume(key, order)
+                let id = try await backend.sessions.add(session, of: request.caller)
+                return try .json(SessionView(id: id, task: nil, node: node), .created)
+            },
+            Route(VolumeAPI.restore) { request in
+                let key = try request.key("volume")
+                let wanted = try request.json(for: VolumeAPI.restore).validated()
+                // Which one is the latest is known to the cluster, and a backup of that very volume. Who is asked for it may not be.
+                try Authorization.judge(
+                    request.caller,
+                    backupsIn: wanted.from == VolumeRestoreRequest.latest ? BucketPlace.scheme : wanted.from,
+                    wanted.bucket)
+                let (session, node) = try await backend.restoreVolume(key, wanted)
+                let id = try await backend.sessions.add(session, of: request.caller)
+                return try .json(SessionView(id: id, task: nil, node: node), .created)
+            },
+        ]
+    }
+
+    private static func judge(_ request: APIRequest, _ order: VolumeBackupOrder) throws {
+        if order.before != nil || order.after != nil { try request.permit(.write, .exec) }
+        try Authorization.judge(request.caller, backupsIn: order.directory, order.bucket)
+    }
+}

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import HTTPTypes
+internal import Model
+
+enum WeightsRoutes {
+    static func routes(_ backend: NodeBackend) -> [Route] {
+        [
+            // Questions with a body: a token has no place in an address.
+            Route(HubAPI.search, isAudited: false) { request in
+                let question = try request.json(for: HubAPI.search)
+                try judge(request.caller, hub: question.endpoint)
+                return try .json(try await backend.searchModels(question))
+            },
+            Route(HubAPI.model, isAudited: false) { request in
+                let question = try request.json(for: HubAPI.model)
+                try judge(request.caller, hub: question.endpoint)
+                return try .json(try await backend.hubModel(question))
+            },
+            Route(HubAPI.refresh, isAudited: false) { request in
+                let question = try request.json(for: HubAPI.refresh)
+                try judge(request.caller, hub: question.endpoint)
+                let renewed = try await backend.refreshHub(question)
+                return try .json(ItemList(items: renewed, index: await backend.appliedIndex()))
+            },
+            Route(WeightsAPI.list, reads: .local) { request in
+                let list = try await backend.weights(namespace: try request.namespaceFilter())
+                return try .json(list, index: list.index)
+            },
+            Route(WeightsAPI.install) { request in
+                let wanted = try request.json(for: WeightsAPI.install)
+                try judge(request.caller, hub: wanted.endpoint)
+                let written = try await backend.installWeights(
+                    wanted, namespace: try request.namespaceFilter() ?? ObjectKey.defaultNamespace)
+                return try .json(written.value, written.value.isUnderWay ? .accepted : .ok, index: written.index)
+            },
+            Route(WeightsAPI.get, reads: .linearizable) { request in
+                let index = await backend.appliedIndex()
+                return try .json(try await backend.weights(try request.key("model")), index: index)
+            },
+            Route(WeightsAPI.delete, dryRun: .supported) { request in
+                let index = try await backend.removeWeights(
+                    try request.key("model"), unfinished: try request.flag("unfinished"))
+                return APIReply(.noContent, index: index)
+            },
+            Route(WeightsAPI.verify) { request in
+                try .json(try await backend.verifyWeights(try request.key("model")), .accepted)
+            },
+            Route(WeightsAPI.diskUsage, reads: .local) { _ in
+                let rooms = try await backend.weightsRooms()
+                return try .json(ItemList(items: rooms, index: await backend.appliedIndex()))
+            },
+        ]
+    }
+
+    /// A node reaches more than containers do: whoever is bound to a namespace must not choose what it asks.
+    static func judge(_ caller: Caller, hub: String?) throws(Problem) {
+        guard let own = caller.namespace, let hub, hub != HubAddress.standard else { return }
+        throw Problem(
+            .forbidden,
+            "\(caller) is bound to namespace `\(own)` and may not have a node ask the hub \(Validation.shown(hub))",
+            hint: "leave it out, or ask an operator who is not bound to a namespace to install the model")
+    }
+}

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Model
+
+extension RouteTable {
+    /// All routes of a node. Each feature has one line here.
+    static func all(_ backend: NodeBackend, version: VersionView) -> RouteTable {
+        let features: [[Route]] = [
+            AppRoutes.routes(backend),
+            TaskRoutes.routes(backend),
+            VolumeRoutes.routes(backend),
+            ImageRoutes.routes(backend),
+            ConfigRoutes.routes(backend),
+            SecretRoutes.routes(backend),
+            JobRoutes.routes(backend),
+            TimelineRoutes.routes(backend),
+            AlertRoutes.routes(backend),
+            DomainRoutes.routes(backend),
+            PolicyRoutes.routes(backend),
+            QuotaRoutes.routes(backend),
+            LogTargetRoutes.routes(backend),
+            WeightsRoutes.routes(backend),
+            ExternalServiceRoutes.routes(backend),
+            PageRoutes.routes(backend),
+            MetricsRoutes.routes(backend),
+            NodeRoutes.routes(backend),
+            ClusterRoutes.routes(backend),
+            MembershipRoutes.routes(backend),
+            SecurityRoutes.routes(backend),
+            NetworkRoutes.routes(backend),
+            EventRoutes.routes(backend),
+            TokenRoutes.routes(backend),
+            RegistryRoutes.routes(backend),
+            SessionRoutes.routes(backend),
+            MonitorRoutes.routes(backend),
+            ComposeRoutes.routes(backend),
+            OpenAIRoutes.routes(backend),
+            ModelRoutes.routes(backend),
+            ManagerRoutes.routes(backend),
+            ManagerJobRoutes.routes(backend),
+            SystemRoutes.routes(backend, version: version),
+        ]
+        return RouteTable(routes: features.flatMap { $0 }, errorFormats: [OpenAIRoutes.errorFormat])
+            .addingOpenAPI(version: version)
+    }
+}
