@@ -123,6 +123,7 @@ enum Rules {
                 "Discovery",
                 "CLinux", "Hummingbird", "HummingbirdCore", "HTTPTypes", "ServiceLifecycle", "Logging", "NIOCore",
                 "NIOPosix", "NIOHTTPTypes", "NIOSSL", "NIOTLS", "UnixSignals", "X509", "SwiftASN1", "Crypto",
+                "NIOHTTP1", "NIOWebSocket",
                 "FoundationEssentials", "Glibc", "HTTPClient", "JSONTree", "PageFiles", "Programs", "Spelling",
                 "Synchronization",
                 "Threads",

@@ -128,7 +128,7 @@ final class BodyStreamWriter: @unchecked Sendable {
     func write(_ buffer: ByteBuffer) async throws {
         await takeTurn()
         defer { endTurn() }
-        try await send(isWebSocket ? WebSocket.messages(of: buffer) : buffer)
+        try await send(isWebSocket ? WebSocket.messages(of: buffer) : [buffer])
         // A source with much to say never waits, and this task runs on the loop: without its turn the loop would serve
         // nobody else and would not even notice that this client is gone.
         await Task.yield()
@@ -142,13 +142,13 @@ final class BodyStreamWriter: @unchecked Sendable {
         }
         guard isWanted else { return }
         defer { endTurn() }
-        try await send(isWebSocket ? WebSocket.frame(.ping, []) : heartbeat)
+        try await send([isWebSocket ? WebSocket.ping : heartbeat])
     }
 
-    private func send(_ buffer: ByteBuffer) async throws {
+    private func send(_ parts: [ByteBuffer]) async throws {
         let timer = stall.map { channel.eventLoop.scheduleTask(in: $0) { [channel] in channel.close(promise: nil) } }
         defer { timer?.cancel() }
-        try await writer.write(buffer)
+        try await writer.write(contentsOf: parts)
     }
 
     private func takeTurn() async {
@@ -174,8 +174,7 @@ final class BodyStreamWriter: @unchecked Sendable {
     }
 
     fileprivate func finish() async throws {
-        // 1000, all is said.
-        if isWebSocket { try await writer.write(WebSocket.frame(.close, [0x03, 0xe8])) }
+        if isWebSocket { try await writer.write(WebSocket.close) }
         try await writer.finish(nil)
     }
 }

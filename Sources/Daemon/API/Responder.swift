@@ -232,7 +232,8 @@ struct Responder: Sendable {
         reply.headers[.contentType] = source.contentType
         if source.isEndless { reply.headers[.connection] = "close" } else { metrics.streamBegan() }
         defer { metrics.streamEnded() }
-        let acceptance = source.contentType == "text/event-stream" ? WebSocket.acceptance(of: request) : nil
+        let acceptance =
+            source.contentType == "text/event-stream" ? await WebSocket.acceptance(of: request, on: channel) : nil
         if let acceptance {
             try await WebSocket.begin(on: channel)
             reply.status = .switchingProtocols
