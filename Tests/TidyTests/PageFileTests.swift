@@ -14,7 +14,7 @@ import Testing
     }
 
     @Test func `the page warns of the programs that the command line warns of`() throws {
-        let command = try Repository.text("Sources/CLI/Commands/Network/NetworkExposure.swift")
+        let command = try Repository.text("Sources/CLI/NetworkCommands/Network/NetworkExposure.swift")
         let page = try Repository.text("Sources/Daemon/Page/Assets/exposure.js")
         let known: [String] = command.matches(of: /(\d+|"[a-z]+"): "([^"]+)"/).map {
             let key: String = String($0.1).filter { $0.isLetter || $0.isNumber }
