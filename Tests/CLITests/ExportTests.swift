@@ -108,7 +108,7 @@ import Testing
             let plan = ProjectPlan(project, on: ProjectPlan.Ground(isThisMachine: true, files: .real))
             return try plan.services.map { service in
                 var marked = service
-                marked.labels[UpCommand.label] = project.name
+                marked.labels[OriginLabel.compose] = project.name
                 return try Validation.service(marked)
             }
         }

@@ -41,7 +41,7 @@ import Testing
             #expect(result.status == 0 && result.out.contains("app `web` runs"), "\(result)")
             #expect(result.err.contains("containers[web].stdin: it has no input"), "\(result)")
             #expect(daemon.log.filter { $0.hasPrefix("PUT") } == ["PUT /v1/configs/site.motd", "PUT /v1/apps/web"])
-            #expect(try daemon.written.first?.services.first?.labels[ImportKube.label] == "kube")
+            #expect(try daemon.written.first?.services.first?.labels[OriginLabel.kubernetes] == "kube")
         }
     }
 

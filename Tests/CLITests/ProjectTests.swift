@@ -334,7 +334,7 @@ import Testing
         let result = await hivemind("up", directory.path, daemon: daemon)
         #expect(result.status == 0 && result.err.contains("note: web: dns: "), "\(result)")
         let spec = try #require(try daemon.written.first?.services.first)
-        #expect(spec.labels[UpCommand.label] == "web" && spec.aliases?.contains("front") == true)
+        #expect(spec.labels[OriginLabel.compose] == "web" && spec.aliases?.contains("front") == true)
         try write(", ipc: host")
         let strict = FakeDaemon().on("GET /v1/nodes?consistency=local", .ok(Sample.list(Sample.node)))
             .on("GET /v1/apps/web", .problem(Problem(.notFound, "no")))

@@ -115,16 +115,6 @@ func completeServices(words: [String], index: Int, prefix: String) async -> [Str
     return names
 }
 
-/// Behind `why`: a kind or an app, and behind a kind its names.
-@Sendable
-func completeWhy(words: [String], index: Int, prefix: String) async -> [String] {
-    guard let kind = words.prefix(index).first(where: { WhyCommand.kinds.contains($0) }) else {
-        let apps = await NameCompletion.names(of: "app", words: words)
-        return WhyCommand.kinds + apps
-    }
-    return await NameCompletion.names(of: kind, words: words)
-}
-
 /// For what looks among all of these.
 @Sendable
 func completeAnything(words: [String], index: Int, prefix: String) async -> [String] {

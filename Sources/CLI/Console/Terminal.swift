@@ -90,7 +90,7 @@ struct Terminal: Sendable {
 
     /// Resolves a path against the working directory.
     func absolutePath(_ path: String) -> String {
-        path.hasPrefix("/") ? path : MountParser.normalized("\(workingDirectory)/\(path)")
+        path.hasPrefix("/") ? path : AbsolutePath.normalized("\(workingDirectory)/\(path)")
     }
 
     /// The variable `name`, nil when unset or empty.

@@ -78,7 +78,7 @@ struct KubeExport: Sendable {
 
     private mutating func workload(_ spec: ServiceSpec) -> JSONValue {
         var pod = KubePodExport(spec)
-        let own = spec.labels.filter { $0.key != ImportKube.label }
+        let own = spec.labels.filter { $0.key != OriginLabel.kubernetes }
         let template: JSONValue = [
             "metadata": Self.map([
                 "labels": .object(

@@ -28,7 +28,7 @@ enum KubeFiles {
             var export = NFSExport(source: "\(nfs["server"]?.text ?? ""):/")
             export.path = nfs["path"]?.text ?? ""
             if let fault = export.fault { return draft.say(.refused, nfs, fault) }
-            if let part = mount["subPath"]?.text { export.path = MountParser.normalized("\(export.path)/\(part)") }
+            if let part = mount["subPath"]?.text { export.path = AbsolutePath.normalized("\(export.path)/\(part)") }
             add(.nfs(export), readOnly: nfs["readOnly"]?.isTrue == true)
         } else if let path = volume["hostPath"] {
             guard let source = path["path"]?.text else { return draft.say(.refused, path, "it has no path") }

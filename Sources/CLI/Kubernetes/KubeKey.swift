@@ -100,8 +100,8 @@ struct KubeCheck: Sendable {
     private mutating func walk(_ node: KubeNode, _ keys: [String: KubeKey], _ findings: inout KubeFindings) {
         for (name, child) in node.entries {
             guard let key = keys[name] else {
-                let near = keys.keys.sorted().min { UsageError.distance($0, name) < UsageError.distance($1, name) }
-                let hint = near.flatMap { UsageError.distance($0, name) < 3 ? ": `\($0)` exists" : nil } ?? ""
+                let near = keys.keys.sorted().min { EditDistance.between($0, name) < EditDistance.between($1, name) }
+                let hint = near.flatMap { EditDistance.between($0, name) < 3 ? ": `\($0)` exists" : nil } ?? ""
                 findings.say(.refused, child, "this key is not known here\(hint)")
                 continue
             }

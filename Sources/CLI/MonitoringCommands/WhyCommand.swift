@@ -88,3 +88,13 @@ struct WhyCommand: AsyncParsableCommand {
         return ("task", task.id.raw)
     }
 }
+
+/// Behind `why`: a kind or an app, and behind a kind its names.
+@Sendable
+func completeWhy(words: [String], index: Int, prefix: String) async -> [String] {
+    guard let kind = words.prefix(index).first(where: { WhyCommand.kinds.contains($0) }) else {
+        let apps = await NameCompletion.names(of: "app", words: words)
+        return WhyCommand.kinds + apps
+    }
+    return await NameCompletion.names(of: kind, words: words)
+}

@@ -36,9 +36,9 @@ enum MountParser {
         _ text: String, directory: String, _ refuse: (String, String) -> CLIError
     ) throws(CLIError) -> MountSpec.Source {
         guard !text.isEmpty else { throw refuse("has no source", form) }
-        if text.hasPrefix("/") { return .bind(normalized(text)) }
+        if text.hasPrefix("/") { return .bind(AbsolutePath.normalized(text)) }
         if text.hasPrefix("~") { throw refuse("the shell did not expand `~`", "write $HOME in its place") }
-        if text.hasPrefix(".") || text.contains("/") { return .bind(normalized("\(directory)/\(text)")) }
+        if text.hasPrefix(".") || text.contains("/") { return .bind(AbsolutePath.normalized("\(directory)/\(text)")) }
         if text.contains(where: { $0 == "{" || $0 == "}" }) {
             guard let fault = ReplicaVolumes.fault(text) else { return .volume(text) }
             throw refuse("`\(text)` \(fault)", "write data-{replica}: replica 2 has the volume data-2 then")
@@ -160,14 +160,5 @@ enum MountParser {
             }
         }
         return isQuoted ? nil : fields
-    }
-
-    /// Without `.`, `..` and doubled slashes.
-    static func normalized(_ path: String) -> String {
-        var parts: [Substring] = []
-        for part in path.split(separator: "/") {
-            if part == ".." { _ = parts.popLast() } else if part != "." { parts.append(part) }
-        }
-        return "/" + parts.joined(separator: "/")
     }
 }

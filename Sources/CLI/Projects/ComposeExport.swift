@@ -20,7 +20,7 @@ struct ComposeExport: Sendable {
 
     /// - Parameter configs: what they say, by name.
     init(app: String, _ services: [ServiceSpec], routes: [ProjectRoute] = [], configs: [String: String] = [:]) {
-        let project = services.compactMap { $0.labels[UpCommand.label] }.first { ObjectName.make($0) == app } ?? app
+        let project = services.compactMap { $0.labels[OriginLabel.compose] }.first { ObjectName.make($0) == app } ?? app
         let files = ExportedFiles(app: app, services, configs: configs)
         let names = Names(
             services: Dictionary(

@@ -63,7 +63,7 @@ struct MountMapping: Sendable {
         case .volume:
             if let source = mount.source, let options = known.exports[source] {
                 var export = options.export
-                if let part = mount.subpath { export.path = MountParser.normalized("\(export.path)/\(part)") }
+                if let part = mount.subpath { export.path = AbsolutePath.normalized("\(export.path)/\(part)") }
                 let isReadOnly = mount.isReadOnly || options.isReadOnly
                 mounts.append(MountSpec(source: .nfs(export), target: mount.target, readOnly: isReadOnly))
                 return nil

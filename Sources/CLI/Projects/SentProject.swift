@@ -57,7 +57,7 @@ enum SentProject {
         }
         var services = plan.services
         for (index, service) in project.services.enumerated() {
-            services[index].labels[UpCommand.label] = project.name
+            services[index].labels[OriginLabel.compose] = project.name
             // What is wrong already has its word; this is for what only the whole shows.
             guard plan.refused.isEmpty else { continue }
             do throws(Problem) { services[index] = try Validation.service(services[index]) } catch {

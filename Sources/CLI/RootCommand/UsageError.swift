@@ -21,7 +21,7 @@ enum UsageError {
                 return .usage("`\(unknown)` is not a command", hint: hint)
             }
             let known = last.configuration.subcommands.flatMap { [$0._commandName] + $0.configuration.aliases }
-            let nearest = known.map { (distance: distance($0, unknown), name: $0) }.min { $0.distance < $1.distance }
+            let nearest = known.map { (distance: EditDistance.between($0, unknown), name: $0) }.min { $0.distance < $1.distance }
             let suggestion = nearest.flatMap { $0.distance <= 2 ? "did you mean `\($0.name)`? " : nil } ?? ""
             return .usage("`\(unknown)` is not a command", hint: suggestion + help)
         }
@@ -140,22 +140,6 @@ enum UsageError {
             path.append(next)
         }
         return (path, nil)
-    }
-
-    /// Levenshtein.
-    static func distance(_ left: String, _ right: String) -> Int {
-        let right = Array(right)
-        var row = Array(0...right.count)
-        for (i, character) in left.enumerated() {
-            var diagonal = row[0]
-            row[0] = i + 1
-            for j in right.indices {
-                let above = row[j + 1]
-                row[j + 1] = min(above + 1, row[j] + 1, diagonal + (character == right[j] ? 0 : 1))
-                diagonal = above
-            }
-        }
-        return row[right.count]
     }
 }
 

@@ -36,9 +36,6 @@ struct ImportKube: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    /// On services of apps that came this way.
-    static let label = "hivemind.import"
-
     func run() async throws {
         let terminal = Terminal.current
         let output = try global.result(namespace: scope.namespace)

@@ -21,7 +21,7 @@ struct KubeWays: Sendable {
                     !plan.apps.contains(where: { $0.namespace == namespace && $0.name == other })
                 else { continue }
                 let app = try await CurrentApp.find(other, client(namespace))
-                if let app, app.services.allSatisfy({ $0.labels[ImportKube.label] == nil }) {
+                if let app, app.services.allSatisfy({ $0.labels[OriginLabel.kubernetes] == nil }) {
                     throw DeployedRoutes.conflict(route.address, other)
                 }
             }

@@ -57,7 +57,7 @@ struct KubeWriter: Sendable {
         var strangers: [String] = []
         for app in plan.apps {
             let current = try await CurrentApp.find(app.name, client(app.namespace))
-            if let current, current.services.allSatisfy({ $0.labels[ImportKube.label] == nil }) {
+            if let current, current.services.allSatisfy({ $0.labels[OriginLabel.kubernetes] == nil }) {
                 strangers.append("`\(app.name)`")
             }
         }
@@ -70,7 +70,7 @@ struct KubeWriter: Sendable {
     private func put(_ app: KubePlan.App) async throws -> Answer<AppView> {
         let client = client(app.namespace), timeout = try wait.deadline()
         var services = app.services
-        for index in services.indices { services[index].labels[ImportKube.label] = "kube" }
+        for index in services.indices { services[index].labels[OriginLabel.kubernetes] = "kube" }
         do {
             return try await LoginHandover(client: client, terminal: terminal).retrying { [services] in
                 try await client.call(AppAPI.put, app.name, body: PutAppRequest(services: services), timeout: timeout)

@@ -24,7 +24,7 @@ struct ProjectDeploy: Sendable {
         plan = try chosen.plan(ProjectPlan(project, on: ground), of: project)
         policies = plan.pull.mapValues { pull ?? $0 }
         var services = plan.services
-        for index in services.indices { services[index].labels[UpCommand.label] = project.name }
+        for index in services.indices { services[index].labels[OriginLabel.compose] = project.name }
         // What another profile has brought up goes on, as with Docker.
         let others = Set(project.leftOut.map { ObjectName.make($0) })
         let mine = Set(services.map(\.name))

@@ -50,9 +50,6 @@ struct UpCommand: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    /// As Compose marks its containers.
-    static let label = "com.docker.compose.project"
-
     private struct Report: Codable {
         var app: String
         var findings: [KeyFinding]
@@ -147,7 +144,7 @@ struct UpCommand: AsyncParsableCommand {
     /// Two directories of one name are one project, as with Docker: what the other one's file has is not taken away in silence.
     private func confirm(replacing current: CurrentApp, by services: [ServiceSpec], _ terminal: Terminal) throws {
         let names = Set(services.map(\.name)), gone = current.services.map(\.name).filter { !names.contains($0) }
-        if current.services.allSatisfy({ $0.labels[Self.label] == nil }) {
+        if current.services.allSatisfy({ $0.labels[OriginLabel.compose] == nil }) {
             try terminal.confirm("replace app `\(current.name)` (made without a Compose file)", yes: yes)
         } else if !gone.isEmpty {
             let list = gone.map { "`\($0)`" }.joined(separator: ", ")

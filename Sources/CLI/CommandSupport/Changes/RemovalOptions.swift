@@ -114,7 +114,7 @@ struct RemovalOptions: ParsableArguments {
         spec.ports.removeAll(where: ports.contains)
         let mounts = try Self.chosen(volumeRm, "--volume-rm", of: service.mounts, shown: Format.mount) { mount, text in
             // A path in the container first: the node may have the same one.
-            let path = text.hasPrefix("/") ? MountParser.normalized(text) : text
+            let path = text.hasPrefix("/") ? AbsolutePath.normalized(text) : text
             return service.mounts.contains { $0.target == path } ? mount.target == path : mount.source.isNamed(path)
         }
         spec.mounts.removeAll(where: mounts.contains)

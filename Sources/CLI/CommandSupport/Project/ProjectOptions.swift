@@ -85,18 +85,7 @@ struct ProjectOptions: ParsableArguments {
     }
 }
 
-/// Where a project is read from.
-struct ProjectSource: Sendable {
-    var files: [String] = []
-    var environmentFiles: [String] = []
-    var profiles: [String] = []
-    var name: String?
-    var directory: String?
-    /// As `ComposeRequest` has them.
-    var namedServices: [String] = []
-    var isForNames = false
-    var projectDirectory: String?
-
+extension ProjectSource {
     /// - Throws: `CLIError` with everything that is wrong with the files.
     func load(_ terminal: Terminal) throws(CLIError) -> Project {
         let request = try request(terminal)
@@ -130,23 +119,6 @@ struct ProjectSource: Sendable {
             request.projectDirectory = path
         }
         return request
-    }
-}
-
-extension CLIError {
-    /// Everything that is wrong with files.
-    static func faults(_ error: ComposeError, hint: String? = nil) -> CLIError {
-        var lines: [String] = []
-        for fault in error.faults {
-            var line = fault.place.map { "\($0): " } ?? ""
-            if !fault.key.isEmpty { line += "\(fault.key): " }
-            line += fault.message
-            // Of several, each stands beside what it is about.
-            if error.faults.count > 1, let own = fault.hint { line += "; \(own)" }
-            lines.append(line)
-        }
-        let only = error.faults.count == 1 ? error.faults[0].hint : nil
-        return .usage(lines.joined(separator: "\n"), hint: hint ?? only ?? "nothing was changed")
     }
 }
 

@@ -68,7 +68,7 @@ struct ImageChanges: Hashable, Encodable, Sendable {
             var all = volumes ?? [:]
             for path in paths { all[path] = [:] }
             volumes = all
-        default: directory = MountParser.normalized(value.hasPrefix("/") ? value : "\(directory ?? "")/\(value)")
+        default: directory = AbsolutePath.normalized(value.hasPrefix("/") ? value : "\(directory ?? "")/\(value)")
         }
     }
 
