@@ -75,7 +75,8 @@ let package = Package(
     name: "hivemind",
     platforms: [.macOS(.v15)],
     products: [
-        .executable(name: "hivemind", targets: ["CLI"]),
+        .executable(name: "hivemind", targets: ["ClientExecutable"]),
+        .executable(name: "hivemindd", targets: ["DaemonExecutable"]),
         .executable(name: "hivemind-log", targets: ["LogCapture"]),
     ],
     dependencies: [
@@ -98,8 +99,12 @@ let package = Package(
     targets: [
         // Values and pure rooms.
         .target(
-            name: "Model", dependencies: ["JSONTree"], exclude: ["JSONTree", "Programs", "Spelling", "Threads"],
+            name: "Model", dependencies: ["JSONTree"],
+            exclude: ["BackupFormat", "JSONTree", "Programs", "Spelling", "Threads"],
             swiftSettings: strict + quick + direct),
+        .target(
+            name: "BackupFormat", dependencies: ["Model", crypto], path: "Sources/Model/BackupFormat",
+            swiftSettings: strict),
         .target(name: "JSONTree", path: "Sources/Model/JSONTree", swiftSettings: strict + quick),
         .target(name: "Spelling", path: "Sources/Model/Spelling", swiftSettings: strict),
         .target(name: "Threads", path: "Sources/Model/Threads", swiftSettings: strict),
@@ -188,7 +193,9 @@ let package = Package(
             name: "Daemon",
             dependencies: [
                 "Model", "Raft", "Store", "Orchestrator", "ContainerRuntime", "ContainerNetwork", "Volumes",
-                "Discovery", "CLinux", "HTTPClient", "JSONTree", "PageFiles", "Programs", "Spelling", "Threads",
+                "Discovery", "BackupFormat", "CLinux", "CUnpack", "HTTPClient", "JSONTree", "PageFiles", "Programs",
+                "Spelling",
+                "Threads",
                 certificates, crypto, hummingbird, hummingbirdCore, httpTypes, lifecycle, logging, nioCore, nioPosix,
                 nioHTTP1, nioSSL, nioTLS, nioWebSocket, signals,
             ],
@@ -197,22 +204,26 @@ let package = Package(
             swiftSettings: strictButMembers
         ),
         // The web page, as it stands in the program.
-        .target(
-            name: "PageFiles", path: "Sources/Daemon/Page", exclude: ["Assets"], linkerSettings: [.linkedLibrary("z")]),
+        .target(name: "PageFiles", path: "Sources/Daemon/Page", exclude: ["Assets"]),
         .target(name: "CICUData", path: "Sources/CLI/CICUData"),
         .target(
             name: "Compose", dependencies: ["JSONTree", "Spelling", yams], path: "Sources/CLI/Compose",
             swiftSettings: strict + quick),
-        .executableTarget(
+        .target(
             name: "CLI",
             dependencies: [
-                "Model", "HTTPClient", "Archive", "Compose", "Spelling", "Threads", "Daemon", "PageFiles", "CICUData",
+                "Model", "HTTPClient", "Archive", "Compose", "Spelling", "Threads", "Daemon", "BackupFormat", "CUnpack",
                 "JSONTree", "Programs", argumentParser, crypto, yams,
             ],
-            exclude: ["CICUData", "Compose"],
-            swiftSettings: strict + small,
-            linkerSettings: linked
+            exclude: ["CICUData", "Compose", "Executables"],
+            swiftSettings: strict + small
         ),
+        .executableTarget(
+            name: "ClientExecutable", dependencies: ["CLI", "CICUData"], path: "Sources/CLI/Executables/hivemind",
+            swiftSettings: strict, linkerSettings: linked),
+        .executableTarget(
+            name: "DaemonExecutable", dependencies: ["CLI", "CICUData"], path: "Sources/CLI/Executables/hivemindd",
+            swiftSettings: strict, linkerSettings: linked),
 
         // Tests.
         .target(
@@ -260,7 +271,8 @@ let package = Package(
         .testTarget(
             name: "DaemonTests",
             dependencies: [
-                "Daemon", "Store", "Orchestrator", "Model", "Raft", "TestSupport", lifecycle, logging, nioCore,
+                "Daemon", "BackupFormat", "Store", "Orchestrator", "Model", "Raft", "TestSupport", lifecycle, logging,
+                nioCore,
                 nioPosix, nioSSL,
             ],
             swiftSettings: strictButMembers

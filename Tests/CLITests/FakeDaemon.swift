@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import ArgumentParser
 import FoundationEssentials
 import Model
 import Synchronization
@@ -194,6 +195,7 @@ final class FakeTerminal: Sendable {
             }
             return logins[server]
         }
+        terminal.execDaemonProgram = { arguments in throw ExitCode(await Hivemindd.execute(arguments)) }
         terminal.daemonLog = { () throws(CLIError) in Array("a line of the log\n".utf8) }
         terminal.homeDirectory = { options.homes[$0] }
         terminal.variables = { options.environment }

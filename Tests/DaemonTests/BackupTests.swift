@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import BackupFormat
 import Crypto
 import Foundation
 import Model

@@ -23,4 +23,11 @@ extension CLIError {
             Client.exitStatus(code: problem.code, status: 0),
             object.map { "\($0): \(problem.detail)" } ?? problem.detail, hint: problem.hint)
     }
+
+    /// A problem that was found without the API ends the command as the same problem from the API would.
+    static func local(_ problem: Problem) -> CLIError {
+        CLIError(
+            Client.exitStatus(code: problem.code, status: problem.status), problem.detail,
+            hint: problem.hint ?? Hints.problem(problem.code), code: problem.code.rawValue)
+    }
 }

@@ -3,6 +3,9 @@ internal import ArgumentParser
 
 /// On every verb that talks to the daemon.
 struct GlobalOptions: ParsableArguments {
+    /// Where the daemon listens unless it is told otherwise.
+    static let defaultSocket = "/run/hivemind/hivemind.sock"
+
     @Option(
         help: ArgumentHelp(
             "Socket of the daemon (HIVEMIND_SOCKET; default /run/hivemind/hivemind.sock).", valueName: "path"),

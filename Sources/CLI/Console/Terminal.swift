@@ -62,6 +62,8 @@ struct Terminal: Sendable {
     }
     /// The last lines that the daemon of this machine logged.
     var daemonLog: @Sendable () throws(CLIError) -> [UInt8] = { () throws(CLIError) in try DaemonJournal.lines() }
+    /// Replaces this process with `hivemindd`, given these arguments.
+    var execDaemonProgram: @Sendable ([String]) async throws -> Void = { try DaemonProgram.exec($0) }
     /// All variables of the caller.
     var variables: @Sendable () -> [String: String] = { ProcessInfo.processInfo.environment }
     /// Home directory of a user of this machine.

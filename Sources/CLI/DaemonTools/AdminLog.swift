@@ -6,7 +6,7 @@ internal import Model
 /// What the verbs of `admin log` share: the log of a data directory, read and as text.
 enum AdminLog {
     static func read(_ options: OfflineOptions, _ output: Output, records: Int) throws -> LogReport {
-        try Offline.run {
+        try DaemonFault.translating {
             try LogReport.read(dataDirectory: options.directory(output.terminal), records: records)
         }
     }

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
-internal import Daemon
 
-struct AdminAnswerNames: AsyncParsableCommand {
+struct AdminAnswerNames: DaemonVerb {
     static let configuration = CommandConfiguration(
         commandName: "answer-names", abstract: "Answer names of containers while no daemon runs.",
         discussion: """
@@ -19,10 +18,4 @@ struct AdminAnswerNames: AsyncParsableCommand {
 
     @Option(help: ArgumentHelp("Number of the file at which the next daemon asks for them.", valueName: "n"))
     var file: UInt64
-
-    func run() async throws {
-        do { try await NameStandIn.run(state: state, sockets: sockets, file: file) } catch let error as DaemonError {
-            throw CLIError(.usage, error.message, hint: error.hint)
-        }
-    }
 }

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
-internal import Daemon
-internal import Model
 
-struct AdminLogInspect: AsyncParsableCommand {
+struct AdminLogInspect: DaemonVerb {
     static let configuration = CommandConfiguration(
         commandName: "inspect", abstract: "Show what the log holds: segments, terms, memberships, records.",
         discussion: """
@@ -24,11 +22,5 @@ struct AdminLogInspect: AsyncParsableCommand {
         guard (0...1_000_000).contains(records) else {
             throw ValidationError("--records \(records) is not in 0 to 1000000")
         }
-    }
-
-    func run() async throws {
-        let output = try options.result()
-        let report = try AdminLog.read(options, output, records: records)
-        try AdminLog.show(report, output)
     }
 }

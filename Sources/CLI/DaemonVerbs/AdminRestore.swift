@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
-internal import Daemon
-internal import FoundationEssentials
-internal import Model
 
-struct AdminRestore: AsyncParsableCommand {
+struct AdminRestore: DaemonVerb {
     static let configuration = CommandConfiguration(
         commandName: "restore", abstract: "Make a cluster out of a backup, in an empty data directory.",
         discussion: """
@@ -26,45 +23,4 @@ struct AdminRestore: AsyncParsableCommand {
     var dryRun = false
     @OptionGroup var choice: RestoreOptions
     @OptionGroup(title: "Common") var options: OfflineOptions
-
-    func run() async throws {
-        let output = try options.result()
-        let terminal = output.terminal
-        let directory = options.directory(terminal)
-        let path = terminal.absolutePath(file)
-        if dryRun {
-            let found = try Offline.run { try Restoration.inspect(backup: path) }
-            return try BackupReport(found, file: path).show(output)
-        }
-        var chosen = try choice.options(terminal)
-        if chosen.recoveryCode == nil, !chosen.newAuthority, terminal.isInputTTY, terminal.isErrorTTY {
-            terminal.writeError(Array("recovery code (empty when the cluster was never initialized): ".utf8))
-            let typed = terminal.readSecret() ?? ""
-            chosen.recoveryCode = typed.isEmpty ? nil : typed
-        }
-        let wanted = chosen
-        let report = try Offline.run {
-            try Restoration.restore(backup: path, dataDirectory: directory, options: wanted)
-        }
-        try report.show(output)
-    }
-}
-
-extension RestorationReport {
-    func show(_ output: Output) throws {
-        try output.show(json: Array(try JSON.encode(self)), names: [clusterId]) { style in
-            var block = Block()
-            block.add("cluster", clusterId)
-            block.add("node", node)
-            block.add("directory", directory)
-            block.add("snapshot", "\(snapshot) of \(createdAt)")
-            block.add("entry", "\(snapshotIndex) of term \(snapshotTerm)")
-            block.add("index", index)
-            if let address { block.add("address", address) }
-            if let recoveryCode { block.add("recovery code", recoveryCode, .strong) }
-            return block.rendered(style)
-        }
-        if recoveryCode != nil { output.note("the recovery code is shown this once: keep it with the backups") }
-        output.next("daemon --data-dir \(directory)")
-    }
 }

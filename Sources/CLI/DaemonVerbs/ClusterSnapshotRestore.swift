@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
-internal import Daemon
-internal import FoundationEssentials
-internal import Model
 
-struct ClusterSnapshotRestore: AsyncParsableCommand {
+struct ClusterSnapshotRestore: DaemonVerb {
     static let configuration = CommandConfiguration(
         commandName: "restore", abstract: "Make a cluster of one out of a snapshot, in an empty data directory.",
         discussion: """
@@ -21,22 +18,4 @@ struct ClusterSnapshotRestore: AsyncParsableCommand {
     var file: String
     @OptionGroup var choice: RestoreOptions
     @OptionGroup(title: "Common") var options: OfflineOptions
-
-    func run() async throws {
-        let output = try options.result()
-        let terminal = output.terminal
-        let directory = options.directory(terminal)
-        let path = terminal.absolutePath(file)
-        let report = try restoring(terminal) { options in
-            try Restoration.restore(file: path, dataDirectory: directory, options: options)
-        }
-        try report.show(output)
-    }
-
-    private func restoring(
-        _ terminal: Terminal, _ body: (RestorationOptions) throws -> RestorationReport
-    ) throws -> RestorationReport {
-        let options = try choice.options(terminal)
-        return try Offline.run { try body(options) }
-    }
 }

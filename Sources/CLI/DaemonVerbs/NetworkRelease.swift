@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
-internal import Daemon
-internal import Glibc
 
-struct NetworkRelease: AsyncParsableCommand {
+struct NetworkRelease: DaemonVerb {
     static let configuration = CommandConfiguration(
         commandName: "release", abstract: "Take back what this machine's firewall lets through for containers.",
         discussion: """
@@ -13,10 +11,4 @@ struct NetworkRelease: AsyncParsableCommand {
             Example:
               hivemind network release
             """)
-
-    func run() async throws {
-        guard geteuid() == 0 else { throw CLIError(.permission, "only root can change firewalls", hint: "use sudo") }
-        let done = try await FirewallRelease.run(dataDirectory: DaemonConfiguration.standardDataDirectory)
-        for line in done { Terminal.current.print(line) }
-    }
 }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
-internal import Daemon
 
 /// On verbs that read a data directory and need no daemon.
 struct OfflineOptions: ParsableArguments {
@@ -14,11 +13,6 @@ struct OfflineOptions: ParsableArguments {
         name: [.customShort("o"), .long],
         help: ArgumentHelp("How data is shown (HIVEMIND_OUTPUT; default table).", valueName: "format"))
     var output: OutputFormat?
-
-    func directory(_ terminal: Terminal) -> String {
-        terminal.absolutePath(
-            dataDir ?? terminal.setting("HIVEMIND_DATA_DIR") ?? DaemonConfiguration.standardDataDirectory)
-    }
 
     func result() throws(CLIError) -> Output {
         let terminal = Terminal.current

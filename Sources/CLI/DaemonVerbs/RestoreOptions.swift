@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
-internal import Daemon
-internal import Model
 
 /// What cannot be read from the file a cluster is restored from.
 struct RestoreOptions: ParsableArguments {
@@ -34,16 +32,5 @@ struct RestoreOptions: ParsableArguments {
         for port in [peerPort, apiPort].compactMap({ $0 }) where !(1...65_535).contains(port) {
             throw ValidationError("\(port) is not a port")
         }
-    }
-
-    func options(_ terminal: Terminal) throws -> RestorationOptions {
-        RestorationOptions(
-            node: node, advertise: advertise, peerPort: peerPort, apiPort: apiPort,
-            recoveryCode: try recoveryCodeFile.map { try Self.code(in: $0, terminal) }, newAuthority: newAuthority)
-    }
-
-    static func code(in file: String, _ terminal: Terminal) throws -> String {
-        String(
-            decoding: try terminal.readFile(file == "-" ? .standardInput : .file(file)).prefix(1_024), as: UTF8.self)
     }
 }

@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
-internal import Daemon
-internal import FoundationEssentials
-internal import Glibc
 
 /// Asks, then runs the installed script, which also works by itself where this program no longer runs.
-struct UninstallCommand: ParsableCommand {
+struct UninstallCommand: DaemonVerb {
     static let configuration = CommandConfiguration(
         commandName: "uninstall", abstract: "Take Hivemind off this machine: apps, network, data and program.",
         discussion: """
@@ -26,67 +23,4 @@ struct UninstallCommand: ParsableCommand {
         help: ArgumentHelp("Data directory (default that of the daemon's configuration).", valueName: "dir"),
         completion: .directory)
     var dataDir: String?
-
-    func run() throws {
-        let terminal = Terminal.current
-        guard geteuid() == 0 else {
-            throw CLIError(.permission, "only root can end containers and unmount", hint: "run it with sudo")
-        }
-        let program = try HostCommand.ownProgram()
-        let script = "\(Self.parent(Self.parent(program)))/lib/hivemind/uninstall"
-        guard access(script, X_OK) == 0 else {
-            let option: String = dataDir.map { (path: String) -> String in " --data-dir \(path)" } ?? ""
-            throw CLIError(
-                .notFound, "`\(program)` was not installed: there is no `\(script)`",
-                hint: "in a copy of the sources: sudo packaging/uninstall --delete-data\(option)")
-        }
-        if access("/var/lib/dpkg/info/hivemind.list", F_OK) == 0, program.hasPrefix("/usr/bin/") {
-            throw CLIError(
-                .conflict, "Hivemind came as a Debian package",
-                hint: keepData ? "apt-get remove hivemind" : "apt-get purge hivemind")
-        }
-        let directory: String = try dataDir ?? Self.directory(terminal, script: script)
-        let volumes = Self.volumes(in: directory)
-        if !volumes.isEmpty {
-            terminal.note("volumes in `\(directory)`: \(volumes.joined(separator: ", "))")
-        }
-        try terminal.confirm(
-            "end all apps of this machine and remove Hivemind"
-                + (keepData ? ", but keep `\(directory)`" : " and everything in `\(directory)`"), yes: yes)
-        let words: [String] = [
-            "/bin/sh", script, "--data-dir", directory, keepData ? "--keep-data" : "--delete-data", "--program",
-        ]
-        var arguments: [UnsafeMutablePointer<CChar>?] = words.map { strdup($0) } + [nil]
-        execv("/bin/sh", &arguments)
-        throw CLIError(.general, "cannot run /bin/sh: \(String(cString: strerror(errno)))")
-    }
-
-    /// The data directory that the caller's variables name, else the one that the service is set to use.
-    /// - Parameter script: knows the latter, as it must where the program is gone.
-    static func directory(_ terminal: Terminal, script: String) throws -> String {
-        if terminal.setting("HIVEMIND_DATA_DIR") != nil || terminal.setting("HIVEMIND_CONFIG") != nil {
-            let settings = try DaemonSettings(file: nil, terminal)
-            return settings.path(nil, "data-dir") ?? DaemonConfiguration.standardDataDirectory
-        }
-        let (status, text) = try HostCommand.output(["/bin/sh", script, "--show-data-dir"])
-        guard status == 0, text.hasPrefix("/") else {
-            throw CLIError(
-                .general, "`\(script)` does not say where the data are: \(text)", hint: "name it: --data-dir DIR")
-        }
-        return text
-    }
-
-    private static func parent(_ path: String) -> String {
-        String(path.prefix(upTo: path.lastIndex(of: "/") ?? path.startIndex))
-    }
-
-    /// `<namespace>/<name>`, at most twenty: it is a reminder, not a list.
-    private static func volumes(in directory: String) -> [String] {
-        func names(_ path: String) -> [String] {
-            ((try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []).filter { !$0.hasPrefix(".") }.sorted()
-        }
-        let root = "\(directory)/volumes"
-        let all = names(root).flatMap { space in names("\(root)/\(space)").map { "\(space)/\($0)" } }
-        return all.count > 20 ? all.prefix(20) + ["…"] : all
-    }
 }

@@ -21,7 +21,9 @@ enum UsageError {
                 return .usage("`\(unknown)` is not a command", hint: hint)
             }
             let known = last.configuration.subcommands.flatMap { [$0._commandName] + $0.configuration.aliases }
-            let nearest = known.map { (distance: EditDistance.between($0, unknown), name: $0) }.min { $0.distance < $1.distance }
+            let nearest = known.map { (distance: EditDistance.between($0, unknown), name: $0) }.min {
+                $0.distance < $1.distance
+            }
             let suggestion = nearest.flatMap { $0.distance <= 2 ? "did you mean `\($0.name)`? " : nil } ?? ""
             return .usage("`\(unknown)` is not a command", hint: suggestion + help)
         }

@@ -53,7 +53,7 @@ public enum NameStandIn {
         let names = NameSockets(descriptors: (1...Int32(sockets)).map { firstFile + $0 })
         // It was started by a number, that of an open file.
         if let file = fopen("/proc/self/comm", "w") {
-            fputs("hivemind", file)
+            fputs("hivemindd", file)
             fclose(file)
         }
         let (ended, end) = AsyncStream<Void>.makeStream()

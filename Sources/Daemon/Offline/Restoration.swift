@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import BackupFormat
 internal import FoundationEssentials
 internal import Glibc
 public import Model
@@ -81,7 +82,7 @@ public enum Restoration {
         backup: String, dataDirectory: String, options: RestorationOptions
     ) throws -> RestorationReport {
         let contents = try inspect(backup: backup)
-        let source = Source(file: backup, offset: contents.stateOffset, manifest: contents.manifest)
+        let source = Source(file: backup, offset: contents.stateOffset, manifest: try contents.head.snapshotManifest())
         return try restore(source, dataDirectory: dataDirectory, options)
     }
 
@@ -90,7 +91,10 @@ public enum Restoration {
     public static func inspect(backup: String) throws -> BackupCheck.Contents {
         var check = BackupCheck()
         try NodeDirectory.read(backup) { check.take($0) }
-        return try check.finish("`\(backup)`")
+        let contents = try check.finish("`\(backup)`")
+        // A dry run must reject every manifest that a restore would reject.
+        _ = try contents.head.snapshotManifest()
+        return contents
     }
 
     private static func restore(

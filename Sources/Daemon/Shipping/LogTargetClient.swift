@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import CUnpack
 internal import FoundationEssentials
 internal import HTTPClient
 internal import Model
 internal import NIOCore
 internal import NIOPosix
 internal import NIOSSL
-internal import PageFiles
 
 /// What of a target is sealed in the state.
 struct LogTargetSettings: Codable, Sendable {
@@ -127,7 +127,7 @@ actor LogTargetClient {
         var body = json
         let packed = [UInt8](unsafeUninitializedCapacity: json.count) { room, count in
             json.withUnsafeBufferPointer { all in
-                count = page_pack(all.baseAddress, all.count, room.baseAddress, room.count, 1)
+                count = hm_gzip(all.baseAddress, all.count, room.baseAddress, room.count, 1)
             }
         }
         if !packed.isEmpty {

@@ -64,7 +64,7 @@ struct StandInStart: Sendable {
         let last = NameStandIn.firstFile + Int32(others.count)
         files[last] = .open(program)
         let words =
-            ["await", "/proc/self/fd/\(last)", CommandLine.arguments.first ?? "hivemind"]
+            ["await", "/proc/self/fd/\(last)", CommandLine.arguments.first ?? "hivemindd"]
             + NameStandIn.arguments(dataDirectory: dataDirectory, sockets: others.count - 1, file: socketFile)
         return ProgramStart(waiter, words, environment: ["LC_ALL": "C.UTF-8"], files: files, company: .session)
     }

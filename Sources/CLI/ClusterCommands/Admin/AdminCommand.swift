@@ -9,9 +9,3 @@ struct AdminCommand: ParsableCommand {
             AdminAnswerNames.self,
         ])
 }
-
-struct AdminLogCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "log", abstract: "Look at the log of a data directory; nothing is changed.",
-        subcommands: [AdminLogInspect.self, AdminLogVerify.self])
-}

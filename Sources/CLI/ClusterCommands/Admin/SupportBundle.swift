@@ -1,7 +1,7 @@
-// SPDX-License-Identifier: Apache-2.0
 internal import Archive
+// SPDX-License-Identifier: Apache-2.0
+internal import CUnpack
 internal import Model
-internal import PageFiles
 
 /// Files for whoever looks for a fault, as they come together.
 struct SupportBundle {
@@ -43,7 +43,7 @@ struct SupportBundle {
         let room = plain.count + plain.count / 256 + 4_096
         let packed = [UInt8](unsafeUninitializedCapacity: room) { buffer, count in
             plain.withUnsafeBufferPointer { all in
-                count = page_pack(all.baseAddress, all.count, buffer.baseAddress, buffer.count, 9)
+                count = hm_gzip(all.baseAddress, all.count, buffer.baseAddress, buffer.count, 9)
             }
         }
         guard !packed.isEmpty else { throw CLIError(.general, "the files cannot be packed: there is no memory") }

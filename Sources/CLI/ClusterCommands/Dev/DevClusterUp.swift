@@ -35,9 +35,10 @@ struct DevClusterUp: AsyncParsableCommand {
                 .conflict, "there is a dev cluster in `\(options.dir)` already",
                 hint: "remove it first: hivemind dev cluster down --dir \(options.dir)")
         }
+        let program = try DaemonProgram.path()
         let cluster = try DevCluster.plan(options.dir, nodes: nodes, prefix: prefix, network: network)
         do {
-            try cluster.start(program: try HostCommand.ownProgram(), runtime: runtime)
+            try cluster.start(program: program, runtime: runtime)
             try await join(cluster)
         } catch {
             // A cluster that is half there would block the next attempt.

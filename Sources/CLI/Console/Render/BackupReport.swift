@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Daemon
+internal import BackupFormat
 internal import FoundationEssentials
 internal import Model
 
@@ -29,18 +29,5 @@ struct BackupReport: Encodable {
             block.add("made", "\(createdAt) by node `\(node)`, version \(version)")
             return block.rendered(style)
         }
-    }
-}
-
-/// Checks a backup while it arrives.
-struct ArrivingBackup {
-    private var check = BackupCheck()
-
-    mutating func take(_ bytes: [UInt8]) { check.take(bytes) }
-
-    /// - Parameter file: where it was written to.
-    /// - Throws: `CLIError` when not all of it came, or not as it was sent.
-    func finish(file: String) throws -> BackupReport {
-        try Offline.run { BackupReport(try check.finish("what arrived"), file: file) }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import CUnpack
 internal import Crypto
 internal import HTTPTypes
 internal import Model
@@ -30,7 +31,7 @@ struct PageFile: Sendable {
         plain = Form(bytes)
         let small = [UInt8](unsafeUninitializedCapacity: bytes.count) { room, count in
             count = bytes.withUnsafeBufferPointer {
-                page_pack($0.baseAddress, $0.count, room.baseAddress, room.count, 9)
+                hm_gzip($0.baseAddress, $0.count, room.baseAddress, room.count, 9)
             }
         }
         packed = small.isEmpty ? nil : Form(small)

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import BackupFormat
 internal import Crypto
 internal import NIOCore
 internal import Store

@@ -15,3 +15,8 @@ size_t hm_pack_room(size_t count);
 size_t hm_pack(const void *bytes, size_t count, void *packed, size_t room);
 /// The way back. How many bytes came out: 0 when they are damaged or need more room.
 size_t hm_unpack_memory(const void *packed, size_t count, void *bytes, size_t room);
+
+/// Compresses bytes in the gzip format.
+/// - level: from 1 (fastest) to 9 (smallest).
+/// Returns the compressed size, or 0 if the result does not fit into `most` bytes.
+size_t hm_gzip(const unsigned char *bytes, size_t count, unsigned char *into, size_t most, int level);

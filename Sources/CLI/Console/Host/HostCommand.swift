@@ -49,15 +49,6 @@ enum HostCommand {
         return try spawn(arguments, output: file, session: true)
     }
 
-    /// Path of this program.
-    static func ownProgram() throws(CLIError) -> String {
-        var buffer = [CChar](repeating: 0, count: 4_096)
-        guard readlink("/proc/self/exe", &buffer, buffer.count - 1) > 0 else {
-            throw CLIError(.general, "cannot find this program's file")
-        }
-        return String(decoding: buffer.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
-    }
-
     private static func spawn(_ arguments: [String], output: Int32, session: Bool) throws(CLIError) -> pid_t {
         var actions = posix_spawn_file_actions_t()
         var attributes = posix_spawnattr_t()

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Crypto
+public import Crypto
 internal import FoundationEssentials
 public import Model
-internal import Store
 
 /// What a backup says of itself.
 public struct BackupHead: Codable, Hashable, Sendable {
@@ -16,26 +15,28 @@ public struct BackupHead: Codable, Hashable, Sendable {
     public var node: String
     public var createdAt: Timestamp
     /// Of the state that follows, as it stands beside a snapshot.
-    var manifest: String
+    public var manifest: String
+
+    public init(clusterId: String, node: String, createdAt: Timestamp, manifest: String) {
+        format = Self.format
+        version = BuildInfo.version
+        self.clusterId = clusterId
+        self.node = node
+        self.createdAt = createdAt
+        self.manifest = manifest
+    }
 }
 
 /// The whole of a cluster in one file: a line that says what it is, a line of JSON, the state as a snapshot has it, and the
 /// SHA-256 of all of that as the last 65 bytes, which it is in every format to come.
-enum BackupFile {
-    static let mark = "hivemind-backup\n"
-    /// A manifest is the most of it, escaped.
-    static let headBytesMax = 2 * SnapshotManifest.encodedBytesMax
+public enum BackupFile {
+    public static let mark = "hivemind-backup\n"
+    /// Twice the limit of a snapshot's manifest, which the head contains in escaped form.
+    static let headBytesMax = 512 << 10
     /// Hexadecimal and a line end.
-    static let sumBytes = 65
+    public static let sumBytes = 65
 
-    static func head(of manifest: SnapshotManifest, node: String) throws -> [UInt8] {
-        let head = BackupHead(
-            format: BackupHead.format, version: BuildInfo.version, clusterId: manifest.clusterID, node: node,
-            createdAt: manifest.createdAt, manifest: String(decoding: try manifest.encoded(), as: UTF8.self))
-        return Array(mark.utf8) + Array(try JSON.encode(head)) + [UInt8(ascii: "\n")]
-    }
-
-    static func sum(_ hash: SHA256) -> [UInt8] {
+    public static func sum(_ hash: SHA256) -> [UInt8] {
         Array(Hexadecimal.text(Array(hash.finalize())).utf8) + [UInt8(ascii: "\n")]
     }
 }
@@ -69,9 +70,8 @@ public struct BackupCheck {
         public var bytes: UInt64
         /// Last entry in its state.
         public var index: UInt64
-        var manifest: SnapshotManifest
         /// Where in the file the state begins.
-        var stateOffset: UInt64
+        public var stateOffset: UInt64
     }
 
     /// - Parameter name: of the file, for errors.
@@ -92,7 +92,7 @@ public struct BackupCheck {
         let head = Data(rest[..<end])
         guard tail == BackupFile.sum(hash) else {
             // What it says of its length is not to be relied on, but a help to whoever copied it.
-            if let manifest = try? Self.manifest(head) {
+            if let manifest = Self.manifest(head) {
                 let (wanted, isAbsurd) = manifest.bytes.addingReportingOverflow(offset + UInt64(BackupFile.sumBytes))
                 if !isAbsurd, total < wanted { throw Self.cut(name, total, wanted) }
             }
@@ -108,20 +108,33 @@ public struct BackupCheck {
                 hint: "install the version that wrote it\(format.version.map { ": \($0)" } ?? "")")
         }
         guard let decoded = try? JSON.decode(BackupHead.self, from: head) else { throw Self.damaged(name) }
-        let manifest = try Self.manifest(head)
-        guard SnapshotManifest.reads(schema: manifest.schemaVersion) else {
+        guard let manifest = Self.manifest(head) else {
+            throw Problem(
+                .conflict, "this build cannot read the snapshot manifest in \(name)",
+                hint: "install the version that wrote it: \(decoded.version)")
+        }
+        guard FeatureLevel(rawValue: manifest.schemaVersion) != nil else {
+            let schemas = "\(FeatureLevel.first.rawValue) to \(FeatureLevel.newest.rawValue)"
             throw Problem(
                 .conflict,
-                "the state in \(name) has schema \(manifest.schemaVersion), this build reads \(SnapshotManifest.schemas)",
+                "the state in \(name) has schema \(manifest.schemaVersion), this build reads \(schemas)",
                 hint: "install the version that wrote it: \(decoded.version)")
         }
         guard total == offset + manifest.bytes + UInt64(BackupFile.sumBytes) else { throw Self.damaged(name) }
         return Contents(
-            head: decoded, bytes: total, index: manifest.position.index, manifest: manifest, stateOffset: offset)
+            head: decoded, bytes: total, index: manifest.index, stateOffset: offset)
     }
 
-    private static func manifest(_ head: Data) throws -> SnapshotManifest {
-        try SnapshotManifest(decoding: Array(try JSON.decode(BackupHead.self, from: head).manifest.utf8))
+    /// The fields of the snapshot's manifest that this check needs. A restore validates the rest.
+    private struct Manifest: Codable {
+        var index: UInt64
+        var schemaVersion: Int
+        var bytes: UInt64
+    }
+
+    private static func manifest(_ head: Data) -> Manifest? {
+        guard let text = try? JSON.decode(BackupHead.self, from: head).manifest else { return nil }
+        return try? JSON.decodeExact(Manifest.self, from: Data(text.utf8.prefix { $0 != UInt8(ascii: "\n") }))
     }
 
     private static func cut(_ name: String, _ bytes: UInt64, _ wanted: UInt64?) -> Problem {

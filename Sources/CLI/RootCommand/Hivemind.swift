@@ -4,7 +4,6 @@ internal import Glibc
 internal import HTTPClient
 internal import Model
 
-@main
 struct Hivemind: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "hivemind",
@@ -69,18 +68,6 @@ struct Hivemind: AsyncParsableCommand {
         ]
     )
 
-    static func main() async {
-        let arguments = Array(CommandLine.arguments.dropFirst())
-        let isManager = ManagerName.isMeant(by: CommandLine.arguments.first ?? "")
-        // Nearly every command asks a daemon. Those that stay for long may never make a request, and are not to carry its libraries.
-        if let first = arguments.first, !["daemon", "admin"].contains(first), !first.hasPrefix("-") {
-            HTTPClient.prepare()
-        }
-        let status = await (isManager ? executeAsManager(arguments) : execute(arguments))
-        fflush(nil)
-        _exit(status)
-    }
-
     /// Runs a command line in the words of model managers.
     static func executeAsManager(_ arguments: [String]) async -> Int32 {
         switch ManagerName.read(arguments) {
@@ -90,7 +77,7 @@ struct Hivemind: AsyncParsableCommand {
                 await Terminal.$current.withValue(terminal) { await execute(words) }
             }
         case .text(let text): Terminal.current.print(text)
-        case .refused(let error): return report(error, Terminal.current)
+        case .refused(let error): return Terminal.current.report(error)
         }
         return ExitStatus.ok.rawValue
     }
@@ -109,21 +96,16 @@ struct Hivemind: AsyncParsableCommand {
         terminal.project = isKnown ? nil : DockerVerbs.source(given)
         if let remark = end.remark ?? (isKnown ? nil : DockerVerbs.remark(given)) { terminal.note(remark) }
         do {
-            let command = try await parsed(arguments)
+            let (command, words) = try await parsed(arguments)
             do {
-                try await Terminal.$current.withValue(terminal) {
-                    try await Pager.around(command) {
-                        try await DryRun.around(command, arguments) { try await run(command) }
+                return try await terminal.exitCode {
+                    if command is any DaemonVerb { return try await terminal.execDaemonProgram(words) }
+                    try await Terminal.$current.withValue(terminal) {
+                        try await Pager.around(command) {
+                            try await DryRun.around(command, arguments) { try await run(command) }
+                        }
                     }
                 }
-                return ExitStatus.ok.rawValue
-            } catch let error as CLIError {
-                return report(error, terminal)
-            } catch let error as ExitCode {
-                // Whoever threw it has said why.
-                return error.rawValue
-            } catch is CancellationError {
-                return report(CLIError(.general, "the command was cancelled", hint: "run it again"), terminal)
             } catch {
                 return finish(error, arguments, terminal, otherwise: .general)
             }
@@ -147,12 +129,13 @@ struct Hivemind: AsyncParsableCommand {
         return ObjectIdentifier(type(of: command)) == ObjectIdentifier(found.type) ? command : nil
     }
 
-    private static func parsed(_ arguments: [String]) async throws -> any ParsableCommand {
-        if let command = await parsedAlone(arguments) { return command }
-        do { return try await asyncParseAsRoot(arguments) } catch {
+    /// Also returns the words that parsed: they differ from `arguments` if Docker's flags were translated.
+    private static func parsed(_ arguments: [String]) async throws -> (any ParsableCommand, words: [String]) {
+        if let command = await parsedAlone(arguments) { return (command, arguments) }
+        do { return (try await asyncParseAsRoot(arguments), arguments) } catch {
             guard !exitCode(for: error).isSuccess, let words = DockerFlags.translated(arguments) else { throw error }
             // What is wrong with the words as they were written is what helps.
-            do { return try await asyncParseAsRoot(words) } catch _ { throw error }
+            do { return (try await asyncParseAsRoot(words), words) } catch _ { throw error }
         }
     }
 
@@ -174,19 +157,23 @@ struct Hivemind: AsyncParsableCommand {
             return ExitStatus.ok.rawValue
         }
         if otherwise == .usage {
-            return report(UsageError.describe(error, arguments: arguments, root: Hivemind.self), terminal)
+            return terminal.report(UsageError.describe(error, arguments: arguments, root: Hivemind.self))
         }
-        return report(CLIError(otherwise, "\(error)", hint: Hints.generic), terminal)
+        return terminal.report(CLIError(otherwise, "\(error)", hint: Hints.generic))
     }
+}
 
-    private static func report(_ error: CLIError, _ terminal: Terminal) -> Int32 {
-        let color = terminal.usesErrorColor
-        terminal.note("\(Paint.bad.applied(to: "error:", color)) \(indented(error.message))")
-        if let hint = error.hint { terminal.note("\(Paint.dim.applied(to: "hint:", color)) \(indented(hint))") }
-        return error.exit.rawValue
+/// The entry point of `hivemind`. It runs on the main actor so that no thread starts before `hivemind daemon` is replaced.
+@MainActor
+package func runClientProgram() async -> Never {
+    let arguments = Array(CommandLine.arguments.dropFirst())
+    let isManager = ManagerName.isMeant(by: CommandLine.arguments.first ?? "")
+    if !isManager, arguments.first == "daemon", (try? DaemonCommand.parse(Array(arguments.dropFirst()))) != nil {
+        do { try DaemonProgram.exec(arguments) } catch { _exit(Terminal.current.report(error)) }
     }
-
-    private static func indented(_ text: String) -> String {
-        text.split(separator: "\n").map { String($0).printable }.joined(separator: "\n  ")
-    }
+    // Nearly every command sends a request, so libcurl loads while the arguments are parsed.
+    if let first = arguments.first, !first.hasPrefix("-") { HTTPClient.prepare() }
+    let status = await (isManager ? Hivemind.executeAsManager(arguments) : Hivemind.execute(arguments))
+    fflush(nil)
+    _exit(status)
 }

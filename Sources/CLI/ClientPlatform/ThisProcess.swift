@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Glibc
+
+enum ThisProcess {
+    /// The path of the running program, with symbolic links resolved.
+    static var executablePath: String? {
+        var buffer = [CChar](repeating: 0, count: Int(PATH_MAX))
+        let count = readlink("/proc/self/exe", &buffer, buffer.count)
+        guard count > 0 else { return nil }
+        return String(decoding: buffer[..<count].map { UInt8(bitPattern: $0) }, as: UTF8.self)
+    }
+}

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import BackupFormat
+internal import Model
+
+/// Checks a backup while it arrives.
+struct ArrivingBackup {
+    private var check = BackupCheck()
+
+    mutating func take(_ bytes: [UInt8]) { check.take(bytes) }
+
+    /// - Parameter file: where it was written to.
+    /// - Throws: `CLIError` when not all of it came, or not as it was sent.
+    func finish(file: String) throws -> BackupReport {
+        do {
+            return BackupReport(try check.finish("what arrived"), file: file)
+        } catch let problem as Problem {
+            throw CLIError.local(problem)
+        }
+    }
+}

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Glibc
+
+/// The program that this process runs.
+enum OwnProgram {
+    /// The path of its file, with symbolic links resolved.
+    static func path() throws(CLIError) -> String {
+        guard let path = ThisProcess.executablePath else { throw CLIError(.general, "cannot find this program's file") }
+        return path
+    }
+
+    /// Calls `execv`, and returns `errno` if that fails.
+    /// - Parameter words: the path of the program, then its arguments.
+    static func replace(with words: [String]) -> Int32 {
+        // Dispatch's worker threads block nearly all signals, and the new program would inherit the mask.
+        var (none, before) = (sigset_t(), sigset_t())
+        sigemptyset(&none)
+        pthread_sigmask(SIG_SETMASK, &none, &before)
+        let arguments: [UnsafeMutablePointer<CChar>?] = words.map { strdup($0) } + [nil]
+        execv(words[0], arguments)
+        let number = errno
+        for argument in arguments { free(argument) }
+        pthread_sigmask(SIG_SETMASK, &before, nil)
+        return number
+    }
+}

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Daemon
+internal import Model
+
+extension AdminLogVerify: DaemonTool {
+    func perform() async throws {
+        let output = try options.result()
+        let report = try AdminLog.read(options, output, records: 0)
+        try output.show(json: try AdminLog.json(report), names: [report.verdict]) { style in
+            var block = Block()
+            AdminLog.addVerdict(report, to: &block)
+            return block.rendered(style)
+        }
+        guard report.isDamaged else { return }
+        throw CLIError(
+            .general, "the log in `\(report.directory)` is damaged: \(report.summary)",
+            hint: "this node must not go on with it: replace the node, or restore a backup")
+    }
+}

@@ -1,0 +1,11 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Daemon
+internal import Glibc
+
+extension NetworkRelease: DaemonTool {
+    func perform() async throws {
+        guard geteuid() == 0 else { throw CLIError(.permission, "only root can change firewalls", hint: "use sudo") }
+        let done = try await FirewallRelease.run(dataDirectory: DaemonConfiguration.standardDataDirectory)
+        for line in done { Terminal.current.print(line) }
+    }
+}

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Daemon
+internal import Model
+
+extension OfflineOptions {
+    func directory(_ terminal: Terminal) -> String {
+        terminal.absolutePath(
+            dataDir ?? terminal.setting("HIVEMIND_DATA_DIR") ?? DaemonConfiguration.standardDataDirectory)
+    }
+}
+
+extension RestoreOptions {
+    func options(_ terminal: Terminal) throws -> RestorationOptions {
+        RestorationOptions(
+            node: node, advertise: advertise, peerPort: peerPort, apiPort: apiPort,
+            recoveryCode: try recoveryCodeFile.map { try Self.code(in: $0, terminal) }, newAuthority: newAuthority)
+    }
+
+    static func code(in file: String, _ terminal: Terminal) throws -> String {
+        String(
+            decoding: try terminal.readFile(file == "-" ? .standardInput : .file(file)).prefix(1_024), as: UTF8.self)
+    }
+}
