@@ -20,37 +20,4 @@ extension Problem {
                 .internal, "unexpected error: \(error)", hint: "the daemon's log has more under the request id")
         }
     }
-
-    /// What an effect room threw.
-    /// - Parameter absent: of what is looked for and is not there; `notFound` also for a path in a container.
-    init(classifying error: any Error, absent: Code = .imageNotFound) {
-        let reason = reason(for: error)
-        let isAbsent =
-            [.imageNotFound, .nodeDown].contains(reason.code)
-            || reason.code == .mountSourceMissing && absent == .notFound
-        self = isAbsent ? Problem(absent, reason.message, hint: reason.hint) : Problem(reason)
-        let known = error as? any ReasonError
-        registry = known?.registryWithoutLogin
-        // What nobody knows will not answer later either.
-        if known?.isHostUnknown == true { status = 422 }
-    }
-
-    init(_ reason: Reason) {
-        let code: Code =
-            switch reason.code {
-            case .imageNotFound: .imageNotFound
-            case .imageInvalid, .platformUnavailable, .digestMismatch: .imageInvalid
-            case .registryUnreachable: .registryUnreachable
-            case .registryDenied: .registryDenied
-            case .portInUse: .portConflict
-            case .runtimeUnavailable: .runtimeUnavailable
-            case .deadlineExceeded: .timeout
-            case .noSpace: .noSpace
-            // What the container is like, not this node.
-            case .startFailed: .conflict
-            case .commandNotFound, .commandNotExecutable, .userNotFound, .mountSourceMissing: .invalidSpec
-            default: .internal
-            }
-        self.init(code, reason.message, hint: reason.hint)
-    }
 }

@@ -2,27 +2,6 @@
 internal import Glibc
 internal import Model
 
-/// Why the API cannot listen.
-struct APIServerError: Error, CustomStringConvertible {
-    enum Code: String, Sendable { case socketInUse, socketPath, notPermitted, system }
-    var code: Code
-    var message: String
-    var hint: String?
-    /// As the kernel gave it.
-    var errno: Int32?
-
-    var description: String { hint.map { "\(message)\nhint: \($0)" } ?? message }
-
-    static func system(_ action: String, _ path: String, _ number: Int32) -> Self {
-        let denied = number == EACCES || number == EPERM || number == EROFS
-        return Self(
-            code: denied ? .notPermitted : .system,
-            message: "cannot \(action) `\(path)`: \(String(cString: strerror(number)))",
-            hint: denied ? "run as root, or choose a path of your own with --socket and --data-dir" : nil,
-            errno: number)
-    }
-}
-
 /// The right to serve one socket path, held by an flock on `<path>.lock` until it is dropped.
 ///
 /// Binding replaces a socket file that exists, so without the lock a second daemon would take the first one's clients.
@@ -80,17 +59,4 @@ struct SocketLock: ~Copyable {
             code: .socketPath, message: "`\(path)` exists and is not a socket",
             hint: "move it away or choose another --socket")
     }
-}
-
-/// Makes a directory and those above it. No error when it exists.
-func ensureDirectory(_ path: String, mode: mode_t) throws(APIServerError) {
-    var status = stat()
-    if stat(path, &status) == 0 {
-        if status.st_mode & S_IFMT == S_IFDIR { return }
-        throw APIServerError.system("use as a directory", path, ENOTDIR)
-    }
-    if let slash = path.lastIndex(of: "/"), slash != path.startIndex {
-        try ensureDirectory(String(path[..<slash]), mode: 0o755)
-    }
-    if mkdir(path, mode) != 0, errno != EEXIST { throw .system("make directory", path, errno) }
 }

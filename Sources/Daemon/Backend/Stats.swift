@@ -8,6 +8,7 @@ extension NodeBackend {
     /// For the answer of another node, its measuring included.
     static let usageDeadline = NodeCalls.usageInterval + .seconds(3)
 
+    /// What running tasks use, measured now, for about a second.
     /// - Parameter ids: of tasks, or how they begin; nil for all.
     func stats(namespace: String?, app: String?, tasks ids: [String]?) async throws -> NodesList<TaskStatsView> {
         let (tasks, nodes, index) = try await state.read { view in
