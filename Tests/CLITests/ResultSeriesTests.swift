@@ -24,7 +24,7 @@ import Testing
                 return left < 0
             }
         }
-        return await ResultSeries.$isReaderGone.withValue(isReaderGone) {
+        return await ResultSeries.$reader.withValue(.init(isGone: isReaderGone)) {
             await hivemind("ps", "--watch", "-o", format, daemon: daemon)
         }
     }

@@ -4,9 +4,20 @@ internal import Synchronization
 
 /// Results that come one after the other, each by itself: for files and other programs.
 enum ResultSeries {
+    /// A closure in a form that a task-local value can hold. When Swift 6.3 optimises `withValue` for a function type, it emits
+    /// a type name that the runtime cannot resolve, and the program crashes.
+    struct Listener: Sendable {
+        var hear: @Sendable ([UInt8]) -> Void
+    }
+
+    /// Wraps its closure for the same reason as `Listener`.
+    struct Reader: Sendable {
+        var isGone: @Sendable () -> Bool
+    }
+
     /// Hears what the API has answered; nil where there is one result alone.
-    @TaskLocal static var heard: (@Sendable ([UInt8]) -> Void)?
-    @TaskLocal static var isReaderGone: @Sendable () -> Bool = { ResultSeries.hasNoReader(STDOUT_FILENO) }
+    @TaskLocal static var heard: Listener?
+    @TaskLocal static var reader = Reader { ResultSeries.hasNoReader(STDOUT_FILENO) }
 
     /// Whether the other end of a pipe, a connection or a terminal is closed.
     static func hasNoReader(_ descriptor: Int32) -> Bool {
@@ -20,11 +31,11 @@ enum ResultSeries {
         to terminal: Terminal, every pause: Duration, _ show: @Sendable () async throws -> Void
     ) async throws {
         var last: Result?
-        while !isReaderGone() {
+        while !reader.isGone() {
             let result = try await one(terminal, show)
             if last.map({ result.isOther(than: $0) }) ?? true {
                 // Writing to nobody would end the program by a signal.
-                guard !isReaderGone() else { return }
+                guard !reader.isGone() else { return }
                 terminal.write(result.text)
                 terminal.writeError(result.notes)
                 last = result
@@ -55,7 +66,7 @@ enum ResultSeries {
         // What to do next is for whoever looks at one result.
         writing.isErrorTTY = false
         let own = writing
-        try await $heard.withValue({ json in answers.withLock { $0.append(withoutIndex(json)) } }) {
+        try await $heard.withValue(Listener { json in answers.withLock { $0.append(withoutIndex(json)) } }) {
             try await Terminal.$current.withValue(own) { try await show() }
         }
         return Result(

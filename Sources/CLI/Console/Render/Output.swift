@@ -79,7 +79,7 @@ struct Output: Sendable {
     func show(json: [UInt8], names: [String], text: (Style) -> String) throws {
         guard DryRun.current == nil else { return }
         let heard = ResultSeries.heard
-        heard?(json)
+        heard?.hear(json)
         let isOneOfMany = heard != nil
         switch format {
         case .table, .wide: terminal.write(Array(text(style).utf8))
