@@ -192,7 +192,7 @@ import Testing
         let entry = MetricTick.Entry(subject: .node, values: values, health: now)
         let text = MetricText.text(MetricTick(time: 0, entries: [entry]), node: "a")
         #expect(text.contains(#"hivemind_node_dns_questions_total{node="a"} 50"#), "\(text)")
-        #expect(Metric.ofNodes.count <= values.slots.scalarCount)
+        #expect(Metric.ofNodes.count <= values.slots.count)
     }
 
     @Test func `values are measured at whole tens of seconds, whatever the clock does`() {

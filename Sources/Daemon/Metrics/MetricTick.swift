@@ -50,7 +50,9 @@ enum MetricSubject: Hashable, Sendable {
 
 /// Values of one subject by the slots of its metrics; NaN where nothing was measured.
 struct MetricValues: Sendable {
-    var slots = SIMD16<Double>(repeating: .nan)
+    /// Not a SIMD vector: async functions hold these values, and optimised code that keeps a wide vector across an `await`
+    /// writes beyond its frame.
+    var slots = InlineArray<16, Double>(repeating: .nan)
 
     subscript(metric: Metric) -> Double? {
         get {
@@ -93,8 +95,8 @@ enum MetricResolution: String, CaseIterable, Codable, Sendable {
 /// Minutes made of shorter intervals: means and, for memory, the most.
 struct MinuteFold: Sendable {
     private struct Sum {
-        var sums = SIMD16<Double>()
-        var counts = SIMD16<Double>()
+        var sums = InlineArray<16, Double>(repeating: 0)
+        var counts = InlineArray<16, Double>(repeating: 0)
         var memoryMost = Double.nan
     }
 
@@ -114,11 +116,11 @@ struct MinuteFold: Sendable {
         for entry in tick.entries {
             if sums[entry.subject] == nil { order.append(entry.subject) }
             let values = entry.values.slots
-            // Only NaN differs from itself.
-            let isThere = values .== values
             var sum = sums[entry.subject] ?? Sum()
-            sum.sums += SIMD16(repeating: 0).replacing(with: values, where: isThere)
-            sum.counts += SIMD16(repeating: 0).replacing(with: 1, where: isThere)
+            for slot in values.indices where !values[slot].isNaN {
+                sum.sums[slot] += values[slot]
+                sum.counts[slot] += 1
+            }
             if let slots = Self.slots(entry.subject) {
                 let memory = values[slots.memory]
                 sum.memoryMost = sum.memoryMost.isNaN ? memory : max(sum.memoryMost, memory.isNaN ? 0 : memory)
@@ -136,7 +138,7 @@ struct MinuteFold: Sendable {
                 entries: order.compactMap { subject in
                     sums[subject].map { sum in
                         // 0 / 0 is NaN: nothing was measured.
-                        var values = MetricValues(slots: sum.sums / sum.counts)
+                        var values = MetricValues(slots: InlineArray { sum.sums[$0] / sum.counts[$0] })
                         if let slots = Self.slots(subject) { values.slots[slots.most] = sum.memoryMost }
                         return MetricTick.Entry(subject: subject, values: values)
                     }
