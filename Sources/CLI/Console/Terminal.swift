@@ -170,12 +170,7 @@ extension Terminal {
 
     /// Ctrl-C, `kill`, and the terminal or connection that closes, unless `nohup` said that it may.
     private static func endings() -> [Int32] {
-        var action = sigaction()
-        let isKept =
-            sigaction(SIGHUP, nil, &action) == 0
-            && unsafeBitCast(action.__sigaction_handler.sa_handler, to: Int.self)
-                == unsafeBitCast(SIG_IGN, to: Int.self)
-        return [SIGINT, SIGTERM] + (isKept ? [] : [SIGHUP])
+        [SIGINT, SIGTERM] + (ThisProcess.ignores(SIGHUP) ? [] : [SIGHUP])
     }
 
     private static func merged<Value: Sendable>(_ signals: [(Int32, Value)]) -> AsyncStream<Value> {

@@ -37,7 +37,7 @@ final class FilePump: Sendable {
     ) throws(CLIError) {
         var pair: [Int32] = [-1, -1]
         let root = open("/", O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        guard root >= 0, socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &pair) == 0 else {
+        guard root >= 0, StreamSocket.openPair(&pair) else {
             let why = String(cString: strerror(errno))
             if root >= 0 { close(root) }
             throw CLIError(.general, "cannot copy: \(why)")
@@ -69,8 +69,7 @@ final class FilePump: Sendable {
     private static func send(_ bytes: UnsafeRawBufferPointer, to socket: Int32) throws(ArchiveError) {
         var done = 0
         while done < bytes.count {
-            let count = Glibc.send(
-                socket, bytes.baseAddress.map { $0 + done }, bytes.count - done, Int32(MSG_NOSIGNAL))
+            let count = StreamSocket.send(socket, bytes.baseAddress.map { $0 + done }, count: bytes.count - done)
             if count < 0, errno == EINTR { continue }
             guard count >= 0 else { throw ArchiveError("the copy broke off", errno: errno) }
             done += count

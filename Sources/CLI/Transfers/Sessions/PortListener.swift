@@ -12,7 +12,7 @@ final class PortListener: Sendable {
     ///   - port: 0 for one that is free.
     ///   - remote: where its connections lead.
     init(_ address: IPv4Address, _ port: UInt16, to remote: UInt16) throws(CLIError) {
-        let socket = Glibc.socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+        let socket = StreamSocket.open(family: AF_INET)
         var one: Int32 = 1
         setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &one, 4)
         var own = sockaddr_in()
@@ -78,7 +78,7 @@ final class ForwardedConnection: Sendable {
         var done = 0
         while done < bytes.count {
             let count = bytes.withUnsafeBytes {
-                send(socket, $0.baseAddress.map { $0 + done }, $0.count - done, Int32(MSG_NOSIGNAL))
+                StreamSocket.send(socket, $0.baseAddress.map { $0 + done }, count: $0.count - done)
             }
             if count < 0, errno == EINTR { continue }
             guard count >= 0 else { throw CancellationError() }
