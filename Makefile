@@ -2,14 +2,8 @@
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
 .PHONY: help setup build debug test unit simulate planted-bugs integration soak bench fmt check docs protos demo \
-	install package vm-test apps-test model-test clean
+	install package vm-test apps-test model-test clean clean-cache
 
-# The Swift runtime goes into the binary, so that it runs on a machine without Swift.
-# Nothing loads it as a library: what it would export only keeps the linker from dropping what nobody calls.
-# The linker drops sections and folds equal ones, so each function gets one.
-# Packed relocations would be 5 MB less, but shut out glibc 2.35.
-RELEASE := -c release --static-swift-stdlib -debug-info-format none -Xswiftc -Xfrontend -Xswiftc -function-sections \
-	-Xcc -ffunction-sections -Xcc -fdata-sections -Xlinker --gc-sections -Xlinker --no-export-dynamic -Xlinker --icf=all
 # Generated code is formatted by its generator.
 SWIFT_FILES := git ls-files --cached --others --exclude-standard -z -- '*.swift' ':!Sources/Runtime/ContainerdAPI'
 
@@ -19,15 +13,13 @@ help: ## List the targets
 setup: ## Install what is missing to build and test (apt)
 	@scripts/setup test
 
-build: ## Build the release binaries and print where they are
+build: ## Build the programs into .build/release
 	@scripts/setup run build
-	@scripts/build $(RELEASE) --product hivemind
-	@scripts/build $(RELEASE) --product hivemind-log
-	@ls -1 "$$(scripts/build $(RELEASE) --show-bin-path)"/hivemind{,-log}
+	@scripts/build programs
 
-debug: ## Build everything for debugging, tests included
+debug: ## Build programs and tests for debuggers into .build/debug (a separate build)
 	@scripts/setup run build
-	@scripts/build tests
+	@scripts/build debug
 
 test: ## Run every test (as root; what cannot run is named with its reason)
 	@scripts/setup test
@@ -106,6 +98,8 @@ model-test: ## Install, serve, promote and remove a real model on three nodes (a
 	@$(if $(HIVEMIND_BIN),,$(MAKE) --no-print-directory build)
 	@scripts/model-test
 
-clean: ## Remove what was built
-	swift package clean
-	rm -rf out .build/once
+clean: ## Remove .build and out; the build cache stays
+	rm -rf .build out
+
+clean-cache: clean ## Also remove the build cache of this checkout
+	@scripts/build clean

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 import FoundationEssentials
+import TestSupport
 import Testing
 
 /// Compares with `Golden/NAME`; `UPDATE_GOLDEN=1` writes it instead, and the difference is reviewed in git.
 func expectGolden(_ text: String, _ name: String, _ location: SourceLocation = #_sourceLocation) throws {
-    let folder = String(#filePath.dropLast("Golden.swift".count)) + "Golden"
+    let folder = "\(Repository.root)/Tests/CLITests/Golden"
     let path = "\(folder)/\(name)"
     if ProcessInfo.processInfo.environment["UPDATE_GOLDEN"] == "1" {
         let parent = String(path.prefix(upTo: path.lastIndex(of: "/") ?? path.endIndex))

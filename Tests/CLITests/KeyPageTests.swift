@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Compose
 import FoundationEssentials
+import TestSupport
 import Testing
 
 @testable import CLI
@@ -27,9 +28,7 @@ import Testing
     }
 
     @Test func `every exit code has its row`() throws {
-        let root = String(#filePath.dropLast("Tests/CLITests/KeyPageTests.swift".count))
-        let page = try #require(FileManager.default.contents(atPath: "\(root)docs/reference/cli.md"))
-        let text = String(decoding: page, as: UTF8.self)
+        let text = try Repository.text("docs/reference/cli.md")
         let table = text.split(separator: "## ").first { $0.hasPrefix("Exit codes") } ?? ""
         for status in ExitStatus.allCases { #expect(table.contains("\n| \(status.rawValue) | "), "\(status)") }
     }

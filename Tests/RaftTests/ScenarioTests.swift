@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Foundation
+internal import TestSupport
 internal import Testing
 
 /// What happens step by step in situations others got wrong, with the whole exchange in a file to read.
 ///
 /// `UPDATE_GOLDEN=1` writes what happens now; look at the difference before believing it.
 @Suite struct ScenarioTests {
-    private static let directory = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-        .appendingPathComponent("Scenarios")
+    private static let directory = URL(fileURLWithPath: "\(Repository.root)/Tests/RaftTests/Scenarios")
 
     static let names: [String] = {
         let found = try? FileManager.default.contentsOfDirectory(atPath: directory.path)

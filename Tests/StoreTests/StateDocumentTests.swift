@@ -2,6 +2,7 @@
 import Foundation
 import Model
 import Store
+import TestSupport
 import Testing
 
 @Suite struct StateDocumentTests {
@@ -17,8 +18,7 @@ import Testing
         let expected = columns.rows.map { row in
             row.map { if case .text(let text) = $0 { text } else { "?" } }.joined(separator: ".")
         }
-        let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent("../..")
-        let text = try String(contentsOf: root.appendingPathComponent("docs/reference/state.md"), encoding: .utf8)
+        let text = try Repository.text("docs/reference/state.md")
         var table = ""
         var named: [String] = []
         for line in text.split(separator: "\n") {

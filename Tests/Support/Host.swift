@@ -88,12 +88,12 @@ public enum Host {
 
 /// Where the sources and the built programs are.
 public enum Repository {
+    /// Found from the working directory, because `#filePath` names the copy in the build cache.
     public static let root: String = {
-        var folder = URL(fileURLWithPath: #filePath)
-        repeat {
+        var folder = URL(fileURLWithPath: FileManager.default.currentDirectoryPath)
+        while folder.path != "/", !FileManager.default.fileExists(atPath: "\(folder.path)/Package.swift") {
             folder.deleteLastPathComponent()
-            if FileManager.default.fileExists(atPath: folder.appendingPathComponent("Package.swift").path) { break }
-        } while folder.path != "/"
+        }
         return folder.path
     }()
 
