@@ -42,7 +42,7 @@ import Testing
             let call = LoginCall.open(registry: "reg.example", version: index)
             let login = RegistryLogin(username: "ada", secret: Secret("open sesame"))
             // As it goes over the wire, to a node that only observes.
-            let sent = try JSON.decode(NodeCall.self, from: JSON.encode(NodeCall.login(call)))
+            let sent = try JSON.decode(SealCall.self, from: JSON.encode(SealCall.login(call)))
             guard case .login(let received) = sent else { throw TestFailure("it is another call: \(sent)") }
             #expect(try await responder.answer(received, for: 2).login == login)
             let sealed = try #require(try await responder.answer(.seal(Secret("other")), for: 2).sealed)

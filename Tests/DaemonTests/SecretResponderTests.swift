@@ -46,12 +46,12 @@ import Testing
             let responder = SecretResponder(state: state, files: files)
             // As it goes over the wire.
             let call = SecretCall(secret: secret, version: version)
-            guard case .secret(let sent) = try JSON.decode(NodeCall.self, from: JSON.encode(NodeCall.secret(call)))
+            guard case .secret(let sent) = try JSON.decode(SealCall.self, from: JSON.encode(SealCall.secret(call)))
             else {
                 throw TestFailure("it is another call")
             }
             let answer = try await responder.answer(sent, for: 2)
-            #expect(try JSON.decode(NodeAnswer.self, from: JSON.encode(answer)).secret == bytes)
+            #expect(try JSON.decode(SealCall.Answer.self, from: JSON.encode(answer)).secret == bytes)
 
             func refusal(_ responder: SecretResponder, _ call: SecretCall, _ member: UInt64) async -> Problem.Code? {
                 await #expect(throws: Problem.self) { try await responder.answer(call, for: member) }?.code

@@ -114,11 +114,3 @@ struct Spool: Sendable {
             hint: "make room there; \(limits.reserveBytes) bytes are kept for the daemon")
     }
 }
-
-/// 12 characters nobody had before.
-func newID() -> String {
-    // One question to the kernel, not one per character.
-    var system = SystemRandomNumberGenerator()
-    var random = SplitMix64(seed: system.next())
-    return IdentifierMaker.make(using: &random)
-}

@@ -336,10 +336,6 @@ final class Agent: Service {
     }
 }
 
-struct AgentError: ReasonError {
-    var reason: Reason
-}
-
 /// At most so many at once; the rest wait in order.
 actor Slots {
     private var free: Int

@@ -11,12 +11,14 @@ final class NetworkRepair: Service {
 
     private let networking: any Networking
     private let names: any NameService
+    private let isSimulated: Bool
     private let log: Logger
     private let found = Mutex<[Reason]>([])
     /// By which other nodes know this one; nil for a node that is alone.
     private let address: String?
 
-    init(networking: any Networking, names: any NameService, address: String?, log: Logger) {
+    init(networking: any Networking, names: any NameService, address: String?, isSimulated: Bool, log: Logger) {
+        self.isSimulated = isSimulated
         self.address = address
         self.names = names
         self.networking = networking
@@ -61,7 +63,7 @@ final class NetworkRepair: Service {
                 // Every other time is soon enough.
                 if looksAtResolvers, let settings = await resolvers.change(names) { tell(settings) }
                 // Simulated names never have any.
-                if resolvers.becameEmpty(), !(names is SimulatedNames) {
+                if resolvers.becameEmpty(), !isSimulated {
                     log.warning(
                         "the host's resolv.conf names no name server: containers find no names outside the cluster")
                 }

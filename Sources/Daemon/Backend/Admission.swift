@@ -44,7 +44,7 @@ extension NodeBackend {
             answer.findings = Self.objections(to: question, nodes, meta.level)
             return answer
         }
-        for (node, result) in try await calls.askAll(.knock(knock), deadline: NodeCalls.knockLimit * 1.5) {
+        for (node, result) in try await calls.askAll(JoinCall.knock(knock), deadline: JoinCall.knockLimit * 1.5) {
             // A node that cannot be asked now says nothing against the machine.
             if case .success(let there) = result { answer.knocks[node.name] = there.knock }
         }

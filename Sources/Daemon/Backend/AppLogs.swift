@@ -46,6 +46,6 @@ extension NodeBackend {
     private var clusterLogs: ClusterLogs {
         ClusterLogs(
             own: identity.id, state: state,
-            local: calls.logs, calls: calls)
+            local: localLogs, calls: calls)
     }
 }

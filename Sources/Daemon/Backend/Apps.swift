@@ -186,7 +186,7 @@ extension NodeBackend {
         guard !ports.isEmpty else { return [] }
         var found: [(node: String, ports: [PublishedPort])] = []
         do {
-            for (node, answer) in try await calls.askOthers(.portsInUse(ports), deadline: .seconds(1)) {
+            for (node, answer) in try await calls.askOthers(NetworkCall.portsInUse(ports), deadline: .seconds(1)) {
                 guard case .success(let said) = answer, let taken = said.ports, !taken.isEmpty else { continue }
                 found.append((node: node.name, ports: taken))
             }

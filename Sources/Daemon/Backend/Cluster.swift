@@ -138,7 +138,8 @@ extension NodeBackend {
         guard try await state.read({ try $0.settings().overlayPort }) != port else { return }
         let wanted = PublishedPort(hostPort: port, containerPort: port, protocol: .udp)
         // A node that does not answer now says in its status, once it is back, that the port is taken.
-        let taken = try await calls.askAll(.portsInUse([wanted]), deadline: .seconds(2)).filter { _, result in
+        let taken = try await calls.askAll(NetworkCall.portsInUse([wanted]), deadline: .seconds(2)).filter {
+            _, result in
             if case .success(let answer) = result { answer.ports?.isEmpty == false } else { false }
         }.map(\.node.name).sorted()
         guard taken.isEmpty else {

@@ -8,12 +8,12 @@ extension NodeBackend {
     private static let measuringDeadline = Duration.seconds(30)
 
     func diskUse() async throws -> NodesList<NodeDiskView> {
-        try await askEverybody(.disk, \.disk) { try await $0.view() }
+        try await askEverybody(ImageCall.disk, \.disk) { try await $0.view() }
     }
 
     /// What nobody needs, neither now nor for going back to an earlier release.
     func leftovers(withVolumes: Bool) async throws -> NodesList<LeftoverView> {
-        let found = try await askEverybody(.leftovers(withVolumes: withVolumes), \.leftovers) {
+        let found = try await askEverybody(ImageCall.leftovers(withVolumes: withVolumes), \.leftovers) {
             try await $0.leftovers(withVolumes: withVolumes)
         }
         return NodesList(items: found.items.flatMap(\.self), index: found.index, silent: found.silent ?? [])
@@ -25,7 +25,9 @@ extension NodeBackend {
         let names = Set(request.items.filter { $0.kind == .image }.map(\.name))
         var removed = NodesList<LeftoverView>(items: [], index: appliedIndex)
         if !names.isEmpty {
-            let found = try await askEverybody(.removeImages(names), \.leftovers) { try await $0.remove(images: names) }
+            let found = try await askEverybody(ImageCall.removeImages(names), \.leftovers) {
+                try await $0.remove(images: names)
+            }
             removed.items = found.items.flatMap(\.self)
             removed.silent = found.silent
         }
@@ -50,7 +52,7 @@ extension NodeBackend {
 
     /// This node and all others at the same time.
     private func askEverybody<Value: Codable & Hashable & Sendable>(
-        _ call: NodeCall, _ part: (NodeAnswer) -> Value?, here: @Sendable (NodeDisk) async throws -> Value
+        _ call: ImageCall, _ part: (ImageCall.Answer) -> Value?, here: @Sendable (NodeDisk) async throws -> Value
     ) async throws -> NodesList<Value> {
         let (nodes, index) = try await state.read { (try $0.nodes(), try $0.meta().appliedIndex) }
         let disk = NodeDisk(

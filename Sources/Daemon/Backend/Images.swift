@@ -35,7 +35,7 @@ extension NodeBackend {
         var pulls = named(await effects.runtime.pulls(), identity.name)
         if everywhere {
             // A node that does not answer is left out.
-            for (node, answer) in try await calls.askOthers(.pulls, deadline: NodeImages.answerLimit) {
+            for (node, answer) in try await calls.askOthers(ImageCall.pulls, deadline: NodeImages.answerLimit) {
                 pulls += named((try? answer.get())?.pulls ?? [], node.name)
             }
         }

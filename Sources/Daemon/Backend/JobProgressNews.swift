@@ -33,11 +33,3 @@ extension NodeBackend {
         return job
     }
 }
-
-extension JobProgress {
-    /// As it was told of a job.
-    init(_ job: JobView) {
-        percent = job.progress
-        text = job.progressText
-    }
-}

@@ -14,7 +14,7 @@ extension NodeBackend {
             (try $0.logTargets(), try $0.nodes(), try $0.meta().appliedIndex)
         }
         guard !rows.isEmpty else { return ItemList(items: [], index: index) }
-        let answers = try await calls.askOthers(.logProgress, deadline: Self.askDeadline)
+        let answers = try await calls.askOthers(LogTargetCall.logProgress, deadline: Self.askDeadline)
         let (others, silent) = Self.gathered(answers, from: nodes.filter { $0.id != own }, \.logProgress)
         let all = [logTargetDesk.progress.all(now: Clock.now())] + others
         return ItemList(
@@ -50,7 +50,7 @@ extension NodeBackend {
         let own = identity.id
         let (nodes, index) = try await state.read { (try $0.nodes(), try $0.meta().appliedIndex) }
         async let here = logTargetDesk.greet(name)
-        let answers = try await calls.askOthers(.tryLogTarget(name), deadline: Self.trialDeadline)
+        let answers = try await calls.askOthers(LogTargetCall.tryLogTarget(name), deadline: Self.trialDeadline)
         let (others, silent) = Self.gathered(answers, from: nodes.filter { $0.id != own }, \.logTrial)
         return NodesList(
             items: ([try await here] + others).sorted { $0.node < $1.node }, index: index, silent: silent)

@@ -10,8 +10,8 @@ extension NodeBackend {
     /// - Throws: `notFound` when what is asked about is not known.
     func metrics(_ query: MetricQuery) async throws -> MetricsRangeView {
         let nodes = try await state.read { try $0.nodes() }
-        async let here = calls.series(query)
-        let answers = try await calls.askOthers(.metrics(query), deadline: Self.historyDeadline)
+        async let here = history.series(query, of: identity.id, state)
+        let answers = try await calls.askOthers(MetricsCall.metrics(query), deadline: Self.historyDeadline)
         for answer in answers {
             // What one node refuses because it is too much, all of them would.
             if case .failure(let problem as Problem) = answer.answer, problem.code == .badRequest { throw problem }

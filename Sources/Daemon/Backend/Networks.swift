@@ -28,7 +28,7 @@ extension NodeBackend {
 
     /// The way from every node to every other one, tried out now.
     func diagnoseNetwork() async throws -> NetworkDoctorView {
-        let answers = try await calls.askAll(.probe, deadline: NodeCalls.probeLimit * 2)
+        let answers = try await calls.askAll(NetworkCall.probe, deadline: NetworkCall.probeLimit * 2)
         let names = Dictionary(answers.map { ($0.node.id, $0.node.name) }, uniquingKeysWith: { first, _ in first })
         var (paths, silent): ([NetworkDoctorView.Path], [SilentNode]) = ([], [])
         var nodes: [NetworkDoctorView.Node] = []
@@ -48,7 +48,7 @@ extension NodeBackend {
                             from: node.name, to: names[path.node] ?? path.node.raw, finding: path.finding,
                             reason: path.reason, lastHandshake: path.lastHandshake))
                 }
-            } catch { silent.append(SilentNode(node: node.name, why: Self.why(error))) }
+            } catch { silent.append(SilentNode(node: node.name, why: failureText(error))) }
         }
         return NetworkDoctorView(paths: paths, silent: silent, nodes: nodes)
     }
@@ -66,7 +66,10 @@ extension NodeBackend {
                 for node in nodes.prefix(Self.nodesAsked) {
                     group.addTask { [calls, log] in
                         do {
-                            return (node.id, try await calls.ask(.obstacles, of: node, deadline: .seconds(1)).obstacles)
+                            return (
+                                node.id,
+                                try await calls.ask(NetworkCall.obstacles, of: node, deadline: .seconds(1)).obstacles
+                            )
                         } catch {
                             log.debug("a node does not say what it finds", metadata: ["node": "\(node.name)"])
                             return (node.id, nil)
@@ -95,12 +98,12 @@ extension NodeBackend {
     }
 
     private func lookAtAddresses() async throws -> AddressCheckView {
-        let answers = try await calls.askAll(.addresses, deadline: .seconds(3))
+        let answers = try await calls.askAll(NetworkCall.addresses, deadline: .seconds(3))
         var links: [NodeID: [TaskID: IPv4Address]] = [:]
         var silent: [SilentNode] = []
         for (node, answer) in answers {
             do { links[node.id] = try answer.get().addresses ?? [:] } catch {
-                silent.append(SilentNode(node: node.name, why: Self.why(error)))
+                silent.append(SilentNode(node: node.name, why: failureText(error)))
             }
         }
         let check = try await state.read { view in
@@ -112,7 +115,4 @@ extension NodeBackend {
             compared: links.values.reduce(0) { $0 + $1.count }, findings: check.findings(links), silent: silent)
     }
 
-    static func why(_ error: any Error) -> String {
-        (error as? Problem)?.detail ?? (error as? PeerError)?.message ?? reason(for: error).message
-    }
 }

@@ -23,6 +23,8 @@ final class NodeBackend: Sendable {
     let membership: NodeMembership
     let webObstacles: WebObstacles
     let calls: NodeCalls
+    let localLogs: LocalLogs
+    let nodeVolumes: NodeVolumes
     let seal: ClusterSeal
     let acts: ActRecorder
     let history: MetricStore
@@ -47,7 +49,8 @@ final class NodeBackend: Sendable {
     init(
         state: StateMachine, core: CoreOwner, effects: Effects, publisher: Publisher, networkRepair: NetworkRepair,
         identity: NodeIdentity, members: Members, membership: NodeMembership,
-        webObstacles: WebObstacles, calls: NodeCalls,
+        webObstacles: WebObstacles, calls: NodeCalls, logs: LocalLogs, jobProgress: LocalJobProgress,
+        volumes: NodeVolumes,
         seal: ClusterSeal, acts: ActRecorder, notifier: Notifier, logTargetDesk: LogTargetDesk, history: MetricStore,
         pageListener: PageListener, readers: FileReaders, log: Logger
     ) {
@@ -62,6 +65,8 @@ final class NodeBackend: Sendable {
         self.membership = membership
         self.webObstacles = webObstacles
         self.calls = calls
+        localLogs = logs
+        nodeVolumes = volumes
         self.seal = seal
         self.acts = acts
         self.history = history
@@ -69,7 +74,7 @@ final class NodeBackend: Sendable {
         self.logTargetDesk = logTargetDesk
         self.pageListener = pageListener
         composeDesk = ComposeDesk(readers.compose)
-        jobProgress = JobProgressBoard(calls: calls, log: log)
+        self.jobProgress = JobProgressBoard(calls: calls, local: jobProgress, log: log)
         readModel = readers.model
         self.log = log
     }

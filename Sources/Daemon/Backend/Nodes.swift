@@ -69,7 +69,7 @@ extension NodeBackend {
         do {
             let (row, level) = try await state.read { (try $0.node(node), try $0.meta().level) }
             guard let row, level >= .level5, row.liveness == .ready else { return [] }
-            return try await calls.ask(.hiddenDevices, ofAny: row, deadline: .seconds(1)).obstacles ?? []
+            return try await calls.ask(TaskCall.hiddenDevices, ofAny: row, deadline: .seconds(1)).obstacles ?? []
         } catch {
             log.debug("a node does not say which devices are hidden", metadata: ["node": "\(node)", "why": "\(error)"])
             return []

@@ -189,7 +189,7 @@ extension NodeBackend {
             throw problem(for: error)
         }
         // A node that does not answer in time is not worth fetching from.
-        for (node, answer) in try await calls.askOthers(.image(reference), deadline: NodeImages.answerLimit) {
+        for (node, answer) in try await calls.askOthers(ImageCall.image(reference), deadline: NodeImages.answerLimit) {
             if case .success(let answer) = answer, isWhole(answer.image) { names.append(node.name) }
         }
         return names.sorted()

@@ -43,7 +43,7 @@ extension NodeBackend {
         let known: SecretBytes
         do {
             known = try await seal.open(
-                .secret(SecretCall(secret: key, version: newest.version, candidate: data)), result: \.secret,
+                SealCall.secret(SecretCall(secret: key, version: newest.version, candidate: data)), result: \.secret,
                 here: { try responder.open(newest) })
         } catch is ClusterSeal.Fault {
             // Nobody opens it, as after a restore with another key: it is written anew.

@@ -27,10 +27,12 @@ extension NodeBackend {
             throw Problem(.notFound, "the node of task `\(id)` was removed from the cluster")
         }
         guard meta.level >= .level5 else { throw LevelPlan.gap(to: .level5, meta, nodes).problem }
-        return try await remote(.openSession(spec), on: node, of: "task `\(id)`")
+        return try await remote(SessionCall.openSession(spec), on: node, of: "task `\(id)`")
     }
 
-    private func remote(_ opening: NodeCall, on node: NodeRow, of subject: String) async throws -> RemoteSession {
+    private func remote<Call: NodeCall>(_ opening: Call, on node: NodeRow, of subject: String) async throws
+        -> RemoteSession where Call.Answer: SessionAnswer
+    {
         do { return try await RemoteSession(opening, on: node, calls) } catch let error as PeerError {
             throw Problem(
                 .runtimeUnavailable, "node `\(node.name)` of \(subject) does not answer: \(error.message)",
@@ -45,9 +47,11 @@ extension NodeBackend {
         if purpose == .write { try await state.read { try $0.checkUnused(key) } }
         let node = try await volumeHome(key)
         if node.id == identity.id {
-            do { return (try await calls.openVolume(key, purpose), node.name) } catch { throw problem(for: error) }
+            do { return (try await nodeVolumes.openVolume(key, purpose), node.name) } catch {
+                throw problem(for: error)
+            }
         }
-        return (try await remote(.openVolume(key, purpose), on: node, of: "volume `\(key)`"), node.name)
+        return (try await remote(VolumeCall.openVolume(key, purpose), on: node, of: "volume `\(key)`"), node.name)
     }
 
     /// The node that has a volume.
@@ -69,22 +73,5 @@ extension NodeBackend {
             throw LevelPlan.gap(to: .level5, meta, nodes).problem
         }
         return node
-    }
-}
-
-extension StateView {
-    /// - Throws: `conflict` when a task that has not ended mounts it, or it is on its way to another node.
-    func checkUnused(_ key: ObjectKey) throws {
-        if let move = try volumeMove(of: key), !move.phase.isOver {
-            throw Problem(
-                .conflict, "volume `\(key)` is being moved",
-                hint: "hivemind volume move \(key.name) shows how far it is")
-        }
-        let users = try tasks(namespace: key.namespace).filter {
-            !$0.status.state.isTerminal && $0.ownSpec.volumes(of: [Int]()).contains(key.name)
-        }
-        guard let app = users.first?.app.name else { return }
-        throw Problem(
-            .conflict, "app `\(app)` runs with volume `\(key)`", hint: "stop it first: hivemind stop \(app)")
     }
 }

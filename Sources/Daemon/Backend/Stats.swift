@@ -6,7 +6,7 @@ internal import Store
 /// What tasks use, wherever they run. Measured when it is asked for.
 extension NodeBackend {
     /// For the answer of another node, its measuring included.
-    static let usageDeadline = NodeCalls.usageInterval + .seconds(3)
+    static let usageDeadline = TaskCall.usageInterval + .seconds(3)
 
     /// What running tasks use, measured now, for about a second.
     /// - Parameter ids: of tasks, or how they begin; nil for all.
@@ -19,9 +19,9 @@ extension NodeBackend {
             return (running, try view.nodes(), try view.meta().appliedIndex)
         }
         let wanted = Dictionary(grouping: tasks, by: \.node)
-        let call = NodeCall.usage(Set(tasks.map(\.id)))
+        let call = TaskCall.usage(Set(tasks.map(\.id)))
         let own = Set((wanted[identity.id] ?? []).map(\.id))
-        async let here = own.isEmpty ? [] : effects.runtime.usage(of: own, over: NodeCalls.usageInterval)
+        async let here = own.isEmpty ? [] : effects.runtime.usage(of: own, over: TaskCall.usageInterval)
         let elsewhere = Set(wanted.keys).subtracting([identity.id])
         let answers =
             elsewhere.isEmpty ? [] : try await calls.askOthers(call, among: elsewhere, deadline: Self.usageDeadline)
@@ -55,7 +55,7 @@ extension NodeBackend {
         if row.node == identity.id {
             do { found = try await effects.runtime.processes(of: task) } catch { throw problem(for: error) }
         } else {
-            let answers = try await calls.askOthers(.processes(task), among: [row.node], deadline: .seconds(4))
+            let answers = try await calls.askOthers(TaskCall.processes(task), among: [row.node], deadline: .seconds(4))
             let (lists, silent) = Self.gathered(answers, from: nodes.filter { $0.id == row.node }, \.processes)
             if let node = silent.first {
                 throw Problem(
@@ -74,16 +74,16 @@ extension NodeBackend {
 
     /// What came of asking others, and who gave nothing.
     /// - Parameter nodes: all that should have been asked.
-    static func gathered<Value>(
-        _ answers: [(node: NodeRow, answer: Result<NodeAnswer, any Error>)], from nodes: [NodeRow],
-        _ part: (NodeAnswer) -> Value?
+    static func gathered<Answer, Value>(
+        _ answers: [(node: NodeRow, answer: Result<Answer, any Error>)], from nodes: [NodeRow],
+        _ part: (Answer) -> Value?
     ) -> (values: [Value], silent: [SilentNode]) {
         var values: [Value] = [], silent: [SilentNode] = []
         for node in nodes {
             switch answers.first(where: { $0.node.id == node.id })?.answer {
             case .success(let answer)?:
                 if let value = part(answer) { values.append(value) }
-            case .failure(let error)?: silent.append(SilentNode(node: node.name, why: why(error)))
+            case .failure(let error)?: silent.append(SilentNode(node: node.name, why: failureText(error)))
             case nil:
                 // Older nodes would not understand it, and nobody is asked while there may be one.
                 let first = FeatureLevel.level5.release

@@ -25,10 +25,11 @@ extension NodeBackend {
         if node.id != identity.id, meta.level < .level5 {
             throw LevelPlan.gap(to: .level5, meta, nodes).problem
         }
-        let answer: NodeAnswer
+        let answer: TaskCall.Answer
         do {
             answer = try await calls.ask(
-                .signal(SignalCall(container: container, name: signal)), ofAny: node, deadline: Self.signalLimit)
+                TaskCall.signal(SignalCall(container: container, name: signal)), ofAny: node, deadline: Self.signalLimit
+            )
         } catch let error as PeerError {
             throw Problem(
                 .timeout, "node `\(node.name)`, which has task `\(id)`, does not answer: \(error)",

@@ -35,9 +35,12 @@ extension NodeBackend {
         var faults: [Reason] = []
         if let home = nodes.first(where: { $0.id == volume.node }) {
             do {
-                seen = try await calls.ask(.backups(.look(key)), ofAny: home, deadline: Self.checkLimit).backups ?? []
+                seen =
+                    try await calls.ask(VolumeCall.backups(.look(key)), ofAny: home, deadline: Self.checkLimit).backups
+                    ?? []
             } catch {
-                faults.append(Reason(.volumeFailed, "node `\(home.name)` does not look for them: \(Self.why(error))"))
+                faults.append(
+                    Reason(.volumeFailed, "node `\(home.name)` does not look for them: \(failureText(error))"))
             }
             let found = Dictionary(
                 seen.filter { $0.fault == nil }.map { ($0.place, $0.files) }, uniquingKeysWith: { first, _ in first })
@@ -68,14 +71,14 @@ extension NodeBackend {
         let use = try await bucketUse(of: rule.directory, rule.bucket, for: key)
         rule.bucket = use.access
         do {
-            _ = try await calls.ask(.backups(.check(key, rule.order)), ofAny: node, deadline: Self.checkLimit)
+            _ = try await calls.ask(VolumeCall.backups(.check(key, rule.order)), ofAny: node, deadline: Self.checkLimit)
         } catch {
             await note(use.undo, of: key)
             if let problem = error as? Problem {
                 throw Problem(problem.code, "node `\(node.name)`: \(problem.detail)", hint: problem.hint)
             }
             throw Problem(
-                .conflict, "node `\(node.name)`, which has volume `\(key)`, does not answer: \(Self.why(error))",
+                .conflict, "node `\(node.name)`, which has volume `\(key)`, does not answer: \(failureText(error))",
                 hint: "hivemind why node \(node.name)")
         }
         // It is there now; one that goes later is missed, and not made anew.
@@ -139,7 +142,7 @@ extension NodeBackend {
         do { try await write(change) } catch {
             log.warning(
                 "nobody keeps in mind what came of a backup",
-                metadata: ["volume": "\(key)", "why": "\(Self.why(error))"])
+                metadata: ["volume": "\(key)", "why": "\(failureText(error))"])
         }
     }
 
@@ -183,8 +186,10 @@ extension NodeBackend {
 
     private func open(_ call: VolumeBackupCall, on node: NodeRow) async throws -> any ContainerSession {
         do {
-            guard node.id == identity.id else { return try await RemoteSession(.backups(call), on: node, calls) }
-            guard case .session(let session) = try await calls.backups.carryOut(call) else {
+            guard node.id == identity.id else {
+                return try await RemoteSession(VolumeCall.backups(call), on: node, calls)
+            }
+            guard case .session(let session) = try await nodeVolumes.backups.carryOut(call) else {
                 throw Problem(.internal, "a backup began without a session")
             }
             return session

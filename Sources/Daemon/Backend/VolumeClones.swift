@@ -37,8 +37,8 @@ extension NodeBackend {
         do {
             session =
                 target.id == identity.id
-                ? try await calls.cloneVolume(key, into: new)
-                : try await RemoteSession(.cloneVolume(key, into: new), on: target, calls)
+                ? try await nodeVolumes.cloneVolume(key, into: new)
+                : try await RemoteSession(VolumeCall.cloneVolume(key, into: new), on: target, calls)
         } catch {
             await removeClone(new)
             throw problem(for: error)
@@ -50,7 +50,7 @@ extension NodeBackend {
         do { _ = try await deleteVolume(key) } catch {
             log.warning(
                 "a volume that did not get its files stays empty",
-                metadata: ["volume": "\(key)", "why": "\(Self.why(error))"])
+                metadata: ["volume": "\(key)", "why": "\(failureText(error))"])
         }
     }
 }

@@ -9,7 +9,8 @@ extension NodeBackend {
     func volumeFiles(_ key: ObjectKey, _ path: String) async throws -> VolumeFilesView {
         let node = try await volumeHome(key)
         do {
-            let answer = try await calls.ask(.listFiles(key, path: path), ofAny: node, deadline: Self.listLimit)
+            let answer = try await calls.ask(
+                VolumeCall.listFiles(key, path: path), ofAny: node, deadline: Self.listLimit)
             guard let files = answer.files else { throw Problem(.internal, "node `\(node.name)` lists nothing") }
             return files
         } catch let error as PeerError {

@@ -54,7 +54,7 @@ extension NodeBackend {
     /// Nil when the node knows of no such volume.
     private func facts(of key: ObjectKey, on home: NodeRow) async throws -> VolumeFacts? {
         let call = VolumesCall(keys: [key], isMeasured: false)
-        if home.id == identity.id { return try await calls.facts(of: call).first }
-        return try await calls.ask(.volumes(call), of: home, deadline: Self.volumesDeadline).volumes?.first
+        if home.id == identity.id { return try await nodeVolumes.facts(of: call).first }
+        return try await calls.ask(VolumeCall.volumes(call), of: home, deadline: Self.volumesDeadline).volumes?.first
     }
 }

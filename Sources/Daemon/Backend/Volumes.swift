@@ -42,10 +42,12 @@ extension NodeBackend {
             let call = VolumesCall(keys: mine.map(\.key), isMeasured: measured)
             var found: [VolumeFacts] = []
             if id == identity.id {
-                found = try await calls.facts(of: call)
+                found = try await nodeVolumes.facts(of: call)
             } else if asking, let node = id.flatMap({ nodes[$0] }), node.liveness != .down {
                 do {
-                    found = try await calls.ask(.volumes(call), of: node, deadline: Self.volumesDeadline).volumes ?? []
+                    found =
+                        try await calls.ask(VolumeCall.volumes(call), of: node, deadline: Self.volumesDeadline).volumes
+                        ?? []
                 } catch {
                     log.info(
                         "a node does not tell of its volumes", metadata: ["node": "\(node.name)", "why": "\(error)"])

@@ -181,7 +181,7 @@ extension NodeBackend {
                 "app", passed: route.state != .waiting,
                 route.state == .waiting ? route.reason?.message ?? "" : "answers",
                 hint: route.state == .waiting ? route.reason?.hint : nil))
-        for (node, answer) in try await calls.askAll(.webState, deadline: .seconds(3)) {
+        for (node, answer) in try await calls.askAll(WebCall.webState, deadline: .seconds(3)) {
             let isOut = node.labels[WebPlan.label] == "no"
             do {
                 let reasons = (try answer.get().web ?? []).filter { $0.domain == nil || $0.domain == address.domain }
@@ -192,7 +192,7 @@ extension NodeBackend {
                         isOut ? "serves no routes: its label says so" : reasons.first?.message ?? "serves it",
                         hint: reasons.first?.hint))
             } catch {
-                steps.append(Step("node \(node.name)", passed: false, "does not answer: \(Self.why(error))"))
+                steps.append(Step("node \(node.name)", passed: false, "does not answer: \(failureText(error))"))
             }
         }
         steps.append(await tryRequest(route))

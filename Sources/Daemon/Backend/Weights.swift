@@ -89,12 +89,13 @@ extension NodeBackend {
             for node in nodes where node.liveness != .down || node.id == identity.id {
                 group.addTask { [calls, log] in
                     do {
-                        let answer = try await calls.ask(.weights(.look), ofAny: node, deadline: Self.weightsLimit)
+                        let answer = try await calls.ask(
+                            ModelCall.weights(.look), ofAny: node, deadline: Self.weightsLimit)
                         return (node, answer.weights)
                     } catch {
                         log.info(
                             "a node does not tell of models",
-                            metadata: ["node": "\(node.name)", "why": "\(Self.why(error))"])
+                            metadata: ["node": "\(node.name)", "why": "\(failureText(error))"])
                         return (node, nil)
                     }
                 }
@@ -249,11 +250,11 @@ extension NodeBackend {
         for volume in ready {
             guard let node = nodes.first(where: { $0.id == volume.node }) else { continue }
             do {
-                _ = try await calls.ask(.weights(.check(volume.key)), ofAny: node, deadline: Self.weightsLimit)
+                _ = try await calls.ask(ModelCall.weights(.check(volume.key)), ofAny: node, deadline: Self.weightsLimit)
             } catch let problem as Problem { throw problem } catch {
                 throw Problem(
                     .conflict,
-                    "node `\(node.name)`, which has volume `\(volume.key)`, does not answer: \(Self.why(error))",
+                    "node `\(node.name)`, which has volume `\(volume.key)`, does not answer: \(failureText(error))",
                     hint: "hivemind why node \(node.name)")
             }
         }

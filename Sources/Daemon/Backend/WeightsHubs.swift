@@ -75,7 +75,8 @@ extension NodeBackend {
             others: { [calls, log] question in
                 var kept: [HubCatalogue.Answer] = []
                 do {
-                    let answers = try await calls.askOthers(.weights(.recall(question)), deadline: Self.recallLimit)
+                    let answers = try await calls.askOthers(
+                        ModelCall.weights(.recall(question)), deadline: Self.recallLimit)
                     for (_, result) in answers {
                         if case .success(let answer) = result, let found = answer.weights?.kept { kept.append(found) }
                     }

@@ -122,7 +122,7 @@ extension NodeBackend {
         var lookups: [NodeID: NameLookups] = [identity.id: effects.names.lookups()]
         let ready: [NodeID] = nodes.filter { $0.liveness == .ready }.map(\.id)
         let asked = Set(ready.prefix(Self.nodesAsked))
-        for (node, result) in try await calls.askOthers(.lookups, among: asked, deadline: .seconds(1)) {
+        for (node, result) in try await calls.askOthers(NetworkCall.lookups, among: asked, deadline: .seconds(1)) {
             if case .success(let answer) = result { lookups[node.id] = answer.lookups }
         }
         var items: [WhyView.Item] = []

@@ -28,7 +28,7 @@ final class NodeImages: Sendable {
         guard let calls = calls.withLock({ $0 }) else { return ImageSurvey() }
         var survey = ImageSurvey()
         do {
-            for (node, answer) in try await calls.askOthers(.image(reference), deadline: Self.answerLimit) {
+            for (node, answer) in try await calls.askOthers(ImageCall.image(reference), deadline: Self.answerLimit) {
                 switch answer {
                 case .success(let answer):
                     guard let image = answer.image else { continue }

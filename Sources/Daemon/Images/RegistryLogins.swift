@@ -47,7 +47,7 @@ final class RegistryLogins: Sendable {
         let responder = LoginResponder(state: state, files: seal.files)
         do {
             return try await seal.open(
-                .login(.open(registry: row.registry, version: row.version)), result: \.login,
+                SealCall.login(.open(registry: row.registry, version: row.version)), result: \.login,
                 here: { try responder.open(row) })
         } catch let fault as ClusterSeal.Fault {
             throw LoginFault(

@@ -29,12 +29,12 @@ struct CopiedLogs: Sendable {
 
     /// Nil when nobody has one.
     private func find() async throws -> Copy? {
-        let (nodes, level) = try await calls.logs.state.read { (try $0.nodes(), try $0.meta().level) }
+        let (nodes, level) = try await calls.state.read { (try $0.nodes(), try $0.meta().level) }
         // What is asked of web proxies is not copied.
         guard level >= .level5, selection.requests == nil else { return nil }
         var newest: Copy?
         for keeper in LogNeighbour.keepers(of: node, among: nodes) {
-            let call = NodeCall.copiedLogs(CopiedLogsCall(node: node, selection: selection))
+            let call = LogCall.copiedLogs(CopiedLogsCall(node: node, selection: selection))
             // Whoever has none says so, and whoever does not answer is of no help either.
             guard let answer = try? await calls.ask(call, ofAny: keeper, deadline: Self.patience),
                 let session = answer.session, let until = answer.copiedUntil
@@ -48,7 +48,7 @@ struct CopiedLogs: Sendable {
 
     private func page(of copy: Copy) async throws -> (lines: [AppLogLine], isEnd: Bool) {
         let page = try await calls.ask(
-            .nextLogText(session: copy.session), ofAny: copy.keeper, deadline: RemoteLogs.pageDeadline)
+            LogCall.nextLogText(session: copy.session), ofAny: copy.keeper, deadline: RemoteLogs.pageDeadline)
         return (try page.lines ?? page.text.map { try AppLogLine.lines(of: $0) } ?? [], page.isEnd == true)
     }
 

@@ -10,10 +10,12 @@ struct JobProgressBoard: Sendable {
     private static let patience = Duration.seconds(2)
 
     private let calls: NodeCalls
+    private let local: LocalJobProgress
     private let log: Logger
     private let board = ProgressBoard<[ObjectKey: JobProgress]>(empty: [:], interval: .seconds(1))
 
-    init(calls: NodeCalls, log: Logger) {
+    init(calls: NodeCalls, local: LocalJobProgress, log: Logger) {
+        self.local = local
         self.calls = calls
         self.log = log
     }
@@ -29,13 +31,13 @@ struct JobProgressBoard: Sendable {
     }
 
     private func found(after known: [ObjectKey: JobProgress]) async throws -> [ObjectKey: JobProgress] {
-        let copies = try await calls.logs.state.read { try $0.runningJobCopies() }
-        let own = calls.logs.own
+        let copies = try await calls.state.read { try $0.runningJobCopies() }
+        let own = calls.own
         var nodes = Set(copies.map(\.node))
         var said: [SaidProgress] = []
-        if nodes.remove(own) != nil { said += try await calls.jobProgress.look() }
+        if nodes.remove(own) != nil { said += try await local.look() }
         if !nodes.isEmpty {
-            let answers = try await calls.askOthers(.jobProgress, among: nodes, deadline: Self.patience)
+            let answers = try await calls.askOthers(LogCall.jobProgress, among: nodes, deadline: Self.patience)
             for (_, answer) in answers {
                 if case .success(let answer) = answer { said += answer.jobProgress ?? [] }
             }

@@ -8,7 +8,6 @@ internal import Store
 /// What tasks of other nodes wrote last, for whoever asks while their node is away. It goes with the tasks.
 struct LogCopies: Sendable {
     /// In the node's data directory.
-    static let directoryName = "log-copies"
     /// At least so much of each task is kept, and at most twice as much.
     static let taskBytesMax = 256 << 10
     /// Of all tasks of one node.
@@ -20,7 +19,7 @@ struct LogCopies: Sendable {
 
     private let directory: String
 
-    init(dataDirectory: String) { directory = "\(dataDirectory)/\(Self.directoryName)" }
+    init(dataDirectory: String) { directory = "\(dataDirectory)/\(NodeDirectory.logCopiesName)" }
 
     private func store(of node: NodeID) -> TaskLogStore { TaskLogStore(directory: "\(directory)/\(node.raw)") }
 

@@ -59,10 +59,10 @@ struct LogCopying: Service {
     }
 
     private func refresh(_ progress: inout Progress) async {
-        let index = core.proposals.appliedIndex, own = calls.logs.own
+        let index = core.proposals.appliedIndex, own = calls.own
         guard index != progress.index,
             // Without the state, what it said last will do.
-            let (nodes, tasks, level) = try? await calls.logs.state.read({
+            let (nodes, tasks, level) = try? await calls.state.read({
                 (try $0.nodes(), try $0.loggedTasks(node: own), try $0.meta().level)
             })
         else { return }
@@ -93,7 +93,7 @@ struct LogCopying: Service {
             if !news.isEmpty {
                 do {
                     let answer = try await calls.ask(
-                        .copyLogs(LogCopyCall(news)), of: keeper, deadline: Self.patience, isLong: true)
+                        LogCall.copyLogs(LogCopyCall(news)), of: keeper, deadline: Self.patience, isLong: true)
                     for one in news { progress.marks[one.task] = one.mark }
                     // It has lost what there was: the next look begins anew.
                     for task in answer.lacking ?? [] { progress.marks[task] = nil }
@@ -109,7 +109,7 @@ struct LogCopying: Service {
     }
 
     private func clear() async {
-        do { try await copies.clear(calls.logs.state, own: calls.logs.own) } catch {
+        do { try await copies.clear(calls.state, own: calls.own) } catch {
             log.debug("copies of logs are not looked through", metadata: ["why": "\(error)"])
         }
     }

@@ -89,7 +89,7 @@ struct RemoteLogs: Sendable {
         var repeated: [TaskID: [AppLogLine]] { last.mapValues(\.lines) }
     }
 
-    private func question(resume: [TaskID: Timestamp]) -> NodeCall {
+    private func question(resume: [TaskID: Timestamp]) -> LogCall {
         guard let (key, filter) = selection.filter else {
             return .selectLogs(SelectedLogsCall(selection: selection, resume: resume))
         }
@@ -109,7 +109,7 @@ struct RemoteLogs: Sendable {
         do {
             while true {
                 let next =
-                    selection.filter == nil ? NodeCall.nextLogText(session: session) : .nextLogs(session: session)
+                    selection.filter == nil ? LogCall.nextLogText(session: session) : .nextLogs(session: session)
                 let page = try await calls.ask(next, of: node, deadline: Self.pageDeadline)
                 heard()
                 var lines = try page.lines ?? page.text.map { try AppLogLine.lines(of: $0) } ?? []
@@ -129,7 +129,7 @@ struct RemoteLogs: Sendable {
             }
         } catch {
             // Best effort: without it the session ends by itself, soon.
-            Task { try? await calls.ask(.closeLogs(session: session), of: node, deadline: .seconds(1)) }
+            Task { try? await calls.ask(LogCall.closeLogs(session: session), of: node, deadline: .seconds(1)) }
             throw error
         }
     }

@@ -61,7 +61,7 @@ struct IdentityChange: Codable, Hashable {
             // The history names apps of the cluster that was.
             let kept = [
                 NodeDirectory.scheduledName, NodeDirectory.manualName, MetricStore.directoryName,
-                LogCopies.directoryName,
+                NodeDirectory.logCopiesName,
             ]
             for name in NodeDirectory.stateNames + kept where name != NodeFile.fileName {
                 try remove("\(dataDirectory)/\(name)")

@@ -37,12 +37,12 @@ struct WeightsResponder: Sendable {
     let files: ClusterFiles
     let desk: WeightsDesk
 
-    func answer(_ call: WeightsCall, for member: MemberID) async throws -> NodeAnswer {
+    func answer(_ call: WeightsCall, for member: MemberID) async throws -> ModelCall.Answer {
         switch call {
         case .look:
             // Volumes are on the disk of the state, unless an operator mounts another one.
             let room = state.path.flatMap { DiskRoom(at: $0) }
-            return NodeAnswer(
+            return ModelCall.Answer(
                 weights: WeightsAnswer(freeBytes: room?.freeBytes, totalBytes: room?.totalBytes, work: desk.work))
         case .check(let volume):
             let own = own
@@ -54,16 +54,16 @@ struct WeightsResponder: Sendable {
                     .conflict, "volume `\(volume)` does not have all files of its model", hint: "hivemind model ls")
             }
             try desk.want(volume)
-            return NodeAnswer()
+            return ModelCall.Answer()
         case .token(let weights): return try await token(of: weights, for: member)
         case .recall(let question):
             let kept = await HubCatalogue(beside: state).find(question)
-            return NodeAnswer(weights: WeightsAnswer(work: [], kept: kept))
+            return ModelCall.Answer(weights: WeightsAnswer(work: [], kept: kept))
         }
     }
 
     /// - Throws: `forbidden` for a caller that does not fetch them; `conflict` where this node cannot do it.
-    private func token(of weights: ObjectKey, for member: MemberID) async throws -> NodeAnswer {
+    private func token(of weights: ObjectKey, for member: MemberID) async throws -> ModelCall.Answer {
         let sealed = try await state.read { view -> String? in
             guard let node = try view.nodes().first(where: { $0.member == member }),
                 try !view.meta().configuration.membership.removed.contains(member),
@@ -74,7 +74,7 @@ struct WeightsResponder: Sendable {
         guard let sealed else {
             throw Problem(.forbidden, "member \(member) does not fetch model `\(weights)`, as far as is known here")
         }
-        return NodeAnswer(secret: try Self.open(sealed, files))
+        return ModelCall.Answer(secret: try Self.open(sealed, files))
     }
 
     /// - Throws: `Problem` without a key, `DaemonError` with another than it was sealed with.

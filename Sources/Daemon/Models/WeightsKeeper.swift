@@ -37,7 +37,7 @@ struct WeightsKeeper: Service {
             var own = Own()
             while !Task.isCancelled {
                 do { try await look(&own) } catch {
-                    log.debug("files of models do not go on now", metadata: ["why": "\(NodeBackend.why(error))"])
+                    log.debug("files of models do not go on now", metadata: ["why": "\(failureText(error))"])
                 }
                 do { try await Task.sleep(for: Self.interval) } catch { break }
             }
@@ -188,7 +188,7 @@ struct WeightsKeeper: Service {
     private func open(_ copy: WeightsPlan.Copy, at offset: Int64) async throws -> any ContainerSession {
         guard copy.node.id == node else {
             return try await RemoteSession(
-                .openWeights(copy.file, of: copy.volume, at: offset), on: copy.node, calls)
+                ModelCall.openWeights(copy.file, of: copy.volume, at: offset), on: copy.node, calls)
         }
         return try await WeightsReading(node: node, state: state, volumes: volumes)
             .open(copy.file, of: copy.volume, at: offset)
@@ -199,7 +199,7 @@ struct WeightsKeeper: Service {
         var fault = ClusterSeal.Fault(faults: [])
         for _ in 0..<Self.tokenTries {
             do {
-                let bytes = try await seal.open(.weights(.token(weights)), result: { $0.secret }) {
+                let bytes = try await seal.open(ModelCall.weights(.token(weights)), result: { $0.secret }) {
                     try WeightsResponder.open(sealed, seal.files)
                 }
                 return Secret(String(decoding: bytes.bytes, as: UTF8.self))

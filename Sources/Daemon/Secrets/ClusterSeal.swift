@@ -27,8 +27,8 @@ struct ClusterSeal: Sendable {
     ///   - here: opens it with the key of this node.
     ///   - call: asks another node for it, whose answer has it at `result`.
     /// - Throws: `Fault` when no node that holds the key answers.
-    func open<Value: Sendable>(
-        _ call: NodeCall, result: (NodeAnswer) -> Value?, here: () throws -> Value
+    func open<Call: NodeCall, Value: Sendable>(
+        _ call: Call, result: (Call.Answer) -> Value?, here: () throws -> Value
     ) async throws -> Value {
         let voters = try await voters()
         // A node that became a voter a moment ago gets the cluster's key here.
@@ -51,7 +51,7 @@ struct ClusterSeal: Sendable {
         if isVoter, let key = try await calls.clusterKey() { return try key.seal(secret.text) }
         for node in voters where node.id != own {
             do {
-                let answer = try await calls.ask(.login(.seal(secret)), of: node, deadline: Self.callLimit)
+                let answer = try await calls.ask(SealCall.login(.seal(secret)), of: node, deadline: Self.callLimit)
                 if let sealed = answer.sealed { return sealed }
             } catch {
                 log.debug("a node seals nothing", metadata: ["node": "\(node.name)", "why": "\(Self.text(error))"])

@@ -89,7 +89,8 @@ final class GivenFiles: Sendable {
         let bytes: SecretBytes
         do {
             bytes = try await seal.open(
-                .secret(SecretCall(secret: name, version: version)), result: \.secret, here: { try responder.open(row) }
+                SealCall.secret(SecretCall(secret: name, version: version)), result: \.secret,
+                here: { try responder.open(row) }
             )
         } catch let fault as ClusterSeal.Fault {
             throw AgentError(

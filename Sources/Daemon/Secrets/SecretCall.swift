@@ -16,7 +16,7 @@ struct SecretResponder: Sendable {
     let files: ClusterFiles
 
     /// - Throws: `forbidden` for a caller that has no task with it; `conflict` where this node cannot do it.
-    func answer(_ call: SecretCall, for member: MemberID) async throws -> NodeAnswer {
+    func answer(_ call: SecretCall, for member: MemberID) async throws -> SealCall.Answer {
         let row = try await state.read { view -> SecretVersionRow? in
             guard let node = try view.nodes().first(where: { $0.member == member }),
                 try !view.meta().configuration.membership.removed.contains(member)
@@ -39,7 +39,7 @@ struct SecretResponder: Sendable {
                 "member \(member) has no task, route or backup with secret `\(call.secret)`, as far as is known here")
         }
         let value = try open(row)
-        return NodeAnswer(secret: call.candidate == nil || call.candidate == value ? value : SecretBytes([]))
+        return SealCall.Answer(secret: call.candidate == nil || call.candidate == value ? value : SecretBytes([]))
     }
 
     /// - Throws: `Problem` without a key, `DaemonError` with another than it was sealed with.

@@ -24,7 +24,8 @@ final class RemoteSession: ContainerSession {
     private let company = Mutex<Task<Void, Never>?>(nil)
 
     /// - Parameter opening: a call whose answer names a session there.
-    init(_ opening: NodeCall, on node: NodeRow, _ calls: NodeCalls) async throws {
+    init<Call: NodeCall>(_ opening: Call, on node: NodeRow, _ calls: NodeCalls) async throws
+    where Call.Answer: SessionAnswer {
         let answer = try await calls.ask(opening, of: node, deadline: Self.openLimit)
         guard let number = answer.session else { throw Problem(.internal, "`\(node.name)` answers without a session") }
         (self.calls, self.node, self.number) = (calls, node, number)
@@ -32,7 +33,7 @@ final class RemoteSession: ContainerSession {
             $0 = Task {
                 while !Task.isCancelled {
                     do { try await Task.sleep(for: .seconds(5)) } catch { return }
-                    _ = try? await calls.ask(.session(number, .stay), of: node, deadline: Self.answerLimit)
+                    _ = try? await calls.ask(SessionCall.session(number, .stay), of: node, deadline: Self.answerLimit)
                 }
             }
         }
@@ -93,7 +94,7 @@ final class RemoteSession: ContainerSession {
     func signal(_ signal: String) async throws { try await order(.signal(signal)) }
 
     private func order(_ order: SessionOrder) async throws {
-        try await calls.ask(.session(number, order), of: node, deadline: Self.answerLimit)
+        try await calls.ask(SessionCall.session(number, order), of: node, deadline: Self.answerLimit)
     }
 
     func close() async {
@@ -102,6 +103,6 @@ final class RemoteSession: ContainerSession {
             task = nil
         }
         // A node that does not hear of it ends the session by itself, soon.
-        _ = try? await calls.ask(.session(number, .close), of: node, deadline: Self.answerLimit)
+        _ = try? await calls.ask(SessionCall.session(number, .close), of: node, deadline: Self.answerLimit)
     }
 }

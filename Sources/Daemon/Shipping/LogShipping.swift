@@ -8,13 +8,6 @@ internal import ServiceLifecycle
 internal import Store
 internal import Synchronization
 
-/// A runtime whose logs can be read on from a place in another life of the process.
-protocol LogPaging: Sendable {
-    func logPages(of task: TaskID, after place: TaskLogPlace?, since: Timestamp) -> TaskLogPages?
-}
-
-extension ContainerdRuntime: LogPaging {}
-
 /// Has what this node's tasks write sent to the cluster's log targets, each by itself: one that is away holds up no other.
 final class LogShipping: Service {
     private static let interval = Duration.seconds(1)

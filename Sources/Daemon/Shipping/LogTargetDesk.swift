@@ -29,7 +29,7 @@ final class LogTargetDesk: Sendable {
         let secret: SecretBytes
         do {
             secret = try await seal.open(
-                .logTargetSettings(row.name), result: \.secret, here: { try Self.open(row, files) })
+                LogTargetCall.logTargetSettings(row.name), result: \.secret, here: { try Self.open(row, files) })
         } catch let fault as ClusterSeal.Fault {
             throw Problem(
                 .busy, "no node opens the address of log target `\(row.name)` now\(fault.text)",

@@ -173,7 +173,7 @@ struct BackupPlaces: Sendable {
         }
         do {
             return try await seal.open(
-                .secret(SecretCall(secret: secret, version: row.version)), result: \.secret,
+                SealCall.secret(SecretCall(secret: secret, version: row.version)), result: \.secret,
                 here: { try SecretResponder(state: state, files: files).open(row) })
         } catch let fault as ClusterSeal.Fault {
             throw Problem(

@@ -71,7 +71,7 @@ struct VolumeBackupMaker: Service {
         var end = RecordVolumeBackup.End(at: at, next: nil, files: row.files, reason: nil)
         // Only so that people see it: without a leader it is made all the same.
         do { try await propose(RecordVolumeBackup(volume: row.volume, due: due, end: nil)) } catch {
-            log.debug("nobody hears that a backup begins", metadata: ["why": "\(NodeBackend.why(error))"])
+            log.debug("nobody hears that a backup begins", metadata: ["why": "\(failureText(error))"])
         }
         do {
             guard let own = try await state.read({ try $0.node(node) }) else { return }
@@ -105,7 +105,7 @@ struct VolumeBackupMaker: Service {
                 end.schedule = row.schedule
                 return try await propose(RecordVolumeBackup(volume: volume, due: due, end: end))
             } catch {
-                log.debug("a backup cannot be recorded yet", metadata: ["why": "\(NodeBackend.why(error))"])
+                log.debug("a backup cannot be recorded yet", metadata: ["why": "\(failureText(error))"])
             }
             try? await Task.sleep(for: Self.interval)
         }

@@ -52,7 +52,7 @@ struct VolumeBackupWork: Sendable {
     let state: StateMachine
     let runtime: any Runtime
     let volumes: any VolumeDriver
-    let calls: NodeCalls
+    let local: NodeVolumes
     let places: BackupPlaces
     let log: Logger
 
@@ -84,7 +84,7 @@ struct VolumeBackupWork: Sendable {
         VolumeWork { count in
             let reading = try await open(key, source)
             let sink: any ContainerSession
-            do { sink = try await calls.openVolume(key, .write) } catch {
+            do { sink = try await local.openVolume(key, .write) } catch {
                 await reading.close()
                 throw error
             }
@@ -111,7 +111,8 @@ struct VolumeBackupWork: Sendable {
             guard let node = try await state.read({ try $0.node(id) }) else {
                 throw Problem(.notFound, "the node that has `\(source.file.path)` was removed from the cluster")
             }
-            session = try await RemoteSession(.backups(.read(key, path: source.file.path)), on: node, calls)
+            session = try await RemoteSession(
+                VolumeCall.backups(.read(key, path: source.file.path)), on: node, local.calls)
         } else {
             session = try await places.open(source.file.path, of: key, source.bucket)
         }

@@ -37,7 +37,7 @@ struct VolumeMover: Service {
 
     private func repeating(_ complaint: Logger.Message, _ body: () async throws -> Void) async {
         while !Task.isCancelled {
-            do { try await body() } catch { log.debug(complaint, metadata: ["why": "\(NodeBackend.why(error))"]) }
+            do { try await body() } catch { log.debug(complaint, metadata: ["why": "\(failureText(error))"]) }
             do { try await Task.sleep(for: Self.interval) } catch { return }
         }
     }
@@ -154,7 +154,7 @@ struct VolumeMover: Service {
             own.pauses[move.id] = ContinuousClock.now + Self.pause
             log.warning(
                 "the copy of a volume that has moved cannot be deleted yet",
-                metadata: ["volumes": "\(move.volumes)", "why": "\(NodeBackend.why(error))"])
+                metadata: ["volumes": "\(move.volumes)", "why": "\(failureText(error))"])
             return
         }
         try await propose(move.step(move.reason == nil ? .done : .failed))

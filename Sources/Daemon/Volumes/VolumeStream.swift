@@ -13,9 +13,7 @@ struct VolumeStream: Sendable {
     /// A file that became shorter while it was read makes the whole not fit together: then all is read again.
     private static let tries = 3
 
-    let own: NodeID
-    let calls: NodeCalls
-    let runtime: any Runtime
+    let local: NodeVolumes
 
     /// In one go. Programs may change a file or two meanwhile, but not make it shorter each time.
     /// - Parameter directory: an empty one, for each try.
@@ -42,11 +40,11 @@ struct VolumeStream: Sendable {
         count: @escaping @Sendable (Int) -> Void
     ) async throws {
         let source: any ContainerSession =
-            node.id == own
-            ? try await calls.openVolume(key, purpose)
-            : try await RemoteSession(.openVolume(key, purpose), on: node, calls)
+            node.id == local.own
+            ? try await local.openVolume(key, purpose)
+            : try await RemoteSession(VolumeCall.openVolume(key, purpose), on: node, local.calls)
         let sink: any ContainerSession
-        do { sink = try await runtime.openFiles(below: directory, .write) } catch {
+        do { sink = try await local.runtime.openFiles(below: directory, .write) } catch {
             await source.close()
             throw error
         }

@@ -48,7 +48,7 @@ struct CertificateKeeper: Service {
                 // Many domains that come at once have theirs at once.
                 for _ in 0..<Self.stepsMax where try await !look(isPublic: isPublic) { break }
             } catch {
-                log.warning("certificates of web routes wait", metadata: ["error": "\(NodeBackend.why(error))"])
+                log.warning("certificates of web routes wait", metadata: ["error": "\(failureText(error))"])
             }
         }
     }
@@ -112,7 +112,7 @@ struct CertificateKeeper: Service {
         case let fault as ACMEClient.Fault: fault.message
         case let fault as KeyPair.Fault: "it \(fault.message)"
         case let fault as ClusterSeal.Fault: "no node that holds the cluster's key answers\(fault.text)"
-        default: NodeBackend.why(error)
+        default: failureText(error)
         }
     }
 
@@ -227,7 +227,7 @@ struct CertificateKeeper: Service {
             throw ACMEClient.Fault(message: "there is no secret `\(name)` for the hook of the name server")
         }
         do { hook.login = try await WebCertificates(seal: seal).open(.secret(key, row.version)) } catch {
-            throw ACMEClient.Fault(message: "secret `\(name)` cannot be opened now: \(NodeBackend.why(error))")
+            throw ACMEClient.Fault(message: "secret `\(name)` cannot be opened now: \(failureText(error))")
         }
         return hook
     }

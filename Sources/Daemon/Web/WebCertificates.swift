@@ -24,7 +24,7 @@ final class WebCertificates: Sendable {
         func content(_ source: WebPlan.Source, _ domain: String, _ what: String) async -> SecretBytes? {
             used.insert(source)
             do { return try await open(source) } catch {
-                let why = (error as? ClusterSeal.Fault)?.text ?? ": \(NodeBackend.why(error))"
+                let why = (error as? ClusterSeal.Fault)?.text ?? ": \(failureText(error))"
                 faults.append(
                     WebObstacle(
                         domain: domain,
@@ -85,12 +85,12 @@ final class WebCertificates: Sendable {
                 throw Problem(.notFound, "secret `\(key)` has changed")
             }
             bytes = try await seal.open(
-                .secret(SecretCall(secret: key, version: version)), result: \.secret,
+                SealCall.secret(SecretCall(secret: key, version: version)), result: \.secret,
                 here: { try SecretResponder(state: state, files: files).open(row) })
         case .made(let domain, _):
             let row = try await state.read { try $0.webCertificates().first { $0.name == domain } }
             bytes = try await seal.open(
-                .webCertificate(domain), result: \.secret, here: { try Self.open(row, domain, files) })
+                WebCall.webCertificate(domain), result: \.secret, here: { try Self.open(row, domain, files) })
         }
         held.withLock { $0[source] = bytes }
         return bytes

@@ -73,17 +73,18 @@ struct Services {
 
         let files = ClusterFiles(dataDirectory: configuration.dataDirectory)
         let networkRepair = NetworkRepair(
-            networking: effects.networking, names: effects.names, address: cluster?.listen.host, log: log)
+            networking: effects.networking, names: effects.names, address: cluster?.listen.host,
+            isSimulated: effects.names is SimulatedNames, log: log)
         let history = MetricStore(dataDirectory: configuration.dataDirectory, log: log)
         let webObstacles = WebObstacles(ports: configuration.webPorts)
         let requests = RequestLog(dataDirectory: configuration.dataDirectory)
         let copies = LogCopies(dataDirectory: configuration.dataDirectory)
-        let calls = NodeCalls(
-            logs: LocalLogs(own: identity.id, state: state, runtime: effects.runtime, requests: requests),
-            networking: effects.networking, names: effects.names,
-            networkRepair: networkRepair, webObstacles: webObstacles, volumes: effects.volumes, files: files,
-            metrics: history, copies: copies,
-            log: log)
+        let calls = NodeCalls(own: identity.id, state: state, files: files, log: log)
+        let logs = LocalLogs(own: identity.id, state: state, runtime: effects.runtime, requests: requests)
+        let jobProgress = LocalJobProgress(logs: logs)
+        let volumes = NodeVolumes(calls: calls, runtime: effects.runtime, volumes: effects.volumes, log: log)
+        let weights = WeightsDesk()
+        let sessions = ServedSessions()
         images.connect(calls)
         defer {
             images.disconnect()
@@ -98,26 +99,41 @@ struct Services {
         // The runtime outlives this node.
         defer { effects.runtime.useLogins { _, _ in nil } }
 
-        let peers = try await connectPeers(calls, files, network, overlayFault: overlayFault)
+        let peers = try await connectPeers(calls, sessions, files, network, overlayFault: overlayFault)
         let lone = try await loneAuthority()
         let (agent, publisher, release) = startCore(peers, GivenFiles(seal: seal, identities: identities))
         let acts = ActRecorder(core: core, log: log)
         let notifier = Notifier(state: state, seal: seal, log: log)
         let metrics = APIMetrics()
         let logTargetDesk = LogTargetDesk(node: identity.id, state: state, seal: seal, traces: metrics.traces)
-        calls.connect(logTargetDesk)
         let pageListener = PageListener(
             dataDirectory: configuration.dataDirectory, metrics: metrics, log: log)
         let backend = NodeBackend(
             state: state, core: core, effects: effects, publisher: publisher, networkRepair: networkRepair,
             identity: identity, members: Members(cluster, peers?.transport), membership: membership(peers, lone),
-            webObstacles: webObstacles, calls: calls, seal: seal, acts: acts, notifier: notifier,
+            webObstacles: webObstacles, calls: calls, logs: logs, jobProgress: jobProgress, volumes: volumes,
+            seal: seal, acts: acts, notifier: notifier,
             logTargetDesk: logTargetDesk, history: history,
             pageListener: pageListener, readers: readers, log: log)
         let routes = RouteTable.all(backend, version: Self.version)
         pageListener.serve(routes, node: backend)
         let disk = NodeDisk(
             own: identity.id, state: state, runtime: effects.runtime, volumes: effects.volumes, log: log)
+
+        ClusterKeyCall.register(with: calls)
+        SealCall.register(with: calls)
+        SessionCall.register(with: calls, runtime: effects.runtime, sessions: sessions)
+        LogCall.register(with: calls, logs: logs, progress: jobProgress, copies: copies)
+        LogTargetCall.register(with: calls, desk: logTargetDesk)
+        TaskCall.register(with: calls, runtime: effects.runtime)
+        NetworkCall.register(with: calls, networking: effects.networking, names: effects.names, repair: networkRepair)
+        JoinCall.register(with: calls, networking: effects.networking)
+        ImageCall.register(with: calls, runtime: effects.runtime, disk: disk)
+        VolumeCall.register(with: calls, local: volumes, sessions: sessions)
+        ModelCall.register(with: calls, volumes: effects.volumes, desk: weights, sessions: sessions)
+        WebCall.register(with: calls, networking: effects.networking, obstacles: webObstacles)
+        MetricsCall.register(with: calls, store: history)
+
         var services: [any Service] = peers.map { [$0.transport] } ?? []
         services += [
             publisher, networkRepair, release, agent, coreFailure, restart, bootstrap(addresses), acts,
@@ -131,14 +147,14 @@ struct Services {
             LevelRaiser(core: core, state: state, log: log),
             VolumeMover(
                 node: identity.id, core: core, state: state,
-                stream: VolumeStream(own: identity.id, calls: calls, runtime: effects.runtime),
+                stream: VolumeStream(local: volumes),
                 volumes: effects.volumes, log: log),
             VolumeBackupMaker(
                 node: identity.id, core: core, state: state, runtime: effects.runtime, volumes: effects.volumes,
                 places: BackupPlaces(seal: seal), log: log),
             WeightsKeeper(
                 node: identity.id, core: core, state: state, seal: seal, calls: calls, volumes: effects.volumes,
-                desk: calls.weights, log: log),
+                desk: weights, log: log),
             HubRenewer(catalogue: HubCatalogue(beside: state), log: log),
             WebPublisher(
                 node: identity.id, core: core, state: state, networking: effects.networking, seal: seal,
@@ -207,11 +223,12 @@ struct Services {
 
     /// - Returns: nil for a node that is alone.
     private func connectPeers(
-        _ calls: NodeCalls, _ files: ClusterFiles, _ network: NodeNetwork, overlayFault: String?
+        _ calls: NodeCalls, _ sessions: ServedSessions, _ files: ClusterFiles, _ network: NodeNetwork,
+        overlayFault: String?
     ) async throws -> Peers? {
         guard let cluster else { return nil }
         guard !cluster.isFixed else {
-            let transport = try await connectTransport(cluster, nil, calls)
+            let transport = try await connectTransport(cluster, nil, calls, sessions)
             return Peers(transport: transport, duties: nil, follower: nil)
         }
         let readmission = Readmission(
@@ -219,7 +236,7 @@ struct Services {
         try files.settle()
         try await readmission.renewIfExpired()
         let duties = LeaderDuties(clusterID: identity.clusterID, core: core, state: state, calls: calls, log: log)
-        let transport = try await connectTransport(cluster, duties, calls)
+        let transport = try await connectTransport(cluster, duties, calls, sessions)
         let follower = NodeFollower(
             cluster: cluster, own: identity.id, core: core, state: state, transport: transport,
             networking: effects.networking, network: network, overlayFault: overlayFault, duties: duties, calls: calls,
@@ -230,7 +247,7 @@ struct Services {
 
     /// How this member reaches the others and is reached.
     private func connectTransport(
-        _ cluster: PeerConfiguration, _ duties: LeaderDuties?, _ calls: NodeCalls
+        _ cluster: PeerConfiguration, _ duties: LeaderDuties?, _ calls: NodeCalls, _ sessions: ServedSessions
     ) async throws -> PeerTransport {
         let incarnations = try KnownIncarnations(dataDirectory: configuration.dataDirectory)
         let others = cluster.members.filter { $0.id != cluster.own.id }
@@ -244,12 +261,12 @@ struct Services {
                 messages: { [core] in core.consensus.receive($0) },
                 disconnected: { [core] in core.consensus.put(.unreachable($0)) },
                 refused: { [removal] in if $1 == .removed { removal.learn() } },
-                request: { [core, images, effects] member, request in
+                request: { [core, images, effects, log] member, request in
                     await core.answer(
                         request, from: member, call: { await duties?.answer($0, from: member) ?? [] },
                         node: { await calls.answer($0, from: member) },
                         blob: { await images.answer($0, from: member, effects.runtime) },
-                        session: { await calls.answer($0, from: member) }) ?? []
+                        session: { await sessions.answer($0, from: member, log: log) }) ?? []
                 },
                 snapshot: { [core] in try await core.transfers.receive(from: $0, $1) }),
             log: log)

@@ -28,6 +28,7 @@ final class NodeDirectory {
 
     static let scheduledName = "snapshots-scheduled"
     static let manualName = "snapshots-manual"
+    static let logCopiesName = "log-copies"
 
     /// - Throws: `Problem` `not_found` when there is no directory, `conflict` when a daemon uses it.
     init(_ path: String) throws(Problem) {

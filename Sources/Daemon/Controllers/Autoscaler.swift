@@ -56,7 +56,7 @@ struct Autoscaler: Service {
                     continue
                 }
                 do { try await look(&memory) } catch {
-                    log.warning("nothing is scaled now", metadata: ["error": "\(NodeBackend.why(error))"])
+                    log.warning("nothing is scaled now", metadata: ["error": "\(failureText(error))"])
                 }
             }
         }
@@ -175,7 +175,7 @@ struct Autoscaler: Service {
         }
         guard !sources.isEmpty else { return [:] }
         let routes: Set<WebAddress> = Set(sources.keys.map { $0.address })
-        let answers = try await backend.calls.askAll(.forwarded(routes), deadline: .seconds(2))
+        let answers = try await backend.calls.askAll(WebCall.forwarded(routes), deadline: .seconds(2))
         var found: [Key: [NodeID: Int64]] = [:]
         for (node, answer) in answers {
             guard case .success(let told) = answer, let counts = told.forwarded else { continue }
@@ -203,7 +203,7 @@ struct Autoscaler: Service {
 
     /// - Returns: those of these addresses to which somebody is connected; nil when a node that should know does not tell.
     private func connected(among addresses: [IPv4Address]) async -> Set<IPv4Address>? {
-        guard let answers = try? await backend.calls.askAll(.connected(addresses), deadline: .seconds(3)) else {
+        guard let answers = try? await backend.calls.askAll(NetworkCall.connected(addresses), deadline: .seconds(3)) else {
             return nil
         }
         var found: Set<IPv4Address> = []
@@ -258,7 +258,7 @@ struct Autoscaler: Service {
             }
             return sums
         } catch {
-            log.warning("nobody knows how many requests come", metadata: ["error": "\(NodeBackend.why(error))"])
+            log.warning("nobody knows how many requests come", metadata: ["error": "\(failureText(error))"])
             return nil
         }
     }

@@ -17,7 +17,7 @@ struct LoginResponder: Sendable {
     let files: ClusterFiles
 
     /// - Throws: `forbidden` for a caller that is not in the cluster now; `conflict` where this node cannot do it.
-    func answer(_ call: LoginCall, for member: MemberID) async throws -> NodeAnswer {
+    func answer(_ call: LoginCall, for member: MemberID) async throws -> SealCall.Answer {
         let (nodes, membership) = try await state.read { (try $0.nodes(), try $0.meta().configuration.membership) }
         guard nodes.contains(where: { $0.member == member }), !membership.removed.contains(member) else {
             throw Problem(.forbidden, "member \(member) does not belong to this cluster")
@@ -28,8 +28,8 @@ struct LoginResponder: Sendable {
             guard let row, row.version >= version else {
                 throw Problem(.conflict, "this node does not know that login of \(registry) yet")
             }
-            return NodeAnswer(login: try open(row))
-        case .seal(let secret): return NodeAnswer(sealed: try key().seal(secret.text))
+            return SealCall.Answer(login: try open(row))
+        case .seal(let secret): return SealCall.Answer(sealed: try key().seal(secret.text))
         }
     }
 

@@ -20,7 +20,7 @@ struct QueueReader: Sendable {
             let reading = await read(session, answer)
             await session.close()
             return reading ?? answer.brokenOff("did not end within \(Self.limit.components.seconds) s")
-        } catch { return answer.brokenOff("cannot be run: \(NodeBackend.why(error))") }
+        } catch { return answer.brokenOff("cannot be run: \(failureText(error))") }
     }
 
     /// - Returns: nil when it takes too long.
@@ -34,7 +34,7 @@ struct QueueReader: Sendable {
                     while let output = try await session.read() {
                         if let reading = answer.add(output) { return reading }
                     }
-                } catch { why = ": \(NodeBackend.why(error))" }
+                } catch { why = ": \(failureText(error))" }
                 // Also when it was closed because its time is over.
                 return ContinuousClock.now < end ? answer.brokenOff("broke off\(why)") : nil
             }

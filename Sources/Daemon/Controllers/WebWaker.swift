@@ -32,7 +32,7 @@ struct WebWaker: Service {
                         if refused.insert(service).inserted {
                             log.warning(
                                 "a service that is asked for cannot be woken",
-                                metadata: ["app": "\(service.app)", "why": "\(NodeBackend.why(error))"])
+                                metadata: ["app": "\(service.app)", "why": "\(failureText(error))"])
                         }
                     }
                 }

@@ -280,3 +280,12 @@ enum PeerReply {
         }
     }
 }
+
+/// Bytes into and out of a session on another node.
+struct SessionTraffic: Hashable, Sendable {
+    /// Counts up with each that is not a repetition.
+    var sequence: UInt32
+    var session: UInt64
+    /// Nil asks for what came out.
+    var input: [UInt8]?
+}

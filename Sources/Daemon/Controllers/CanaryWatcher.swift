@@ -26,7 +26,7 @@ struct CanaryWatcher: Service {
                 guard backend.core.consensus.status.isReady else { continue }
                 do { try await look() } catch {
                     log.warning(
-                        "nobody knows what canaries answer", metadata: ["error": "\(NodeBackend.why(error))"])
+                        "nobody knows what canaries answer", metadata: ["error": "\(failureText(error))"])
                 }
             }
         }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Model
 
 /// Why something between two members did not work.
 struct PeerError: Error, Hashable, Sendable, CustomStringConvertible {
@@ -51,4 +52,9 @@ struct PeerError: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     var description: String { hint.map { "\(message)\nhint: \($0)" } ?? message }
+}
+
+/// One line about an error of this node or of another one, for logs and messages.
+func failureText(_ error: any Error) -> String {
+    (error as? Problem)?.detail ?? (error as? PeerError)?.message ?? reason(for: error).message
 }

@@ -1,0 +1,10 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import ContainerRuntime
+internal import Model
+
+/// A runtime whose logs can be read on from a place in another life of the process.
+protocol LogPaging: Sendable {
+    func logPages(of task: TaskID, after place: TaskLogPlace?, since: Timestamp) -> TaskLogPages?
+}
+
+extension ContainerdRuntime: LogPaging {}

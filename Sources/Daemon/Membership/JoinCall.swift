@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Model
+internal import Raft
+internal import Store
+
+/// Calls that check whether a machine can join.
+enum JoinCall: NodeCall {
+    /// Ways to and from a machine that wants to join.
+    case knock(KnockCall)
+
+    struct Answer: Codable, Sendable {
+        var knock: KnockAnswer?
+    }
+}
+
+/// How a machine that wants to join is tried. It does its part at the same time.
+struct KnockCall: Codable, Sendable {
+    var address: IPv4Address
+    /// Where it listens and answers with the nonce; empty where it cannot.
+    var ports: [Int]
+    /// 16 bytes, hexadecimal.
+    var nonce: String
+}
+
+struct KnockAnswer: Codable, Sendable {
+    /// Ports that could not be reached, with why.
+    var closed: [Int: String]
+    /// What came to the overlay's port.
+    var heard: Knocks
+    /// Why that could not be tried.
+    var fault: String?
+}
+
+extension JoinCall {
+    static let knockLimit = Duration.seconds(2)
+
+    static func register(with calls: NodeCalls, networking: any Networking) {
+        calls.register(Self.self) { [own = calls.own, state = calls.state] call, _ in
+            switch call {
+            case .knock(let call): Answer(knock: try await knock(call, own: own, state: state, networking: networking))
+            }
+        }
+    }
+
+    private static func knock(_ call: KnockCall, own: NodeID, state: StateMachine, networking: any Networking)
+        async throws -> KnockAnswer
+    {
+        guard let nonce = Hexadecimal.bytes(call.nonce), nonce.count == NonceListener.nonceBytes,
+            let end = try await state.read({ view in
+                let port = try view.settings().underlayPort
+                return try view.node(own).flatMap { IPv4Address($0.address) }.map {
+                    OverlayEnd(address: $0, port: port)
+                }
+            })
+        else { throw Problem(.badRequest, "a knock needs a nonce of \(NonceListener.nonceBytes) bytes") }
+        async let closed = NonceListener.closed(call.ports.prefix(4), of: call.address, nonce: nonce)
+        var answer = KnockAnswer(closed: [:], heard: [])
+        do {
+            answer.heard =
+                try await networking.knock([call.address], from: end, nonce: nonce, within: Self.knockLimit)[
+                    call.address] ?? []
+        } catch { answer.fault = reason(for: error).message }
+        answer.closed = await closed
+        return answer
+    }
+
+}

@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import FoundationEssentials
+internal import Logging
+internal import Model
+internal import Orchestrator
+internal import Raft
+internal import Store
+internal import Synchronization
+
+/// Sends calls to other nodes, and passes theirs to the feature that registered for them.
+final class NodeCalls: Sendable {
+    let own: NodeID
+    let state: StateMachine
+    let files: ClusterFiles
+    let log: Logger
+    private let link = Mutex<(any PeerLink)?>(nil)
+    private let handlers = Mutex<[any NodeCallHandling]>([])
+
+    init(own: NodeID, state: StateMachine, files: ClusterFiles, log: Logger) {
+        self.own = own
+        self.state = state
+        self.files = files
+        self.log = log
+    }
+
+    /// Makes this node answer all calls of one type. A feature registers before the node's services start.
+    func register<Call: NodeCall>(
+        _ type: Call.Type, _ answer: @escaping @Sendable (Call, _ caller: MemberID) async throws -> Call.Answer
+    ) {
+        handlers.withLock { $0.append(NodeCallHandler(answer: answer)) }
+    }
+
+    func connect(_ link: any PeerLink) { self.link.withLock { $0 = link } }
+
+    /// Called when the node stops: the link and the handlers hold references to this object.
+    func disconnect() {
+        link.withLock { $0 = nil }
+        handlers.withLock { $0 = [] }
+    }
+
+    /// - Parameter isLong: it goes where nothing else waits behind it.
+    /// - Returns: an answer without a problem.
+    /// - Throws: `PeerError` when it does not come, `Problem` of the other node.
+    @discardableResult
+    func ask<Call: NodeCall>(
+        _ call: Call, of node: NodeRow, deadline: Duration, isLong: Bool = false
+    ) async throws -> Call.Answer {
+        guard let link = link.withLock({ $0 }) else { throw PeerError(.unknownPeer, "this node knows no other") }
+        let request = PeerRequest.node(Array(try JSON.encode(call))).encoded()
+        let bytes =
+            isLong
+            ? try await link.fetch(request, from: node.member, deadline: deadline)
+            : try await link.forward(request, to: node.member, deadline: deadline)
+        let reply: NodeReply<Call.Answer>
+        do { reply = try JSON.decode(NodeReply.self, from: Data(bytes)) } catch {
+            throw Problem(
+                .internal, "what `\(node.name)` answers cannot be read: \(error)",
+                hint: "do all nodes run the same version?")
+        }
+        return try reply.result.get()
+    }
+
+    /// - Returns: nil when the other node has no such blob.
+    /// - Throws: `PeerError`; `Problem` when it gives nothing now.
+    func fetch(_ request: BlobRequest, from node: NodeRow, deadline: Duration) async throws -> [UInt8]? {
+        guard let link = link.withLock({ $0 }) else { throw PeerError(.unknownPeer, "this node knows no other") }
+        let answer = try await link.fetch(PeerRequest.blob(request).encoded(), from: node.member, deadline: deadline)
+        switch PeerReply.piece(answer) {
+        case .bytes(let bytes): return bytes
+        case .absent: return nil
+        case nil: throw Problem(.busy, "`\(node.name)` gives no layers now")
+        }
+    }
+
+    /// Bytes into or out of a session there.
+    /// - Throws: `PeerError`; `Problem` when it is no more.
+    func exchange(_ traffic: SessionTraffic, with node: NodeRow, deadline: Duration) async throws -> [UInt8] {
+        guard let link = link.withLock({ $0 }) else { throw PeerError(.unknownPeer, "this node knows no other") }
+        let answer = try await link.fetch(
+            PeerRequest.session(traffic).encoded(), from: node.member, deadline: deadline)
+        switch PeerReply.piece(answer) {
+        case .bytes(let bytes): return bytes
+        case .absent: throw Problem(.notFound, "`\(node.name)` has no such session any more", hint: "open another one")
+        case nil: throw PeerError(.protocolFault, "what `\(node.name)` says of a session cannot be read")
+        }
+    }
+
+    /// - Returns: the call's answer or a problem, as JSON.
+    func answer(_ body: [UInt8], from member: MemberID) async -> [UInt8] {
+        let problem: Problem
+        do {
+            let call = try ReceivedCall.decode(body, for: try registeredHandlers())
+            return Array(try await call.answer(member))
+        } catch let refusal as Problem {
+            problem = refusal
+        } catch {
+            log.warning("a node's question has no answer", metadata: ["member": "\(member)", "error": "\(error)"])
+            problem = Problem(classifying: error)
+        }
+        return (try? JSON.encode(["problem": problem])).map { Array($0) } ?? []
+    }
+
+    private func registeredHandlers() throws(Problem) -> [any NodeCallHandling] {
+        let all = handlers.withLock { $0 }
+        guard !all.isEmpty else {
+            throw Problem(.busy, "this node is starting or stopping", hint: "try again in a moment")
+        }
+        return all
+    }
+
+    /// Answers a call of this node to itself, without encoding it.
+    private func carryOut<Call: NodeCall>(_ call: Call, for member: MemberID) async throws -> Call.Answer {
+        for case let handler as NodeCallHandler<Call> in try registeredHandlers() {
+            return try await handler.answer(call, member)
+        }
+        throw Problem(.internal, "no feature of this node has registered for \(Call.self)")
+    }
+
+    /// Asks every node the same at the same time, this one among them.
+    func askAll<Call: NodeCall>(
+        _ call: Call, deadline: Duration
+    ) async throws -> [(node: NodeRow, answer: Result<Call.Answer, any Error>)] {
+        await answers(to: call, of: try await state.read { try $0.nodes() }, deadline: deadline)
+    }
+
+    /// Asks one node, which may be this one.
+    func ask<Call: NodeCall>(_ call: Call, ofAny node: NodeRow, deadline: Duration) async throws -> Call.Answer {
+        node.id == own
+            ? try await carryOut(call, for: node.member) : try await ask(call, of: node, deadline: deadline)
+    }
+
+    /// Asks all other nodes at the same time something that nodes of 0.1.0 do not understand; asks none while there may
+    /// be such a node. Nodes that are down fail at once.
+    /// - Parameter chosen: only these; nil for all.
+    func askOthers<Call: NodeCall>(
+        _ call: Call, among chosen: Set<NodeID>? = nil, deadline: Duration
+    ) async throws -> [(node: NodeRow, answer: Result<Call.Answer, any Error>)] {
+        func unasked(
+            _ nodes: [NodeRow], _ why: any Error
+        ) -> [(node: NodeRow, answer: Result<Call.Answer, any Error>)] {
+            nodes.map { node in (node: node, answer: .failure(why)) }
+        }
+        let end = ContinuousClock.now + deadline
+        var others: [NodeRow]
+        while true {
+            let (meta, nodes) = try await state.read { (try $0.meta(), try $0.nodes()) }
+            others = nodes.filter { $0.id != own && chosen?.contains($0.id) ?? true }
+            if meta.level >= .level5 || others.isEmpty { break }
+            guard LevelPlan.gap(to: .level5, meta, nodes).isClosing else { return [] }
+            // All know it, and the level says so in a moment.
+            guard ContinuousClock.now < end else {
+                return unasked(others, Problem(.busy, "the cluster's feature level is about to rise"))
+            }
+            try await Task.sleep(for: .milliseconds(50))
+        }
+        let there = others.filter { $0.liveness != .down }
+        return await answers(to: call, of: there, deadline: deadline)
+            + unasked(others.filter { $0.liveness == .down }, PeerError(.notConnected, "it is down"))
+    }
+
+    private func answers<Call: NodeCall>(
+        to call: Call, of nodes: [NodeRow], deadline: Duration
+    ) async -> [(node: NodeRow, answer: Result<Call.Answer, any Error>)] {
+        let answers = await withTaskGroup(of: (Int, Result<Call.Answer, any Error>).self) { group in
+            for (index, node) in nodes.enumerated() {
+                group.addTask { [self] in
+                    do {
+                        let answer =
+                            node.id == own
+                            ? try await carryOut(call, for: node.member)
+                            : try await ask(call, of: node, deadline: deadline)
+                        return (index, .success(answer))
+                    } catch { return (index, .failure(error)) }
+                }
+            }
+            return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
+        }
+        return nodes.enumerated().compactMap { index, node in answers[index].map { (node, $0) } }
+    }
+
+}

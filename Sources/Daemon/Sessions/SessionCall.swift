@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Logging
+internal import Model
+internal import Raft
+
+/// Calls that open and control sessions in a node's containers.
+enum SessionCall: NodeCall {
+    /// Opens a session into a container there. From feature level 5 on, like all of it.
+    case openSession(SessionSpec)
+    case session(UInt64, SessionOrder)
+
+    struct Answer: SessionAnswer {
+        var session: UInt64?
+    }
+}
+
+/// The answer to a call that can open a session.
+protocol SessionAnswer: Codable, Sendable {
+    var session: UInt64? { get }
+}
+
+extension SessionCall {
+    static func register(with calls: NodeCalls, runtime: any Runtime, sessions: ServedSessions) {
+        calls.register(Self.self) { call, member in
+            switch call {
+            case .openSession(let spec):
+                let session: any ContainerSession
+                do { session = try await runtime.open(spec) } catch {
+                    throw Problem(classifying: error, absent: .notFound)
+                }
+                return Answer(session: try await sessions.add(session, for: member))
+            case .session(let number, let order):
+                try await sessions.carryOut(order, number, for: member)
+                return Answer()
+            }
+        }
+    }
+}
+
+extension ServedSessions {
+    nonisolated func answer(_ traffic: SessionTraffic, from member: MemberID, log: Logger) async -> [UInt8] {
+        do {
+            guard let input = traffic.input else {
+                return PeerReply.encode(
+                    piece: try await page(traffic.session, traffic.sequence, for: member))
+            }
+            let taken = try await write(input, traffic.session, traffic.sequence, for: member)
+            return PeerReply.encode(piece: Array("\(taken)".utf8))
+        } catch {
+            log.debug("a session is over", metadata: ["member": "\(member)", "why": "\(error)"])
+            return PeerReply.encode(piece: nil)
+        }
+    }
+
+}

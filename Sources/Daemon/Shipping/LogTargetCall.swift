@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Model
+internal import Raft
+internal import Store
+
+/// Calls about log targets.
+enum LogTargetCall: NodeCall {
+    /// Address and headers of a log target, from a node that holds the cluster's key.
+    case logTargetSettings(String)
+    /// How far it is with sending its lines.
+    case logProgress
+    /// Sends a line to a log target.
+    case tryLogTarget(String)
+
+    struct Answer: Codable, Sendable {
+        var secret: SecretBytes?
+        /// By the target's name.
+        var logProgress: [String: LogTargetProgress]?
+        var logTrial: LogTargetTrial?
+    }
+}
+
+extension LogTargetCall {
+    static func register(with calls: NodeCalls, desk: LogTargetDesk) {
+        calls.register(Self.self) { [files = calls.files] call, member in
+            switch call {
+            case .logTargetSettings(let name): Answer(secret: try await settings(name, for: member, desk.state, files))
+            case .logProgress: Answer(logProgress: desk.progress.all(now: Clock.now()))
+            case .tryLogTarget(let name): Answer(logTrial: try await desk.greet(name))
+            }
+        }
+    }
+
+    private static func settings(_ name: String, for member: MemberID, _ state: StateMachine, _ files: ClusterFiles)
+        async throws -> SecretBytes
+    {
+        let (rows, isHere) = try await state.read { view in
+            (
+                try view.logTargets(),
+                try view.nodes().contains { $0.member == member }
+                    && !view.meta().configuration.membership.removed.contains(member)
+            )
+        }
+        guard isHere else { throw Problem(.forbidden, "member \(member) does not belong to the cluster") }
+        guard let row = rows.first(where: { $0.name == name }) else {
+            throw Problem(.notFound, "there is no log target \(Validation.shown(name))")
+        }
+        return try LogTargetDesk.open(row, files)
+    }
+
+}

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Logging
+internal import Model
+internal import Store
+
+/// Reads, replaces and clones the volumes of this node.
+struct NodeVolumes: Sendable {
+    let calls: NodeCalls
+    let runtime: any Runtime
+    let volumes: any VolumeDriver
+    let log: Logger
+
+    var own: NodeID { calls.own }
+    private var state: StateMachine { calls.state }
+
+    /// A volume nobody has used yet has no directory; asking for it makes one, so that its path is true.
+    func facts(of call: VolumesCall) async throws -> [VolumeFacts] {
+        var facts: [VolumeFacts] = []
+        for key in call.keys {
+            let path = try await volumes.ensure(key).path
+            facts.append(
+                VolumeFacts(
+                    key: key, path: path, usedBytes: call.isMeasured ? try await volumes.usedBytes(key) : nil,
+                    isMount: VolumeFacts.isMount(path)))
+        }
+        return facts
+    }
+
+    func listFiles(_ key: ObjectKey, _ path: String) async throws -> VolumeFilesView {
+        try await state.read { try $0.checkHome(of: key, is: own) }
+        return try await VolumeFolder(root: try await volumes.ensure(key).path, volume: key).list(path)
+    }
+
+    /// All files of a volume of this node.
+    func openVolume(_ key: ObjectKey, _ purpose: FilePurpose) async throws -> any ContainerSession {
+        switch purpose {
+        case .read, .copy, .changes:
+            return try await VolumeReading(node: own, state: state, runtime: runtime, volumes: volumes)
+                .open(key, purpose)
+        case .write:
+            let session = try await runtime.openFiles(below: try await volumes.stage(key), .write)
+            return VolumeReplacement(session) {
+                // Somebody may have started it meanwhile: a running container keeps the files it has.
+                try await state.read { try $0.checkUnused(key) }
+                try await volumes.replaceByStaged(key)
+            } discard: { [volumes] in
+                // Else the next copy or the end of the volume does it.
+                try? await volumes.discardStaged(key)
+            }
+        }
+    }
+
+    /// Those of volumes of this node.
+    var backups: VolumeBackupWork {
+        // It opens what is sealed, and seals nothing.
+        let seal = ClusterSeal(own: own, state: state, files: calls.files, calls: calls, makesKey: false, log: log)
+        return VolumeBackupWork(
+            own: own, state: state, runtime: runtime, volumes: volumes, local: self,
+            places: BackupPlaces(seal: seal), log: log)
+    }
+
+    /// Copies all files of a volume, wherever it is, into one of this node.
+    func cloneVolume(_ source: ObjectKey, into target: ObjectKey) async throws -> any ContainerSession {
+        let home = try await state.read { view in try view.volume(source)?.node.flatMap { try view.node($0) } }
+        guard let home else { throw Problem(.notFound, "volume `\(source)` is on no node of the cluster") }
+        let stream = VolumeStream(local: self)
+        return VolumeWork { count in
+            do {
+                try await stream.copyAtRest(
+                    source, from: home, into: { try await volumes.stage(target) }, count: count)
+                // An app may use the new one already: a running container keeps the files it has.
+                try await state.read { try $0.checkUnused(target) }
+                try await volumes.replaceByStaged(target)
+                return nil
+            } catch {
+                // Else the end of the volume does it.
+                try? await volumes.discardStaged(target)
+                throw error
+            }
+        }
+    }
+
+    /// Of those volumes it asks for that are this node's.
+    func ownVolumes(_ call: VolumesCall) async throws -> [VolumeFacts] {
+        let ours = Set(
+            try await state.read { try $0.volumes() }.filter { $0.node == own && !$0.deleting }.map(\.key))
+        return try await facts(of: VolumesCall(keys: call.keys.filter(ours.contains), isMeasured: call.isMeasured))
+    }
+
+}
+
+extension StateView {
+    /// - Throws: `conflict` when a task that has not ended mounts it, or it is on its way to another node.
+    func checkUnused(_ key: ObjectKey) throws {
+        if let move = try volumeMove(of: key), !move.phase.isOver {
+            throw Problem(
+                .conflict, "volume `\(key)` is being moved",
+                hint: "hivemind volume move \(key.name) shows how far it is")
+        }
+        let users = try tasks(namespace: key.namespace).filter {
+            !$0.status.state.isTerminal && $0.ownSpec.volumes(of: [Int]()).contains(key.name)
+        }
+        guard let app = users.first?.app.name else { return }
+        throw Problem(
+            .conflict, "app `\(app)` runs with volume `\(key)`", hint: "stop it first: hivemind stop \(app)")
+    }
+
+}
