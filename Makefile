@@ -52,17 +52,17 @@ bench: ## Measure the promises of docs/explanation/performance.md (as root)
 	@$(MAKE) --no-print-directory build
 	@Benchmarks/run
 
-fmt: ## Format the sources
+fmt: ## Format the Swift sources and the Python scripts
 	@$(SWIFT_FILES) | xargs -0 swift format format --in-place --parallel
+	@scripts/setup check
+	@scripts/check --write lint
 
-check: ## Lint the format and run the tidy tests
-	@$(SWIFT_FILES) | xargs -0 swift format lint --strict --parallel
-	@scripts/setup build
-	@scripts/test tidy
+check: ## Check format, imports, tidy rules, documents and scripts, without a build
+	@scripts/setup check
+	@scripts/check
 
-docs: ## Check links in the documentation and that the CLI reference is current
-	@scripts/build --product hivemind
-	@scripts/check-docs "$$(scripts/build --show-bin-path)/hivemind"
+docs: ## Rewrite the generated parts of the documents: the CLI reference and the table of modules
+	@scripts/check --write docs
 
 protos: ## Generate the containerd client from its .proto files
 	@scripts/setup protos

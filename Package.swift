@@ -290,7 +290,6 @@ let package = Package(
             swiftSettings: strict
         ),
         .testTarget(name: "IntegrationTests", dependencies: ["Model", "TestSupport"], swiftSettings: strict),
-        .testTarget(name: "TidyTests", dependencies: ["TestSupport"], swiftSettings: strict),
     ],
     swiftLanguageModes: [.v6]
 )

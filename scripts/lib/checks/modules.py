@@ -1,0 +1,90 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Rules for imports and dependencies.
+
+The compiler accepts the import of any module that happens to be built already, so these rules hold each file below
+Sources to the dependencies that Package.swift declares.
+"""
+
+from collections.abc import Iterator
+
+from .manifest import Manifest
+from .swift_source import SwiftSource
+from .tree import Violation
+
+USUAL = {"FoundationEssentials", "Glibc", "Synchronization"}
+# The system modules that a folder may import. The longest matching prefix decides.
+SYSTEM_MODULES: dict[str, set[str]] = {
+    "Sources/": USUAL,
+    "Sources/Model/": {"FoundationEssentials"},
+    "Sources/Model/JSONTree/": set(),
+    "Sources/Model/Spelling/": set(),
+    "Sources/Model/Threads/": {"Glibc"},
+    "Sources/Model/Programs/": {"Glibc"},
+    "Sources/Raft/Consensus/": set(),
+    "Sources/Daemon/Orchestrator/": {"FoundationEssentials"},
+    "Sources/Runtime/Archive/": {"Glibc", "Synchronization"},
+    "Sources/Runtime/ContainerdAPI/": {"Foundation", "FoundationEssentials"},
+    # gRPC loads CoreFoundation anyway, which declares C structs. Dispatch runs a bounded pool of threads for file trees.
+    "Sources/Runtime/ContainerRuntime/": USUAL | {"CoreFoundation", "Dispatch"},
+    "Sources/Runtime/LogCapture/": {"Glibc"},
+    # Dispatch delivers Ctrl-C as an event, because a signal handler may not call our code.
+    "Sources/CLI/": USUAL | {"Dispatch"},
+    "Sources/CLI/Compose/": set(),
+}
+# Modules whose types appear in the interface of a product.
+COMPANIONS = {
+    "GRDB": {"GRDBSQLite"},
+    "GRPCNIOTransportHTTP2": {"GRPCNIOTransportCore", "GRPCNIOTransportHTTP2Posix"},
+    "HummingbirdCore": {"NIOHTTPTypes"},
+    "NIOWebSocket": {"NIOHTTP1"},
+    "X509": {"SwiftASN1"},
+}
+
+CLIENT = "hivemind"
+SERVER_FOLDERS = ("Sources/Daemon/", "Sources/Raft/", "Sources/Network/")
+SERVER_PACKAGES = ("swift-nio", "hummingbird", "grdb", "grpc")
+# Wraps system calls and links no library.
+C_SHIM = "CLinux"
+
+
+def undeclared_imports(file: SwiftSource, manifest: Manifest) -> Iterator[Violation]:
+    if not file.path.startswith("Sources/"):
+        return
+    module = manifest.module_of(file.path)
+    if module is None:
+        yield Violation(file.path, 1, "this file belongs to no module; add its folder to Package.swift")
+        return
+    system = SYSTEM_MODULES[max(filter(file.path.startswith, SYSTEM_MODULES), key=len)]
+    allowed = system.union(module.dependencies, module.products, *(COMPANIONS.get(p, ()) for p in module.products))
+    for line, name in file.imports:
+        if name not in allowed:
+            yield Violation(
+                file.path,
+                line,
+                f"{module.name} may not import {name}: Package.swift does not declare that dependency, "
+                f"and the system modules allowed here are: {', '.join(sorted(system)) or 'none'}",
+            )
+
+
+def unused_dependencies(files: list[SwiftSource], manifest: Manifest) -> Iterator[Violation]:
+    """A module without Swift files is written in C. It may be linked without being imported."""
+    imports: dict[str, set[str]] = {}
+    for file in files:
+        if owner := manifest.module_of(file.path):
+            imports.setdefault(owner.name, set()).update(name for _, name in file.imports)
+    for module in manifest.shipped:
+        for dependency in module.dependencies:
+            if module.name in imports and dependency in imports and dependency not in imports[module.name]:
+                message = f"no file of {module.name} imports {dependency}; remove the dependency"
+                yield Violation("Package.swift", 1, message)
+
+
+def server_code_in_client(manifest: Manifest) -> Iterator[Violation]:
+    """The client starts quickly and runs without the daemon's libraries only while it links none of this."""
+    for name, chain in manifest.chains_from(manifest.programs[CLIENT]).items():
+        module = manifest.modules[name]
+        links = [[*chain, p] for p, package in module.products.items() if package.lower().startswith(SERVER_PACKAGES)]
+        if name != C_SHIM and f"{module.folder}/".startswith(SERVER_FOLDERS):
+            links = [chain]
+        for link in links:
+            yield Violation("Package.swift", 1, f"`{CLIENT}` must not link {link[-1]}: {' -> '.join(link)}")
