@@ -1,0 +1,173 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+# mypy: allow-untyped-calls
+"""Compares one node with Docker and Nomad. Start it as `Benchmarks/run aims` or `Benchmarks/run nomad`."""
+
+import contextlib
+import os
+import re
+import select
+import shutil
+import sys
+import time
+from collections import Counter
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+
+import peers
+from measuring import DIRECTORY, IMAGE, Node, begin_table, eventually, in_turns, row, run, single_node
+
+REPLICAS = int(os.environ.get("REPLICAS", "50"))
+STARTS = int(os.environ.get("STARTS", "3"))
+# The daemon checks every 5 s whether it was idle, and then returns the memory that only its work needed.
+SETTLE_SECONDS = 12
+# Each container writes a line into a FIFO when it runs: the same proof for every product.
+GATE = f"{DIRECTORY}/compare-gate"
+COMMAND = ["/bin/sh", "-c", "echo >/gate/fifo; exec sleep 100000"]
+
+
+@dataclass(frozen=True)
+class Hivemind:
+    node: Node
+
+    def start(self, count: int, volume: str, command: list[str]) -> None:
+        source, target = volume.split(":")
+        service = {"name": "replica", "image": IMAGE, "replicas": count, "command": command, "entrypoint": []}
+        service |= {"mounts": [{"type": "bind", "source": source, "target": target}], "stop_signal": "SIGKILL"}
+        self.node.call("PUT", "/v1/apps/replica", {"services": [service]})
+
+    def remove(self) -> None:
+        self.node.call("DELETE", "/v1/apps/replica")
+        eventually("the app is gone", lambda: not self.node.call("GET", "/v1/apps")["items"], seconds=300, pause=0.5)
+
+
+Product = Hivemind | peers.Docker | peers.Nomad
+
+
+def sweep() -> None:
+    run("scripts/sweep", "--data-dir", f"{DIRECTORY}/d", "--delete-data", "--quiet")
+
+
+@contextlib.contextmanager
+def hivemind() -> Iterator[Hivemind]:
+    try:
+        with single_node() as node:
+            node.import_image()
+            yield Hivemind(node)
+    finally:
+        sweep()
+
+
+def start_replicas(product: Product, count: int = REPLICAS) -> float:
+    """Returns the seconds until the process of every container runs."""
+    Path(GATE).mkdir(exist_ok=True)
+    os.mkfifo(f"{GATE}/fifo")
+    os.chmod(f"{GATE}/fifo", 0o666)
+    with open(f"{GATE}/fifo", "r+b", buffering=0) as fifo:
+        run("sync", "--file-system", DIRECTORY)
+        began = time.monotonic()
+        product.start(count, f"{GATE}:/gate", COMMAND)
+        for started in range(count):
+            if not select.select([fifo], [], [], 120)[0]:
+                sys.exit(f"error: {type(product).__name__} started {started} of {count} containers, then none in 120 s")
+            fifo.read(1)
+        os.unlink(f"{GATE}/fifo")
+        return time.monotonic() - began
+
+
+def pss_by_program() -> Counter[str]:
+    """Returns the PSS in kB of all processes but containers and the benchmark itself, by the name of their program.
+
+    The benchmark has its own PID namespace, and so has each container. Run only one product at a time: the processes
+    of two products would also share the pages of containerd and its shim.
+    """
+    sizes: Counter[str] = Counter()
+    for process in Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            is_container = os.readlink(process / "ns/pid") != os.readlink("/proc/self/ns/pid")
+            if not is_container and int(process.name) not in (1, os.getpid()):
+                for size in re.findall(r"^Pss: +(\d+)", (process / "smaps_rollup").read_text(), re.MULTILINE):
+                    sizes[(process / "exe").readlink().name] += int(size)
+    return sizes
+
+
+def megabytes(kibibytes: int) -> list[float]:
+    return [kibibytes * 1024 / 1e6]
+
+
+def seconds_of(command: list[str]) -> float:
+    began = time.monotonic()
+    run(*command)
+    return time.monotonic() - began
+
+
+def compare_command(what: str, ours: list[str], theirs: list[str]) -> None:
+    seconds = in_turns({"ours": partial(seconds_of, ours), "theirs": partial(seconds_of, theirs)})
+    ours_ms, theirs_ms = ([value * 1000 for value in seconds[side]] for side in ("ours", "theirs"))
+    row(what, "ms", ours_ms, ("Docker", theirs_ms), aim="<= 0.8 x")
+
+
+def measure_aims() -> None:
+    with hivemind() as ours:
+        time.sleep(SETTLE_SECONDS)
+        row("daemon idle after an import, RSS", "MB", [ours.node.megabytes()], aim="<= 35")
+        start_replicas(ours)
+        ours.node.running("replica", REPLICAS)
+        time.sleep(SETTLE_SECONDS)
+        row(f"daemon with {REPLICAS} containers, RSS", "MB", [ours.node.megabytes()], aim="<= 50")
+        our_pss = pss_by_program()
+    with peers.docker() as docker:
+        start_replicas(docker)
+        time.sleep(SETTLE_SECONDS)
+        their_pss = pss_by_program()
+        what = f"all processes with {REPLICAS} containers, PSS"
+        row(what, "MB", megabytes(our_pss.total()), ("Docker", megabytes(their_pss.total())), aim="<= 0.8 x")
+        for name, _ in (our_pss + their_pss).most_common():
+            peer = ("Docker", megabytes(their_pss[name])) if their_pss[name] else None
+            row(f"of that `{name}`", "MB", megabytes(our_pss[name]), peer)
+        with hivemind() as ours:
+            start_replicas(ours)
+            ours.node.running("replica", REPLICAS)
+            client, socket = f"{os.environ['BINARIES']}/hivemind", ["--socket", ours.node.socket]
+            compare_command(f"`ps` of {REPLICAS} containers", [client, "ps", *socket], docker.command("ps"))
+            ours_exec = [client, "exec", *socket, "replica.1", "--", "true"]
+            compare_command("`exec` of `true`", ours_exec, docker.command("exec", "replica-1", "true"))
+
+
+def measure_start() -> None:
+    def turn(product: Product, counts: list[int]) -> float:
+        seconds = start_replicas(product, counts.pop(0))
+        product.remove()
+        return seconds
+
+    with hivemind() as ours, peers.docker() as docker, peers.nomad(docker) as nomad:
+        products: dict[str, Product] = {"ours": ours, "docker run -d, four at once": docker, "Nomad": nomad}
+        # A few replicas are enough for the first round, which only warms up.
+        seconds = in_turns({name: partial(turn, p, [2] + [REPLICAS] * STARTS) for name, p in products.items()}, STARTS)
+    for peer in list(products)[1:]:
+        row(f"{REPLICAS} replicas: create -> all processes run", "s", seconds["ours"], (peer, seconds[peer]))
+
+
+PARTS: dict[str, tuple[Callable[[], None], list[str]]] = {
+    "aims": (measure_aims, ["dockerd"]),
+    "nomad": (measure_start, ["dockerd", "nomad"]),
+}
+
+
+def main() -> None:
+    begin_table()
+    for word in sys.argv[1:] or PARTS:
+        measure, programs = PARTS[word]
+        if not (missing := [name for name in programs if not shutil.which(name)]):
+            measure()
+            continue
+        problem = f"`{word}` needs {' and '.join(missing)} in PATH\nhint: see docs/explanation/performance.md"
+        if sys.argv[1:]:
+            sys.exit(f"error: {problem}")
+        print(f"bench: skipped: {problem}", file=sys.stderr)
+
+
+if __name__ == "__main__":
+    main()
