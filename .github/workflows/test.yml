@@ -1,0 +1,54 @@
+# SPDX-License-Identifier: Apache-2.0
+name: test
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_call:
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 150
+    container:
+      image: swift:6.3-bookworm
+      # The tests run containerd as root. It needs the host's cgroups and data directories that are not on overlayfs.
+      options: --privileged --init --cgroupns host --volume /tmp --volume /var/tmp
+    env:
+      HIVEMIND_BUILD_CACHE: /var/cache/hivemind/build
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - name: Prepare the container
+        id: prepare
+        run: |
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
+          apt-get update -q
+          apt-get install -qy --no-install-recommends make python3 zstd
+          echo "toolchain=$(swift --version 2>&1 | sha256sum | cut -c 1-16)" >>"$GITHUB_OUTPUT"
+      - name: Restore the build cache
+        id: cache
+        uses: actions/cache/restore@v4
+        with:
+          path: ${{ env.HIVEMIND_BUILD_CACHE }}
+          key: build-${{ runner.arch }}-${{ steps.prepare.outputs.toolchain }}-${{ github.sha }}
+          restore-keys: build-${{ runner.arch }}-${{ steps.prepare.outputs.toolchain }}-
+      - run: .ci/run
+      # The build is worth keeping after a failed test, too.
+      - name: Save the build cache
+        if: ${{ !cancelled() && steps.cache.outcome == 'success' && steps.cache.outputs.cache-hit != 'true' }}
+        uses: actions/cache/save@v4
+        with:
+          path: ${{ env.HIVEMIND_BUILD_CACHE }}
+          key: ${{ steps.cache.outputs.cache-primary-key }}
+      - name: Keep the logs
+        if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: test-logs
+          path: out/*.log
