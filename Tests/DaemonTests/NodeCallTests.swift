@@ -63,7 +63,7 @@ import Testing
     }
 
     @Test func `every released call belongs to exactly one feature`() {
-        func knows(_ type: (some NodeCall).Type, _ name: String) -> Bool {
+        func knows(_ type: any NodeCall.Type, _ name: String) -> Bool {
             do { _ = try JSON.decode(type, from: Data(#"{"\#(name)":{}}"#.utf8)) } catch {
                 if case DecodingError.typeMismatch(_, let context) = error { return !context.codingPath.isEmpty }
             }
