@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help setup build debug test unit simulate planted-bugs integration soak bench fmt check docs protos demo \
+.PHONY: help setup build debug test unit simulate planted-bugs integration soak bench fmt check docs coverage protos demo \
 	install package vm-test apps-test model-test clean clean-cache
 
 # Generated code is formatted by its generator.
@@ -63,6 +63,10 @@ check: ## Check format, imports, tidy rules, documents and scripts, without a bu
 
 docs: ## Rewrite the generated parts of the documents: the CLI reference and the table of modules
 	@scripts/check --write docs
+
+coverage: ## Run the unit tests in an instrumented build; print coverage by module and write out/coverage.lcov
+	@scripts/setup build
+	@scripts/coverage
 
 protos: ## Generate the containerd client from its .proto files
 	@scripts/setup protos

@@ -8,7 +8,9 @@ struct ProgramsBench {
     let rounds: Int
 
     func run() throws {
-        for name in ["hivemind", "hivemind-log"] {
+        // Releases before 0.3.0 have no `hivemindd`.
+        let names = ["hivemind", "hivemindd", "hivemind-log"]
+        for name in names where FileManager.default.fileExists(atPath: "\(node.binaries)/\(name)") {
             var size = Samples()
             size.add(Double(try self.size("\(node.binaries)/\(name)")) / 1e6)
             report.row("size of `\(name)` as built", unit: "MB", ours: size)
