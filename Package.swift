@@ -100,13 +100,14 @@ let package = Package(
         // Values and pure rooms.
         .target(
             name: "Model", dependencies: ["JSONTree"],
-            exclude: ["BackupFormat", "JSONTree", "Programs", "Spelling", "Threads"],
+            exclude: ["BackupFormat", "CCrashReports", "JSONTree", "Programs", "Spelling", "Threads"],
             swiftSettings: strict + quick + direct),
         .target(
             name: "BackupFormat", dependencies: ["Model", crypto], path: "Sources/Model/BackupFormat",
             swiftSettings: strict),
         .target(name: "JSONTree", path: "Sources/Model/JSONTree", swiftSettings: strict + quick),
         .target(name: "Spelling", path: "Sources/Model/Spelling", swiftSettings: strict),
+        .target(name: "CCrashReports", path: "Sources/Model/CCrashReports"),
         .target(name: "Threads", path: "Sources/Model/Threads", swiftSettings: strict),
         .target(
             name: "Programs", dependencies: ["CLinux"], path: "Sources/Model/Programs", swiftSettings: strict),
@@ -162,7 +163,8 @@ let package = Package(
             swiftSettings: strictButMembers + small
         ),
         .executableTarget(
-            name: "LogCapture", path: "Sources/Runtime/LogCapture", swiftSettings: strict, linkerSettings: linked),
+            name: "LogCapture", dependencies: ["CCrashReports"], path: "Sources/Runtime/LogCapture",
+            swiftSettings: strict, linkerSettings: linked),
         .target(name: "CLinux", path: "Sources/Network/CLinux"),
         .systemLibrary(
             name: "CNetlink",
@@ -219,10 +221,12 @@ let package = Package(
             swiftSettings: strict + small
         ),
         .executableTarget(
-            name: "ClientExecutable", dependencies: ["CLI", "CICUData"], path: "Sources/CLI/Executables/hivemind",
+            name: "ClientExecutable", dependencies: ["CCrashReports", "CLI", "CICUData"],
+            path: "Sources/CLI/Executables/hivemind",
             swiftSettings: strict, linkerSettings: linked),
         .executableTarget(
-            name: "DaemonExecutable", dependencies: ["CLI", "CICUData"], path: "Sources/CLI/Executables/hivemindd",
+            name: "DaemonExecutable", dependencies: ["CCrashReports", "CLI", "CICUData"],
+            path: "Sources/CLI/Executables/hivemindd",
             swiftSettings: strict, linkerSettings: linked),
 
         // Tests.

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+import CCrashReports
 import Glibc
 
 // The log writer of one container. containerd starts it with the container's output on descriptors 3 and 4 and waits
 // until 5 is closed; it lives until both are at their end, whatever becomes of containerd or the daemon.
 // The daemon starts it as `hivemind-log await PROGRAM NAME ARGUMENTS`: see `Successor`.
 
+hm_crash_reports_start()
 let words = Array(CommandLine.arguments.dropFirst())
 if words.first == "await" { Successor.run(Array(words.dropFirst())) }
 switch Options.parse(words) {

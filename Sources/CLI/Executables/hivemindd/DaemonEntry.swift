@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import CCrashReports
 internal import CLI
 
 @main
 enum DaemonEntry {
-    static func main() async { await runDaemonProgram() }
+    static func main() async {
+        hm_crash_reports_start()
+        await runDaemonProgram()
+    }
 }
