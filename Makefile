@@ -83,7 +83,7 @@ install: ## Put programs, service, completions and manual page below PREFIX=/usr
 	@$(if $(HIVEMIND_BIN),,$(MAKE) --no-print-directory build)
 	@packaging/tree "$(programs)" "$(DESTDIR)" "$(PREFIX)" --strip
 
-package: ## Make a .deb and an archive with an installer in out/
+package: ## Make .deb packages and archives in out/, for nodes and for the client alone
 	@scripts/setup package
 	@$(if $(HIVEMIND_BIN),,$(MAKE) --no-print-directory build)
 	@packaging/build "$(programs)" $(if $(HIVEMIND_BIN),--quick)

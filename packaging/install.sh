@@ -24,7 +24,7 @@ case $prefix in
 *[\"\'\\%\$\&\|]*) fail 1 "PREFIX has one of \" ' % \$ & | or a backslash in it" "for example PREFIX=/usr/local" ;;
 esac
 prefix=$(echo "$prefix" | sed 's|//*|/|g; s|/$||')
-[ -x bin/hivemind ] && [ -x lib/hivemind/check ] || fail 1 "the programs are not beside install.sh" "unpack the whole archive"
+[ -x bin/hivemind ] && [ -x bin/hivemindd ] && [ -x lib/hivemind/check ] || fail 1 "the programs are not beside install.sh" "unpack the whole archive"
 # dpkg also knows a package that it has refused. One that is only removed counts: its purge would end this node.
 case $(dpkg-query -W -f '${db:Status-Status}' hivemind 2>/dev/null || true) in
 '' | not-installed) ;;
@@ -37,14 +37,15 @@ esac
 status=0
 lib/hivemind/check || status=$?
 [ $status = 0 ] || exit $status
-missing=$(ldd bin/hivemind bin/hivemind-log | sed -n 's/^[[:space:]]*\(.*\) => not found$/\1/p' | sort -u | tr '\n' ' ')
+missing=$(ldd bin/* | sed -n 's/^[[:space:]]*\(.*\) => not found$/\1/p' | sort -u | tr '\n' ' ')
 [ -z "$missing" ] || fail 2 "libraries are missing: $missing" \
     "install them: libnl3 (with route and nf), libnftables, libseccomp, libsqlite3, libcurl"
 
 started=$prefix/bin/hivemind
 case $started in *' '*) started=\"$started\" ;; esac
 # Each file comes in one step into the place of the old one, which may be running.
-find bin lib share -type f | while read -r file; do
+# bin/hivemind comes last: it starts bin/hivemindd, which an older version does not have.
+find bin lib share -type f | LC_ALL=C sort -r | while read -r file; do
     # Not the modes that the archive was unpacked with.
     mode=644
     [ ! -x "$file" ] || mode=755

@@ -7,11 +7,12 @@ import Testing
 extension BlackBox {
     /// What `make install` and the packages consist of. Services, boots and removal are tried in a virtual machine: Tests/VM.
     @Suite struct Installation {
+        static let programs = URL(fileURLWithPath: Repository.binary).deletingLastPathComponent().path
+
         /// - Returns: the prefix as it is on the disk.
-        private static func install(into directory: TemporaryDirectory) async throws -> String {
-            let programs = Repository.binary.split(separator: "/").dropLast().joined(separator: "/")
+        static func install(into directory: TemporaryDirectory) async throws -> String {
             try await Shell.run(
-                ["\(Repository.root)/packaging/tree", "/\(programs)", directory.path, "/opt/hive"],
+                ["\(Repository.root)/packaging/tree", programs, directory.path, "/opt/hive", "--strip"],
                 timeout: .seconds(120)
             ).checked()
             return directory.file("opt/hive")
@@ -38,10 +39,9 @@ extension BlackBox {
 
         @Test func `the first tutorial works with what make install leaves, away from the sources`() async throws {
             try await withTemporaryDirectory("prefix") { directory in
-                let programs = Repository.binary.split(separator: "/").dropLast().joined(separator: "/")
                 let prefix = directory.file("opt"), folder = directory.file("reader")
                 try await Shell.run(
-                    ["make", "-C", Repository.root, "install", "PREFIX=\(prefix)", "HIVEMIND_BIN=/\(programs)"],
+                    ["make", "-C", Repository.root, "install", "PREFIX=\(prefix)", "HIVEMIND_BIN=\(Self.programs)"],
                     timeout: .seconds(300)
                 ).checked()
                 try await Shell.run(["mkdir", folder]).checked()
@@ -73,7 +73,7 @@ extension BlackBox {
                     ln -s ../man "stage/a b/share/man"
                     mock() { printf '#!/bin/sh\n%s\n' "$2" >"$1" && chmod +x "$1"; }
                     mock built/hivemind 'echo "{\"command\": {\"commandName\": \"hivemind\", \"abstract\": \"\"}}"'
-                    mock built/hivemind-log true
+                    for name in hivemindd hivemind-log swift-backtrace; do mock built/$name true; done
                     mock mocks/objdump 'echo GLIBC_2.17'
                     for name in systemctl dpkg-query; do mock mocks/$name true; done
                     PATH=$1/mocks:$PATH
@@ -92,10 +92,10 @@ extension BlackBox {
 
                     # A daemon that runs from there is found to be ended.
                     . "$2/packaging/uninstall"
-                    cp /bin/sleep "c d/bin/hivemind"
-                    "c d/bin/hivemind" 20 >lock 2>&1 &
+                    cp /bin/sleep "c d/bin/hivemindd"
+                    "c d/bin/hivemindd" 20 >lock 2>&1 &
                     for _ in $(seq 100); do
-                        found=$(hm_processes "$(pwd -P)" hivemind || true)
+                        found=$(hm_processes "$(pwd -P)" hivemindd || true)
                         [ -z "$found" ] || break
                         sleep 0.1
                     done
@@ -122,6 +122,36 @@ extension BlackBox {
                 let words: [String] = ["sh", "-ec", script, "sh", directory.path, Repository.script("setup")]
                 let said = try await Shell.run(words).checked().stdout
                 #expect(said.isEmpty)
+            }
+        }
+
+        @Test func `setup waits for the locks of apt and dpkg, and installs only what the demo uses`() async throws {
+            try await withTemporaryDirectory("setup") { directory in
+                // PATH has only the mocks and a few tools, and the directories that setup adds to it are emptied.
+                let script: String = #"""
+                    cd "$1"
+                    mkdir bin
+                    for name in bash cat chmod env grep head mktemp rm sed sleep sort tail tee; do
+                        ln -s "$(command -v $name)" bin
+                    done
+                    mock() { printf '#!/bin/sh\n%s\n' "$2" >"bin/$1" && chmod +x "bin/$1"; }
+                    mock dpkg-query 'exit 1'
+                    mock apt-cache 'echo called >>cache; echo "Package: libcurl4t64"'
+                    mock apt-get '[ -e tried-$2 ] || { : >tried-$2; echo "E: Could not get lock /$2." >&2; exit 100; }
+                        echo "$*" >>calls'
+                    for place in /usr/local/sbin /usr/sbin /sbin; do mount -t tmpfs none $place; done
+                    PATH=$1/bin "$2" demo
+                    [ ! -e /usr/sbin/policy-rc.d ]
+                    """#
+                let said = try await Shell.run([
+                    "unshare", "--mount", "sh", "-ec", script, "sh", directory.path, Repository.script("setup"),
+                ]).checked().stdout
+                #expect(said.contains("another package manager: Could not get lock /update."), "\(said)")
+                #expect(said.contains("another package manager: Could not get lock /install."), "\(said)")
+                let words = Set(try directory.read("calls").split(whereSeparator: \.isWhitespace))
+                #expect(words.isSuperset(of: ["containerd", "docker-registry", "libcurl4t64"]), "\(words)")
+                #expect(words.isDisjoint(with: ["libcurl4", "chromium", "prometheus", "pebble", "restic", "ufw"]))
+                #expect(try directory.read("cache") == "called\n")
             }
         }
 

@@ -21,6 +21,13 @@ if journalctl -u hivemind -o cat | grep -iE 'left-over|remains running|still aro
 # One time a line, and it is the journal's.
 if journalctl -u hivemind -o cat | grep -E '20[0-9]{2}-[0-9]{2}-[0-9]{2}T'; then fail "lines bear a time of their own"; fi
 
+# A crash leaves a backtrace with function names in the journal, and systemd starts the daemon again.
+crashed=$(systemctl show -p MainPID --value hivemind)
+kill -SEGV "$crashed"
+eventually 300 "the journal has the backtrace" says ' in hivemindd' journalctl -u hivemind -o cat
+eventually 300 "the daemon has ended" test ! -e "/proc/$crashed"
+eventually 120 "the same containers run" runs_as web "$before"
+
 # A start that fails says why at once, as an error.
 echo 'HIVEMIND_CONTAINER_SUBNET=nonsense' >/etc/default/hivemind
 if systemctl restart hivemind; then fail "it started with a wrong option"; fi

@@ -25,9 +25,9 @@ case $1 in
         fish/vendor_completions.d/hivemind.fish; do
         [[ -s /usr/share/$file ]] || fail "the package has no $file"
     done
-    for program in hivemind hivemind-log; do
+    for program in hivemind hivemindd hivemind-log; do
         # The names of sections stand at the end of a program.
-        if tail -c 8192 /usr/bin/$program | has -aF .symtab; then fail "$program is not stripped"; fi
+        if tail -c 8192 /usr/bin/$program | has -aF .debug_info; then fail "$program is not stripped"; fi
         du -m /usr/bin/$program
     done
     follow /usr/lib/hivemind
