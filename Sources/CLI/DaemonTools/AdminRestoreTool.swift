@@ -1,5 +1,5 @@
-internal import BackupFormat
 // SPDX-License-Identifier: Apache-2.0
+internal import BackupFormat
 internal import Daemon
 internal import FoundationEssentials
 internal import Model

@@ -1,5 +1,5 @@
-internal import Archive
 // SPDX-License-Identifier: Apache-2.0
+internal import Archive
 internal import CUnpack
 internal import Model
 
