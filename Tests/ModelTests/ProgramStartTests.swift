@@ -38,4 +38,60 @@ import Testing
         #expect(try shell("sleep 60 & wait").run(bytesMax: 4, within: .milliseconds(200)) == nil)
         #expect(ContinuousClock.now - begun < .seconds(30))
     }
+
+    @Test func `a command is found in PATH and inherits the environment and open descriptors`() throws {
+        let own = open("/etc", O_RDONLY | O_CLOEXEC)
+        defer { close(own) }
+        let passed = fcntl(own, F_DUPFD, 60)
+        defer { close(passed) }
+        let script = "echo $PATH; readlink /proc/self/fd/\(passed) /proc/self/fd/0; cut -d' ' -f5 /proc/self/stat"
+        let outcome = try #require(try ProgramStart.command(["sh", "-c", script]).run(bytesMax: 9_000, within: nil))
+        var input = [UInt8](repeating: 0, count: 4_096)
+        let count = input.withUnsafeMutableBytes { buffer in
+            buffer.withMemoryRebound(to: CChar.self) {
+                $0.baseAddress.map { readlink("/proc/self/fd/0", $0, 4_096) } ?? 0
+            }
+        }
+        let path = String(cString: try #require(getenv("PATH")))
+        let standardInput = String(decoding: input.prefix(max(0, count)), as: UTF8.self)
+        #expect(outcome.text == "\(path)\n/etc\n\(standardInput)\n\(getpgrp())\n")
+    }
+
+    @Test func `only a command inherits ignored signals, and no program inherits blocked ones`() throws {
+        // No other test uses this signal.
+        let before = signal(SIGVTALRM, SIG_IGN)
+        defer { signal(SIGVTALRM, before) }
+        var (blocked, mask) = (sigset_t(), sigset_t())
+        sigfillset(&blocked)
+        pthread_sigmask(SIG_BLOCK, &blocked, &mask)
+        defer { pthread_sigmask(SIG_SETMASK, &mask, nil) }
+        func signals(_ start: ProgramStart) throws -> [UInt64] {
+            let text = try #require(try start.run(bytesMax: 1_000, within: .seconds(30))).text
+            return text.split(separator: "\n").compactMap { UInt64($0.suffix(16), radix: 16) }
+                .map { $0 >> UInt64(SIGVTALRM - 1) & 1 }
+        }
+        let arguments = ["-E", "^Sig(Blk|Ign)", "/proc/self/status"]
+        #expect(try signals(.command(["grep"] + arguments)) == [0, 1])
+        #expect(try signals(ProgramStart("grep", arguments)) == [0, 0])
+    }
+
+    @Test func `a command that takes too long is killed without its process group`() throws {
+        let begun = ContinuousClock.now
+        #expect(try ProgramStart.command(["sleep", "60"]).run(bytesMax: 4, within: .milliseconds(100)) == nil)
+        #expect(ContinuousClock.now - begun < .seconds(30))
+    }
+
+    @Test func `pipes carry input and output, and reading can stop at a limit`() throws {
+        let (input, output) = (try ProgramPipe(), try ProgramPipe())
+        let files: [Int32: ProgramStart.File] = [0: .open(input.reader), 1: .open(output.writer), 2: .nothing]
+        let pid = try ProgramStart.command(["sh", "-c", "exec yes $(cat)"], files: files).begin()
+        defer {
+            kill(pid, SIGKILL)
+            _ = ProgramStart.wait(for: pid)
+        }
+        input.closeReader()
+        output.closeWriter()
+        input.send(Array("ab".utf8))
+        #expect(output.receive(bytesMax: 5, drains: false, until: .now + .seconds(30)) == Array("ab\nab".utf8))
+    }
 }

@@ -14,25 +14,17 @@ extension ProgramStart {
     /// Runs it until nobody writes to its output any more and it has ended. Blocks the thread.
     /// - Parameters:
     ///   - bytesMax: what it writes beyond is thrown away.
-    ///   - limit: then it is killed, with all that it has started; it needs a group or a session of its own for that.
+    ///   - limit: then it is killed, with all that it has started if it has a group or a session of its own.
     /// - Returns: nil when it was killed.
-    public func run(bytesMax: Int, within limit: Duration) throws(ProgramFault) -> Outcome? {
-        var ends: [Int32] = [-1, -1]
-        guard pipe(&ends) == 0 else { throw ProgramFault(number: errno) }
-        defer { close(ends[0]) }
-        // Another thread may start a program in between: it would hold the pipe until it ends.
-        for end in ends { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
+    public func run(bytesMax: Int, within limit: Duration?) throws(ProgramFault) -> Outcome? {
+        let pipe = try ProgramPipe()
         var heard = self
-        (heard.files[1], heard.files[2]) = (.open(ends[1]), .open(ends[1]))
-        let pid: Int32
-        do throws(ProgramFault) { pid = try heard.begin() } catch {
-            close(ends[1])
-            throw error
-        }
-        close(ends[1])
-        let output = Self.read(ends[0], bytesMax: bytesMax, until: ContinuousClock.now + limit)
+        (heard.files[1], heard.files[2]) = (.open(pipe.writer), .open(pipe.writer))
+        let pid = try heard.begin()
+        pipe.closeWriter()
+        let output = pipe.receive(bytesMax: bytesMax, drains: true, until: limit.map { ContinuousClock.now + $0 })
         // Its children hold the pipe, too.
-        if output == nil { kill(-pid, SIGKILL) }
+        if output == nil { kill(company == .ours ? pid : -pid, SIGKILL) }
         let status = Self.wait(for: pid)
         return output.map { Outcome(status: status, output: $0) }
     }
@@ -47,23 +39,5 @@ extension ProgramStart {
     /// - Parameter status: as `waitpid` gives it.
     public static func code(of status: Int32) -> Int32 {
         status & 0x7f == 0 ? status >> 8 & 0xff : 128 + (status & 0x7f)
-    }
-
-    /// Nil when the other end was still open at the deadline.
-    private static func read(
-        _ descriptor: Int32, bytesMax: Int, until end: ContinuousClock.Instant
-    ) -> [UInt8]? {
-        var all: [UInt8] = []
-        var part = [UInt8](repeating: 0, count: 1 << 16)
-        while true {
-            let left = (end - ContinuousClock.now) / .milliseconds(1)
-            guard left > 0 else { return nil }
-            var waiting = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
-            guard poll(&waiting, 1, Int32(min(left, 1_000))) > 0 else { continue }
-            let count = Glibc.read(descriptor, &part, part.count)
-            if count < 0, errno == EINTR { continue }
-            guard count > 0 else { return all }
-            if all.count < bytesMax { all += part[..<count].prefix(bytesMax - all.count) }
-        }
     }
 }

@@ -3,7 +3,7 @@ internal import CLinux
 internal import Glibc
 
 /// How a program of the host is started: without a shell, and with nothing of this process but what is named here. Whatever else is
-/// open is closed for it, and no signal is blocked or ignored.
+/// open is closed for it, and no signal is blocked or ignored. `command(_:files:)` starts one as a shell would.
 ///
 /// It has the network namespace, the directory and the control group of the thread that starts it.
 public struct ProgramStart: Sendable {
@@ -15,6 +15,8 @@ public struct ProgramStart: Sendable {
         case path(String, flags: Int32, mode: UInt32 = 0)
         /// What it has under another number, at the same place of the file. That one is no `same` itself.
         case same(as: Int32)
+        /// This process's descriptor of the same number, such as the terminal. If that is closed, it stays closed.
+        case inherited
 
         /// Nothing comes from it, and what goes there is lost.
         public static var nothing: File { .path("/dev/null", flags: O_RDWR) }
@@ -30,17 +32,19 @@ public struct ProgramStart: Sendable {
         case ours
     }
 
-    /// Absolute.
+    /// Absolute, or a name to look up in this process's `PATH`.
     public var path: String
     public var arguments: [String]
-    /// All of its variables.
-    public var environment: [String: String]
+    /// All of its variables; nil passes on the environment of this process.
+    public var environment: [String: String]?
     /// By number; 0, 1 and 2 are `nothing` where they are left out.
     public var files: [Int32: File]
     public var company: Company
+    /// Passes on ignored signals and descriptors without close-on-exec, so that `nohup` and `<(…)` work for the program too.
+    private var inheritsFromCaller = false
 
     public init(
-        _ path: String, _ arguments: [String], environment: [String: String] = [:], files: [Int32: File] = [:],
+        _ path: String, _ arguments: [String], environment: [String: String]? = [:], files: [Int32: File] = [:],
         company: Company = .group
     ) {
         self.path = path
@@ -48,6 +52,15 @@ public struct ProgramStart: Sendable {
         self.environment = environment
         self.files = files
         self.company = company
+    }
+
+    /// A command that runs on behalf of the user. It shares this process's environment, terminal and process group.
+    /// - Parameter files: replacements for standard input, output or error.
+    public static func command(_ words: [String], files: [Int32: File] = [:]) -> ProgramStart {
+        let files = files.merging([0: .inherited, 1: .inherited, 2: .inherited]) { given, _ in given }
+        var start = ProgramStart(words[0], Array(words.dropFirst()), environment: nil, files: files, company: .ours)
+        start.inheritsFromCaller = true
+        return start
     }
 
     /// - Returns: its process id. Somebody has to wait for its end.
@@ -73,13 +86,14 @@ public struct ProgramStart: Sendable {
             posix_spawnattr_destroy(&attributes)
         }
         for number in 0...last {
+            if case .inherited? = files[number] { continue }
             if let copy = copies[number] {
                 posix_spawn_file_actions_adddup2(&actions, copy, number)
             } else {
                 posix_spawn_file_actions_addclose(&actions, number)
             }
         }
-        _ = hm_spawn_close_from(&actions, last + 1)
+        if !inheritsFromCaller { _ = hm_spawn_close_from(&actions, last + 1) }
         for number in 0...last {
             guard case .path(let path, let flags, let mode)? = files[number] else { continue }
             posix_spawn_file_actions_addopen(&actions, number, path, flags, mode)
@@ -93,7 +107,8 @@ public struct ProgramStart: Sendable {
         sigfillset(&all)
         posix_spawnattr_setsigmask(&attributes, &none)
         posix_spawnattr_setsigdefault(&attributes, &all)
-        var flags = Int32(POSIX_SPAWN_SETSIGMASK) | Int32(POSIX_SPAWN_SETSIGDEF)
+        var flags = Int32(POSIX_SPAWN_SETSIGMASK)
+        if !inheritsFromCaller { flags |= Int32(POSIX_SPAWN_SETSIGDEF) }
         switch company {
         case .group: flags |= Int32(POSIX_SPAWN_SETPGROUP)
         // POSIX_SPAWN_SETSID, which glibc's headers show to GNU sources only.
@@ -102,11 +117,15 @@ public struct ProgramStart: Sendable {
         }
         posix_spawnattr_setflags(&attributes, Int16(flags))
 
-        var argv: [UnsafeMutablePointer<CChar>?] = ([path] + arguments).map { strdup($0) } + [nil]
-        var envp: [UnsafeMutablePointer<CChar>?] = environment.map { strdup("\($0.key)=\($0.value)") } + [nil]
+        let argv: [UnsafeMutablePointer<CChar>?] = ([path] + arguments).map { strdup($0) } + [nil]
+        let envp: [UnsafeMutablePointer<CChar>?] = (environment ?? [:]).map { strdup("\($0.key)=\($0.value)") } + [nil]
         defer { for word in argv + envp { free(word) } }
         var pid = pid_t()
-        let status = posix_spawn(&pid, path, &actions, &attributes, &argv, &envp)
+        let status = envp.withUnsafeBufferPointer { given in
+            posix_spawnp(
+                &pid, path, &actions, &attributes, argv, environment == nil ? UnsafePointer(environ) : given.baseAddress
+            )
+        }
         guard status == 0 else { throw ProgramFault(number: status) }
         return pid
     }
