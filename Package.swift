@@ -195,7 +195,7 @@ let package = Package(
             name: "Daemon",
             dependencies: [
                 "Model", "Raft", "Store", "Orchestrator", "ContainerRuntime", "ContainerNetwork", "Volumes",
-                "Discovery", "BackupFormat", "CLinux", "CUnpack", "HTTPClient", "JSONTree", "PageFiles", "Programs",
+                "Discovery", "Archive", "BackupFormat", "CLinux", "CUnpack", "HTTPClient", "JSONTree", "PageFiles", "Programs",
                 "Spelling",
                 "Threads",
                 certificates, crypto, hummingbird, hummingbirdCore, httpTypes, lifecycle, logging, nioCore, nioPosix,

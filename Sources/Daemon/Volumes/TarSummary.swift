@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Archive
 internal import Crypto
 
 /// What a tar stream of this program says of its files, in a few bytes: names, kinds, owners, modes, links and contents, in their
@@ -6,18 +7,14 @@ internal import Crypto
 ///
 /// It judges nothing: of what is no such stream it is some summary.
 struct TarSummary {
-    private static let blockBytes = 512
-    private static let recordsBytesMax: Int64 = 1 << 20
-
     /// Files, directories and links.
     private(set) var entries = 0
     private var hash = SHA256()
     /// Of a header, or of the records behind a pax header.
     private var held: [UInt8] = []
-    private var wanted = blockBytes
-    private var isInRecords = false
-    /// Of the next member, where its header has no room for it.
-    private var longSize: Int64?
+    /// The header whose records are being read.
+    private var pending: TarBlock?
+    private var more = TarExtension()
     /// With its padding.
     private var contentLeft: Int64 = 0
 
@@ -27,6 +24,7 @@ struct TarSummary {
     mutating func take(_ bytes: [UInt8]) {
         var rest = bytes[...]
         while !rest.isEmpty {
+            let wanted = pending.map { Int(Self.padded($0.size)) } ?? TarBlock.byteCount
             let piece = rest.prefix(contentLeft > 0 ? Int(contentLeft) : wanted - held.count)
             rest = rest.dropFirst(piece.count)
             if contentLeft > 0 {
@@ -36,9 +34,18 @@ struct TarSummary {
             }
             held += piece
             guard held.count == wanted else { continue }
-            let (whole, areRecords) = (held, isInRecords)
-            (held, wanted, isInRecords) = ([], Self.blockBytes, false)
-            if areRecords { take(records: whole) } else { take(header: whole) }
+            let (whole, block) = (held, pending)
+            (held, pending) = ([], nil)
+            do throws(TarFault) {
+                if let block {
+                    try more.take(block, content: Array(whole.prefix(Int(block.size))))
+                } else {
+                    try take(header: whole)
+                }
+            } catch {
+                // Streams that are damaged in different ways must still get different digests.
+                add(whole[...])
+            }
         }
     }
 
@@ -47,42 +54,22 @@ struct TarSummary {
     }
 
     /// Fields as POSIX ustar has them.
-    private mutating func take(header: [UInt8]) {
-        guard header.contains(where: { $0 != 0 }) else { return }
-        let size = Self.number(header[124..<135], radix: 8) ?? 0
-        if header[156] == UInt8(ascii: "x"), (1...Self.recordsBytesMax).contains(size) {
-            (wanted, isInRecords) = (Int(Self.padded(size)), true)
+    private mutating func take(header: [UInt8]) throws(TarFault) {
+        guard let block = try TarBlock(header, verifiesChecksum: false) else { return }
+        if block.isExtension, block.size > 0 {
+            pending = block
             return
         }
         entries += 1
+        for key in ["path", "linkpath", "size", "uid", "gid"] {
+            if let value = more[key] { add(ArraySlice("\(key)=".utf8) + value + [UInt8(ascii: "\n")]) }
+        }
         // Between them are the time and the checksum.
         add(header[..<136])
         add(header[156...])
-        contentLeft = Self.padded(longSize ?? size)
-        longSize = nil
+        contentLeft = Self.padded(block.contentSize(more))
+        more = TarExtension()
     }
 
-    /// `<length> <key>=<value>\n`, the length counting itself.
-    private mutating func take(records: [UInt8]) {
-        var rest = records[...]
-        while let blank = rest.firstIndex(of: UInt8(ascii: " ")), let length = Self.number(rest[..<blank], radix: 10),
-            length > Int64(blank - rest.startIndex + 1), length <= Int64(rest.count)
-        {
-            let record = rest[(blank + 1)..<(rest.startIndex + Int(length))]
-            rest = rest.dropFirst(Int(length))
-            let key = String(decoding: record.prefix { $0 != UInt8(ascii: "=") }, as: UTF8.self)
-            if ["path", "linkpath", "size", "uid", "gid"].contains(key) { add(record) }
-            if key == "size" { longSize = Self.number(record.dropFirst("size=".count).dropLast(), radix: 10) }
-        }
-    }
-
-    private static func number(_ digits: ArraySlice<UInt8>, radix: Int) -> Int64? {
-        guard let value = Int64(String(decoding: digits, as: UTF8.self), radix: radix) else { return nil }
-        return value >= 0 && value < Int64.max / 2 ? value : nil
-    }
-
-    private static func padded(_ size: Int64) -> Int64 {
-        let block = Int64(blockBytes)
-        return (size + block - 1) / block * block
-    }
+    private static func padded(_ size: Int64) -> Int64 { size + Int64(TarBlock.padding(size)) }
 }

@@ -23,8 +23,6 @@ struct TarHeader: Hashable {
     /// Sorted by name.
     var attributes: [FileAttribute] = []
 
-    static let blockBytes = 512
-
     static func == (left: Self, right: Self) -> Bool {
         left.kind == right.kind && left.path == right.path && left.target == right.target && left.mode == right.mode
             && left.user == right.user && left.group == right.group && left.size == right.size
@@ -50,16 +48,13 @@ struct TarHeader: Hashable {
         let own = block(type: kind.rawValue, path: path, size: size)
         guard !records.isEmpty else { return own }
         let pax = records.flatMap { Self.record($0, $1) }
-        let padding = [UInt8](repeating: 0, count: Self.padding(Int64(pax.count)))
+        let padding = [UInt8](repeating: 0, count: TarBlock.padding(Int64(pax.count)))
         return block(type: UInt8(ascii: "x"), path: Array("PaxHeaders/entry".utf8), size: Int64(pax.count)) + pax
             + padding + own
     }
 
-    /// After content of that length, up to the next block.
-    static func padding(_ size: Int64) -> Int { Int((512 - size % 512) % 512) }
-
     private func block(type: UInt8, path: [UInt8], size: Int64) -> [UInt8] {
-        var block = [UInt8](repeating: 0, count: Self.blockBytes)
+        var block = [UInt8](repeating: 0, count: TarBlock.byteCount)
         func put(_ bytes: some Sequence<UInt8>, at offset: Int, most: Int) {
             for (index, byte) in bytes.prefix(most).enumerated() { block[offset + index] = byte }
         }
@@ -94,114 +89,31 @@ struct TarHeader: Hashable {
 }
 
 extension TarHeader {
-    /// What a pax or GNU header said of the next member.
-    struct Extension {
-        /// Of the blocks that have it.
-        static let types = [UInt8(ascii: "x"), UInt8(ascii: "g"), UInt8(ascii: "L"), UInt8(ascii: "K")]
-
-        var fields: [String: [UInt8]] = [:]
-        var attributes: [FileAttribute] {
-            fields.compactMap { FileAttribute(key: $0.key, value: $0.value) }.sorted { $0.name < $1.name }
+    /// Combines a header block with the extensions before it. Returns nil for a type of member that is never extracted.
+    init?(_ block: TarBlock, _ more: TarExtension) throws(TarFault) {
+        var path = FilePath(try block.name(more))
+        let isDirectory = path.isDirectory
+        while path.isDirectory { path.bytes.removeLast() }
+        guard let kind = [0, 55].contains(block.type) ? (isDirectory ? .directory : .file) : Kind(rawValue: block.type)
+        else { return nil }
+        func number(_ key: String, _ range: Range<Int>) throws(TarFault) -> Int64 {
+            // Times have a fraction.
+            if let field = more.fields[key],
+                let value = Int64(String(decoding: field.prefix { $0 != UInt8(ascii: ".") }, as: UTF8.self))
+            {
+                return value
+            }
+            return try block.number(range)
         }
-
-        mutating func take(_ type: UInt8, _ content: [UInt8]) throws(ArchiveError) {
-            switch type {
-            case UInt8(ascii: "x"): try take(pax: content)
-            case UInt8(ascii: "L"): fields["path"] = Array(content.prefix { $0 != 0 })
-            case UInt8(ascii: "K"): fields["linkpath"] = Array(content.prefix { $0 != 0 })
-            default: break
-            }
-        }
-
-        /// Records `<length> <key>=<value>\n`.
-        mutating func take(pax bytes: [UInt8]) throws(ArchiveError) {
-            var rest = bytes[...]
-            while !rest.isEmpty {
-                guard let space = rest.firstIndex(of: 32),
-                    let length = Int(String(decoding: rest[..<space], as: UTF8.self)),
-                    length > space - rest.startIndex + 1, length <= rest.count,
-                    rest[rest.startIndex + length - 1] == 10
-                else { throw ArchiveError("the tar stream has a damaged pax header") }
-                let record = rest[(space + 1)..<(rest.startIndex + length - 1)]
-                guard let equals = record.firstIndex(of: UInt8(ascii: "=")) else {
-                    throw ArchiveError("the tar stream has a damaged pax header")
-                }
-                fields[String(decoding: record[..<equals], as: UTF8.self)] = Array(record[(equals + 1)...])
-                rest = rest.dropFirst(length)
-            }
-        }
-    }
-
-    /// What a block says, before the type is looked at.
-    struct Block {
-        var type: UInt8
-        var size: Int64
-        private var bytes: [UInt8]
-
-        /// Nil for the zeros at the end of a stream.
-        init?(_ bytes: [UInt8]) throws(ArchiveError) {
-            if bytes.allSatisfy({ $0 == 0 }) { return nil }
-            var sum = 0
-            for (index, byte) in bytes.enumerated() { sum += (148..<156).contains(index) ? 32 : Int(byte) }
-            guard Int64(sum) == (try? Self.number(bytes[148..<156])) else {
-                throw ArchiveError("what comes is not a tar stream, or is damaged")
-            }
-            self.bytes = bytes
-            type = bytes[156]
-            size = try Self.number(bytes[124..<136])
-        }
-
-        /// - Returns: nil for a kind of member nobody needs.
-        func header(_ more: Extension) throws(ArchiveError) -> TarHeader? {
-            func text(_ range: Range<Int>) -> FilePath { FilePath(bytes[range].prefix { $0 != 0 }) }
-            var path = text(0..<100)
-            if bytes[257..<263].elementsEqual("ustar\0".utf8) {
-                let prefix = text(345..<500)
-                if !prefix.isEmpty { path = prefix / path }
-            }
-            path = more.fields["path"].map { FilePath($0) } ?? path
-            let isDirectory = path.isDirectory
-            while path.isDirectory { path.bytes.removeLast() }
-            guard let kind = [0, 55].contains(type) ? (isDirectory ? .directory : .file) : Kind(rawValue: type) else {
-                return nil
-            }
-            func number(_ key: String, _ range: Range<Int>) throws(ArchiveError) -> Int64 {
-                // Times have a fraction.
-                if let field = more.fields[key],
-                    let value = Int64(String(decoding: field.prefix { $0 != UInt8(ascii: ".") }, as: UTF8.self))
-                {
-                    return value
-                }
-                return try Self.number(bytes[range])
-            }
-            return TarHeader(
-                kind: kind == .file && isDirectory ? .directory : kind, path: path,
-                target: more.fields["linkpath"].map { FilePath($0) } ?? text(157..<257),
-                mode: UInt32(truncatingIfNeeded: try Self.number(bytes[100..<108])) & 0o7777,
-                user: UInt32(clamping: try number("uid", 108..<116)),
-                group: UInt32(clamping: try number("gid", 116..<124)),
-                size: kind == .file ? try number("size", 124..<136) : 0, modifiedAt: try number("mtime", 136..<148),
-                device: (
-                    UInt32(clamping: try Self.number(bytes[329..<337])),
-                    UInt32(clamping: try Self.number(bytes[337..<345]))
-                ), attributes: more.attributes)
-        }
-
-        /// Octal text, or binary with the top bit set.
-        private static func number(_ field: ArraySlice<UInt8>) throws(ArchiveError) -> Int64 {
-            var value: Int64 = 0
-            if let first = field.first, first & 0x80 != 0 {
-                for byte in field.suffix(8) { value = value << 8 | Int64(byte) }
-            } else {
-                for byte in field where byte != 0 && byte != 32 {
-                    guard (48...55).contains(byte) else {
-                        throw ArchiveError("the tar stream has a number that is not octal")
-                    }
-                    value = value * 8 + Int64(byte - 48)
-                }
-            }
-            guard value >= 0 else { throw ArchiveError("the tar stream has a size below zero") }
-            return value
-        }
+        self.init(
+            kind: kind == .file && isDirectory ? .directory : kind, path: path,
+            target: FilePath(block.linkTarget(more)),
+            mode: UInt32(truncatingIfNeeded: try block.number(100..<108)) & 0o7777,
+            user: UInt32(clamping: try number("uid", 108..<116)), group: UInt32(clamping: try number("gid", 116..<124)),
+            size: kind == .file ? block.contentSize(more) : 0, modifiedAt: try number("mtime", 136..<148),
+            device: (UInt32(clamping: try block.number(329..<337)), UInt32(clamping: try block.number(337..<345))),
+            attributes: more.fields.compactMap { FileAttribute(key: $0.key, value: $0.value) }.sorted {
+                $0.name < $1.name
+            })
     }
 }

@@ -10,9 +10,9 @@ public enum TarMember {
 
     /// After the content.
     public static func padding(_ sizeBytes: Int64) -> [UInt8] {
-        [UInt8](repeating: 0, count: TarHeader.padding(sizeBytes))
+        [UInt8](repeating: 0, count: TarBlock.padding(sizeBytes))
     }
 
     /// After the last member.
-    public static var end: [UInt8] { [UInt8](repeating: 0, count: 2 * TarHeader.blockBytes) }
+    public static var end: [UInt8] { [UInt8](repeating: 0, count: 2 * TarBlock.byteCount) }
 }

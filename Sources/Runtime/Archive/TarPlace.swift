@@ -11,29 +11,30 @@ public struct TarPlace: Hashable, Sendable {
     public var whole: Range<Int64>
 
     private static let countMax = 100_000
-    private static let extensionBytesMax: Int64 = 1 << 20
 
     /// Reads the headers of a file that is not packed. Blocking.
     /// - Returns: its members, in their order.
     public static func all(in file: Int32) throws(ArchiveError) -> [Self] {
         let end = Int64(lseek(file, 0, SEEK_END))
         var places: [Self] = []
-        var more = TarHeader.Extension()
+        var more = TarExtension()
         var start: Int64 = 0
         var position: Int64 = 0
-        while let block = try TarHeader.Block(try read(file, at: position, count: TarHeader.blockBytes)) {
-            let isExtension = TarHeader.Extension.types.contains(block.type)
-            let header = isExtension ? nil : try block.header(more)
-            let content = position + Int64(TarHeader.blockBytes)
-            let size = header?.size ?? block.size
-            guard size >= 0, size <= end - content else { throw ArchiveError("the archive is cut off") }
-            position = content + size + Int64(TarHeader.padding(size))
-            if isExtension {
-                guard size <= extensionBytesMax else { throw ArchiveError("the archive has a header of \(size) bytes") }
-                try more.take(block.type, try read(file, at: content, count: Int(size)))
+        while true {
+            let bytes = try read(file, at: position, count: TarBlock.byteCount)
+            guard let block = try ArchiveError.parsing({ () throws(TarFault) in try TarBlock(bytes) }) else {
+                return places
+            }
+            let content = position + Int64(TarBlock.byteCount)
+            let size = block.contentSize(more)
+            guard size <= end - content else { throw ArchiveError("the archive is cut off") }
+            position = content + size + Int64(TarBlock.padding(size))
+            if block.isExtension {
+                let records = try read(file, at: content, count: Int(size))
+                try ArchiveError.parsing({ () throws(TarFault) in try more.take(block, content: records) })
                 continue
             }
-            if let header {
+            if let header = try ArchiveError.parsing({ () throws(TarFault) in try TarHeader(block, more) }) {
                 guard places.count < countMax else { throw ArchiveError("the archive has too many members") }
                 places.append(
                     Self(
@@ -41,9 +42,8 @@ public struct TarPlace: Hashable, Sendable {
                         whole: start..<position))
             }
             start = position
-            more = TarHeader.Extension()
+            more = TarExtension()
         }
-        return places
     }
 
     private static func read(_ file: Int32, at offset: Int64, count: Int) throws(ArchiveError) -> [UInt8] {

@@ -25,7 +25,6 @@ public struct TarReader {
         }
     }
 
-    private static let extensionBytesMax: Int64 = 1 << 20
     private static let chunkBytes = 1 << 18
 
     private let input: Input
@@ -78,7 +77,7 @@ public struct TarReader {
     public static func check(start: [UInt8]) throws(ArchiveError) {
         if start.starts(with: [0x1f, 0x8b]) || start.starts(with: [0x28, 0xb5, 0x2f, 0xfd]) { return }
         guard start.count == 512 else { throw ArchiveError("it is too short for a tar file") }
-        _ = try TarHeader.Block(start)
+        _ = try ArchiveError.parsing({ () throws(TarFault) in try TarBlock(start) })
     }
 
     /// - Throws: what `read` would throw before it takes anything.
@@ -133,31 +132,26 @@ public struct TarReader {
     }
 
     private mutating func run() throws(ArchiveError) {
-        var more = TarHeader.Extension()
+        var more = TarExtension()
         var (hasBegun, hasEnded) = (false, false)
         while let bytes = try block() {
-            guard let block = try TarHeader.Block(bytes) else {
+            guard let block = try ArchiveError.parsing({ () throws(TarFault) in try TarBlock(bytes) }) else {
                 hasEnded = true
                 break
             }
             hasBegun = true
-            switch block.type {
-            case let type where TarHeader.Extension.types.contains(type):
-                guard block.size <= Self.extensionBytesMax else {
-                    throw ArchiveError("the tar stream has a header of \(block.size) bytes")
-                }
+            if block.isExtension {
                 let content = try exactly(Int(block.size))
-                _ = try exactly(TarHeader.padding(block.size))
-                try more.take(type, content)
-            default:
-                let header = try block.header(more)
-                more = TarHeader.Extension()
-                guard let header else {
-                    try skip(block.size)
-                    continue
-                }
-                try make(header)
+                _ = try exactly(TarBlock.padding(block.size))
+                try ArchiveError.parsing({ () throws(TarFault) in try more.take(block, content: content) })
+                continue
             }
+            if let header = try ArchiveError.parsing({ () throws(TarFault) in try TarHeader(block, more) }) {
+                try make(header)
+            } else {
+                try skip(block.contentSize(more))
+            }
+            more = TarExtension()
         }
         guard hasBegun || hasEnded else { throw ArchiveError("nothing came") }
         guard hasEnded else { throw ArchiveError("the tar stream is cut off") }
@@ -191,11 +185,11 @@ public struct TarReader {
         var first = [UInt8](repeating: 0, count: 1)
         let result = first.withUnsafeMutableBytes { all in Result { () throws(ArchiveError) in try input(all) } }
         guard try result.get() > 0 else { return nil }
-        return first + (try exactly(TarHeader.blockBytes - 1))
+        return first + (try exactly(TarBlock.byteCount - 1))
     }
 
     private mutating func skip(_ size: Int64) throws(ArchiveError) {
-        var left = size + Int64(TarHeader.padding(size))
+        var left = size + Int64(TarBlock.padding(size))
         while left > 0 {
             let count = Int(min(left, Int64(Self.chunkBytes)))
             _ = try exactly(count)
@@ -450,7 +444,7 @@ public struct TarReader {
 
     private mutating func take(_ header: TarHeader, into file: Int32, _ path: FilePath) throws(ArchiveError) {
         try pour(header.size, from: input, into: file, path)
-        _ = try exactly(TarHeader.padding(header.size))
+        _ = try exactly(TarBlock.padding(header.size))
     }
 
     /// Where there are only zeros, nothing is on the disk: a file with holes keeps them.

@@ -61,7 +61,7 @@ public struct TarWriter {
             let first = writer.isFirstPass ? pass?.directory : nil
             try writer.add(name ?? this, from: parent, as: name ?? first ?? this, depth: 0)
         }
-        try writer.put([UInt8](repeating: 0, count: 2 * TarHeader.blockBytes))
+        try writer.put([UInt8](repeating: 0, count: 2 * TarBlock.byteCount))
         if let file = writer.shortened, !writer.isFirstPass {
             throw ArchiveError("`\(file.text)` became shorter while it was read: zeros stand for what is gone")
         }
@@ -190,7 +190,7 @@ public struct TarWriter {
             let content = try whole(file, header.path)
             header.size = Int64(content.count)
             try put(header.encoded)
-            return try put(content + [UInt8](repeating: 0, count: TarHeader.padding(header.size)))
+            return try put(content + [UInt8](repeating: 0, count: TarBlock.padding(header.size)))
         }
         header.size = Int64(info.st_size)
         try put(header.encoded)
@@ -211,7 +211,7 @@ public struct TarWriter {
             try result.get()
             left -= Int64(count)
         }
-        try put([UInt8](repeating: 0, count: TarHeader.padding(header.size)))
+        try put([UInt8](repeating: 0, count: TarBlock.padding(header.size)))
     }
 
     /// What the kernel makes while it is read, in /proc and /sys, takes no room and has a size that says nothing: the content

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Archive
 internal import CUnpack
 internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
 internal import Glibc
@@ -27,8 +28,7 @@ final class TarArchive: Sendable {
     }
 
     static let entriesMax = 100_000
-    private static let nameBytesMax = 4096
-    private static let extensionBytesMax: Int64 = 1 << 20
+    private static let leftOutListBytesMax: Int64 = 1 << 20
 
     /// By normalised name: no leading `./` or `/`, no trailing `/`.
     let entries: [String: Entry]
@@ -152,31 +152,30 @@ final class TarArchive: Sendable {
         var entries: [String: Entry] = [:]
         var position: Int64 = 0
         var count = 0
-        var extensions = Extensions()
+        var more = TarExtension()
+        func parsing<Value>(_ step: () throws(TarFault) -> Value) throws(ImageError) -> Value {
+            do { return try step() } catch { throw invalid(error, at: position) }
+        }
         while position + 512 <= end {
-            let header = try read(descriptor, at: position, count: 512)
-            if header.allSatisfy({ $0 == 0 }) { break }
-            guard isChecksumRight(header) else {
-                throw invalid(position == 0 ? "is not a tar archive" : "is damaged at byte \(position)")
-            }
+            let bytes = try read(descriptor, at: position, count: TarBlock.byteCount)
+            guard let block = try parsing({ () throws(TarFault) in try TarBlock(bytes) }) else { break }
             count += 1
             guard count <= entriesMax else { throw invalid("has more than \(entriesMax) entries") }
-            let content = position + 512
-            var size = try number(header[124..<136])
-            if Extensions.types.contains(header[156]) {
-                guard size <= extensionBytesMax, content + size <= end else {
-                    throw invalid("has an oversized header at byte \(position)")
-                }
-                let bytes = size == 0 ? [] : try read(descriptor, at: content, count: Int(size))
-                try extensions.take(header[156], bytes)
+            let (content, size) = (position + 512, block.contentSize(more))
+            guard size <= end - content else { throw invalid("is cut off at byte \(end)") }
+            if block.isExtension {
+                let records = try read(descriptor, at: content, count: Int(size))
+                try parsing { () throws(TarFault) in try more.take(block, content: records) }
             } else {
-                size = sizeOfContent(header, extensions.size ?? size)
-                guard size <= end - content else { throw invalid("is cut off at byte \(end)") }
-                let (name, kind) = try describe(header, extensions)
-                if let kind, !name.isEmpty { entries[name] = Entry(kind: kind, offset: content, size: size) }
-                extensions = Extensions()
+                let written = String(
+                    decoding: try parsing { () throws(TarFault) in try block.name(more) }, as: UTF8.self)
+                let name = try normalise(written)
+                if let kind = kind(of: block, more, isDirectory: written.hasSuffix("/")), !name.isEmpty {
+                    entries[name] = Entry(kind: kind, offset: content, size: size)
+                }
+                more = TarExtension()
             }
-            position = content + (size + 511) / 512 * 512
+            position = content + size + Int64(TarBlock.padding(size))
         }
         return entries
     }
@@ -186,7 +185,7 @@ final class TarArchive: Sendable {
         leftOutOf descriptor: Int32, to entries: [String: Entry]
     ) throws(ImageError) -> [String: Entry] {
         guard let list = entries[LeftOutLayer.list], list.kind == .file else { return entries }
-        guard list.size <= extensionBytesMax else {
+        guard list.size <= leftOutListBytesMax else {
             throw invalid("has a `\(LeftOutLayer.list)` of \(list.size) bytes")
         }
         var all = entries
@@ -196,107 +195,28 @@ final class TarArchive: Sendable {
         return all
     }
 
-    /// What headers of their own say about the entry that follows them.
-    private struct Extensions {
-        static let types = [UInt8(ascii: "L"), UInt8(ascii: "K"), UInt8(ascii: "x"), UInt8(ascii: "g")]
-
-        var name: String?
-        var link: String?
-        var size: Int64?
-
-        mutating func take(_ type: UInt8, _ bytes: [UInt8]) throws(ImageError) {
-            switch type {
-            case UInt8(ascii: "L"): name = text(bytes[...])
-            case UInt8(ascii: "K"): link = text(bytes[...])
-            case UInt8(ascii: "x"):
-                let fields = try pax(bytes)
-                name = fields["path"] ?? name
-                link = fields["linkpath"] ?? link
-                size = try fields["size"].map { (value) throws(ImageError) in
-                    guard let size = Int64(value), size >= 0 else {
-                        throw invalid("has a size that is not a number: `\(value)`")
-                    }
-                    return size
-                }
-            default: break
-            }
-        }
-    }
-
-    /// Links and directories have no content, whatever their size field says.
-    private static func sizeOfContent(_ header: [UInt8], _ said: Int64) -> Int64 {
-        [UInt8(ascii: "1"), UInt8(ascii: "2"), UInt8(ascii: "5")].contains(header[156]) ? 0 : said
-    }
-
     /// - Returns: no kind for what an image needs no content of, such as devices.
-    private static func describe(
-        _ header: [UInt8], _ extensions: Extensions
-    ) throws(ImageError) -> (name: String, kind: Kind?) {
-        let raw = extensions.name ?? ustarName(header)
-        guard raw.utf8.count <= nameBytesMax else { throw invalid("has a name of \(raw.utf8.count) bytes") }
-        let name = try normalise(raw)
-        let target = extensions.link ?? text(header[157..<257])
-        switch header[156] {
-        case UInt8(ascii: "1"): return (name, .link(target: target, isHard: true))
-        case UInt8(ascii: "2"): return (name, .link(target: target, isHard: false))
-        case UInt8(ascii: "5"): return (name, .directory)
-        case 0, UInt8(ascii: "0"), UInt8(ascii: "7"): return (name, raw.hasSuffix("/") ? .directory : .file)
-        default: return (name, raw.hasSuffix("/") ? .directory : nil)
+    private static func kind(of block: TarBlock, _ more: TarExtension, isDirectory: Bool) -> Kind? {
+        let target = String(decoding: block.linkTarget(more), as: UTF8.self)
+        switch block.type {
+        case UInt8(ascii: "1"): return .link(target: target, isHard: true)
+        case UInt8(ascii: "2"): return .link(target: target, isHard: false)
+        case UInt8(ascii: "5"): return .directory
+        case 0, UInt8(ascii: "0"), UInt8(ascii: "7"): return isDirectory ? .directory : .file
+        default: return isDirectory ? .directory : nil
         }
     }
 
-    private static func isChecksumRight(_ header: [UInt8]) -> Bool {
-        var sum = 0
-        for (index, byte) in header.enumerated() { sum += (148..<156).contains(index) ? 32 : Int(byte) }
-        var stored = 0
-        for byte in header[148..<156] where (48...55).contains(byte) { stored = stored * 8 + Int(byte - 48) }
-        return stored == sum
-    }
-
-    /// Octal text, or binary with the top bit set (GNU, files over 8 GiB).
-    private static func number(_ field: ArraySlice<UInt8>) throws(ImageError) -> Int64 {
-        var value: Int64 = 0
-        if let first = field.first, first & 0x80 != 0 {
-            guard first == 0x80, field.dropFirst().dropLast(8).allSatisfy({ $0 == 0 }) else {
-                throw invalid("has a file of impossible size")
-            }
-            for byte in field.suffix(8) { value = value << 8 | Int64(byte) }
-        } else {
-            for byte in field where byte != 0 && byte != 32 {
-                guard (48...55).contains(byte) else { throw invalid("has a number that is not octal") }
-                value = value * 8 + Int64(byte - 48)
-            }
+    private static func invalid(_ fault: TarFault, at position: Int64) -> ImageError {
+        switch fault {
+        case .checksum: invalid(position == 0 ? "is not a tar archive" : "is damaged at byte \(position)")
+        case .notOctal: invalid("has a number that is not octal")
+        case .numberOutOfRange: invalid("has a file of impossible size")
+        case .damagedPax: invalid("has a damaged pax header")
+        case .invalidPaxSize(let text): invalid("has a size that is not a number: `\(text)`")
+        case .extensionTooLarge: invalid("has an oversized header at byte \(position)")
+        case .nameTooLong(let count): invalid("has a name of \(count) bytes")
         }
-        guard value >= 0 else { throw invalid("has a file of impossible size") }
-        return value
-    }
-
-    private static func ustarName(_ header: [UInt8]) -> String {
-        let name = text(header[0..<100])
-        let isPOSIX = header[257..<263].elementsEqual("ustar\0".utf8)
-        let prefix = isPOSIX ? text(header[345..<500]) : ""
-        return prefix.isEmpty ? name : "\(prefix)/\(name)"
-    }
-
-    /// Records `<length> <key>=<value>\n`, the length counting itself.
-    private static func pax(_ bytes: [UInt8]) throws(ImageError) -> [String: String] {
-        var fields: [String: String] = [:]
-        var rest = bytes[...]
-        while !rest.isEmpty {
-            guard let space = rest.firstIndex(of: 32),
-                let length = Int(String(decoding: rest[..<space], as: UTF8.self)),
-                length > space - rest.startIndex + 1, length <= rest.count,
-                rest[rest.startIndex + length - 1] == UInt8(ascii: "\n")
-            else { throw invalid("has a damaged pax header") }
-            let record = rest[(space + 1)..<(rest.startIndex + length - 1)]
-            guard let equals = record.firstIndex(of: UInt8(ascii: "=")) else {
-                throw invalid("has a damaged pax header")
-            }
-            let key = String(decoding: record[..<equals], as: UTF8.self)
-            fields[key] = String(decoding: record[(equals + 1)...], as: UTF8.self)
-            rest = rest.dropFirst(length)
-        }
-        return fields
     }
 
     /// - Parameter allowsParent: resolves `..` inside the archive (link targets) instead of refusing it.
@@ -316,10 +236,6 @@ final class TarArchive: Sendable {
             }
         }
         return parts.joined(separator: "/")
-    }
-
-    private static func text(_ field: ArraySlice<UInt8>) -> String {
-        String(decoding: field.prefix { $0 != 0 }, as: UTF8.self)
     }
 
     private static func read(
