@@ -61,7 +61,7 @@ import Testing
             region: "us-east-1", time: try #require(Timestamp("2013-05-24T00:00:00Z")))
         let fields = query.split(separator: "&").map { $0.split(separator: "=").map(String.init) }
         let signed = signature.headers(
-            method, RequestSignature.encoded(path, slashes: true),
+            method, percentEncoded(path, keeping: "/"),
             query: RequestSignature.query(fields.map { ($0[0], $0.count > 1 ? $0[1] : "") }),
             authority: "examplebucket.s3.amazonaws.com", headers.map { ($0.key, $0.value) },
             digest: RequestSignature.digest(Array(body.utf8)))

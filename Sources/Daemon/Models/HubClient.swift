@@ -27,13 +27,13 @@ struct HubClient: Sendable {
 
     func search(_ query: String, limit: Int, at hub: HubAddress, token: Secret?) async throws -> [HubModelSummary] {
         let question = HubQuestion(hub, query, revision: "", token: token)
-        let path = "/api/models?search=\(HubAddress.escaped(query))&limit=\(limit)&sort=downloads&direction=-1"
+        let path = "/api/models?search=\(percentEncoded(query))&limit=\(limit)&sort=downloads&direction=-1"
         return try HubAnswers.list(try await answer(to: question, path, token), from: hub)
     }
 
     func model(_ id: String, revision: String, at hub: HubAddress, token: Secret?) async throws -> HubModel {
         let question = HubQuestion(hub, id, revision: revision, token: token)
-        let path = "/api/models/\(id)/revision/\(HubAddress.escaped(revision))?blobs=true"
+        let path = "/api/models/\(id)/revision/\(percentEncoded(revision))?blobs=true"
         let body = try await answer(to: question, path, token)
         guard try HubAnswers.lacksSizes(body, from: hub) else { return try HubAnswers.model(body, of: question) }
         var model = try HubAnswers.model(body, hasSizes: false, of: question)
@@ -115,7 +115,7 @@ struct HubClient: Sendable {
     {
         let hub = try HubAddress(source.endpoint)
         let question = HubQuestion(hub, source.model, revision: source.commit, file: file.path, token: token)
-        let path = HubAddress.escaped(file.path, keeping: "/")
+        let path = percentEncoded(file.path, keeping: "/")
         let stream = try await open(
             "\(hub)/\(source.model)/resolve/\(source.commit)/\(path)", of: question, token,
             limits: HTTPLimits(total: nil, stall: Self.silenceMax),

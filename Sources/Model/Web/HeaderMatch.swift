@@ -22,10 +22,10 @@ public struct HeaderMatch: Hashable, Sendable, CustomStringConvertible {
         public var description: String {
             switch value {
             case .any: name
-            case .exactly(let text): "\(name)=\(HubAddress.escaped(text))"
-            case .beginning(let text): "\(name)=\(HubAddress.escaped(text))*"
-            case .ending(let text): "\(name)=*\(HubAddress.escaped(text))"
-            case .containing(let text): "\(name)=*\(HubAddress.escaped(text))*"
+            case .exactly(let text): "\(name)=\(percentEncoded(text))"
+            case .beginning(let text): "\(name)=\(percentEncoded(text))*"
+            case .ending(let text): "\(name)=*\(percentEncoded(text))"
+            case .containing(let text): "\(name)=*\(percentEncoded(text))*"
             }
         }
     }

@@ -54,19 +54,4 @@ public struct HubAddress: Hashable, Sendable, CustomStringConvertible {
         let above = path.lastIndex(of: "/").map { path[...$0] } ?? "/"
         return origin + above + location
     }
-
-    /// One part of a path or a query: all but the unreserved characters of RFC 3986 percent-encoded.
-    public static func escaped(_ text: String, keeping kept: String = "") -> String {
-        let digits = Array("0123456789ABCDEF".unicodeScalars)
-        var escaped = String.UnicodeScalarView()
-        for byte in text.utf8 {
-            let scalar = Unicode.Scalar(byte)
-            switch scalar {
-            case "a"..."z", "A"..."Z", "0"..."9", "-", ".", "_", "~": escaped.append(scalar)
-            case _ where kept.unicodeScalars.contains(scalar): escaped.append(scalar)
-            default: escaped.append(contentsOf: ["%", digits[Int(byte >> 4)], digits[Int(byte & 15)]])
-            }
-        }
-        return String(escaped)
-    }
 }

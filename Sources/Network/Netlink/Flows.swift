@@ -141,10 +141,6 @@ struct FlowTable: ~Copyable {
         return found.first.flatMap { Self.flow($0, nil) }?.answering
     }
 
-    private final class Found {
-        var flows: [OpaquePointer] = []
-    }
-
     /// The caller puts each of them.
     private func list(_ filter: FlowFilter?) throws(NetworkError) -> [OpaquePointer] {
         guard
@@ -164,33 +160,18 @@ struct FlowTable: ~Copyable {
     /// What the kernel answers. The caller puts each of them.
     /// - Parameter isOne: it then ends with a receipt, and not with a message that says so.
     private func flows(_ message: OpaquePointer, isOne: Bool = false) throws(NetworkError) -> [OpaquePointer] {
-        let found = Found()
-        try withExtendedLifetime(found) { () throws(NetworkError) in
-            try socket.request("cannot list connections") { raw in
-                nl_socket_modify_cb(
-                    raw,
-                    NL_CB_VALID,
-                    NL_CB_CUSTOM,
-                    { message, context in
-                        guard let message, let context else { return Int32(NL_SKIP.rawValue) }
-                        var flow: OpaquePointer?
-                        if nfnlmsg_ct_parse(nlmsg_hdr(message), &flow) == 0, let flow {
-                            Unmanaged<Found>.fromOpaque(context).takeUnretainedValue().flows.append(flow)
-                        }
-                        return Int32(NL_OK.rawValue)
-                    },
-                    Unmanaged.passUnretained(found).toOpaque()
-                )
-                if isOne { nl_socket_modify_cb(raw, NL_CB_ACK, NL_CB_CUSTOM, { _, _ in Int32(NL_STOP.rawValue) }, nil) }
-                defer {
-                    nl_socket_modify_cb(raw, NL_CB_VALID, NL_CB_DEFAULT, nil, nil)
-                    if isOne { nl_socket_modify_cb(raw, NL_CB_ACK, NL_CB_DEFAULT, nil, nil) }
-                }
-                let sent = nl_send_auto(raw, message)
-                return sent < 0 ? sent : nl_recvmsgs_default(raw)
+        var found: [OpaquePointer] = []
+        try socket.request("cannot list connections") { raw in
+            if isOne { nl_socket_modify_cb(raw, NL_CB_ACK, NL_CB_CUSTOM, { _, _ in Int32(NL_STOP.rawValue) }, nil) }
+            defer { if isOne { nl_socket_modify_cb(raw, NL_CB_ACK, NL_CB_DEFAULT, nil, nil) } }
+            let sent = nl_send_auto(raw, message)
+            guard sent >= 0 else { return sent }
+            return NetlinkSocket.receive(on: raw) { header in
+                var flow: OpaquePointer?
+                if nfnlmsg_ct_parse(header, &flow) == 0, let flow { found.append(flow) }
             }
         }
-        return found.flows
+        return found
     }
 
     // Bits of CTA_FILTER_*_FLAGS; the kernel's header keeps them to itself (net/netfilter/nf_internals.h).

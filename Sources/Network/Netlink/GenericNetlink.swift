@@ -25,10 +25,6 @@ extension NetlinkSocket {
         return nil
     }
 
-    private final class Answers {
-        var messages: [[UInt8]] = []
-    }
-
     /// Everything the kernel lists for a message.
     /// - Parameters:
     ///   - what: for the error, e.g. "cannot read the link `hm.wg`".
@@ -37,42 +33,9 @@ extension NetlinkSocket {
     func ask(
         _ what: String, _ family: UInt16, _ body: [UInt8], tolerating: [Int32] = []
     ) throws(NetworkError) -> [[UInt8]] {
-        let answers = Answers()
-        try withExtendedLifetime(answers) { () throws(NetworkError) in
-            try request(what, tolerating: tolerating) { raw in
-                var status = -NLE_DUMP_INTR
-                for _ in 0..<Self.dumpTries where status == -NLE_DUMP_INTR {
-                    answers.messages = []
-                    status = Self.collect(raw, family, body, answers)
-                }
-                return status
-            }
+        try dump(what, type: Int32(family), body: body, tolerating: tolerating) { header in
+            nlmsg_data(header).map { Array(UnsafeRawBufferPointer(start: $0, count: Int(nlmsg_datalen(header)))) }
         }
-        return answers.messages
-    }
-
-    private static func collect(
-        _ socket: OpaquePointer, _ family: UInt16, _ body: [UInt8], _ answers: Answers
-    ) -> Int32 {
-        nl_socket_modify_cb(
-            socket,
-            NL_CB_VALID,
-            NL_CB_CUSTOM,
-            { message, context in
-                guard let message, let context else { return Int32(NL_SKIP.rawValue) }
-                let answers = Unmanaged<Answers>.fromOpaque(context).takeUnretainedValue()
-                if let header = nlmsg_hdr(message), let data = nlmsg_data(header) {
-                    let count = Int(nlmsg_datalen(header))
-                    answers.messages.append(Array(UnsafeRawBufferPointer(start: data, count: count)))
-                }
-                return Int32(NL_OK.rawValue)
-            },
-            Unmanaged.passUnretained(answers).toOpaque()
-        )
-        defer { nl_socket_modify_cb(socket, NL_CB_VALID, NL_CB_DEFAULT, nil, nil) }
-        var body = body
-        let sent = nl_send_simple(socket, Int32(family), NLM_F_DUMP, &body, body.count)
-        return sent < 0 ? sent : nl_recvmsgs_default(socket)
     }
 
     /// A message whose only answer is that it was carried out.

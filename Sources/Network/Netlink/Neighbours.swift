@@ -83,48 +83,16 @@ extension NetlinkSocket {
         try request(what, tolerating: tolerating) { nl_send_sync($0, message) }
     }
 
-    private final class Found {
-        var entries: [NeighbourEntry] = []
-        let twins: IPv6Twins?
-
-        init(_ twins: IPv6Twins?) { self.twins = twins }
-    }
-
     /// - Parameter family: `AF_INET` for neighbours, `AF_BRIDGE` for forwarding entries.
     func neighbours(_ family: Int32, link: Int32) throws(NetworkError) -> [NeighbourEntry] {
-        let found = Found(twins)
-        let family = family == AF_INET ? self.family : family
-        try withExtendedLifetime(found) { () throws(NetworkError) in
-            try request("cannot list the neighbours of link \(link)") { raw in
-                var status = -NLE_DUMP_INTR
-                for _ in 0..<Self.dumpTries where status == -NLE_DUMP_INTR {
-                    found.entries = []
-                    status = Self.dumpNeighbours(raw, family, found)
-                }
-                return status
-            }
-        }
-        return found.entries.filter { $0.link == link }
-    }
-
-    private static func dumpNeighbours(_ socket: OpaquePointer, _ family: Int32, _ found: Found) -> Int32 {
-        nl_socket_modify_cb(
-            socket,
-            NL_CB_VALID,
-            NL_CB_CUSTOM,
-            { message, context in
-                guard let message, let context else { return Int32(NL_SKIP.rawValue) }
-                let found = Unmanaged<Found>.fromOpaque(context).takeUnretainedValue()
-                if let entry = NetlinkSocket.neighbour(nlmsg_hdr(message), found.twins) { found.entries.append(entry) }
-                return Int32(NL_OK.rawValue)
-            },
-            Unmanaged.passUnretained(found).toOpaque()
-        )
-        defer { nl_socket_modify_cb(socket, NL_CB_VALID, NL_CB_DEFAULT, nil, nil) }
         var header = ndmsg()
-        header.ndm_family = UInt8(family)
-        let sent = nl_send_simple(socket, Int32(RTM_GETNEIGH), NLM_F_DUMP, &header, MemoryLayout<ndmsg>.size)
-        return sent < 0 ? sent : nl_recvmsgs_default(socket)
+        header.ndm_family = UInt8(family == AF_INET ? self.family : family)
+        let twins = twins
+        let all = try dump(
+            "cannot list the neighbours of link \(link)", type: Int32(RTM_GETNEIGH),
+            body: withUnsafeBytes(of: header) { Array($0) }
+        ) { Self.neighbour($0, twins) }
+        return all.filter { $0.link == link }
     }
 
     private static func neighbour(

@@ -242,16 +242,7 @@ extension ContainerdRuntime {
     }
 
     /// Percent-encoded but for slashes.
-    static func escaped(_ path: String) -> String {
-        var text = ""
-        for byte in path.utf8 {
-            let character = Character(UnicodeScalar(byte))
-            let isPlain = byte < 128 && (character.isLetter || character.isNumber || "/-._~".contains(character))
-            text +=
-                isPlain ? String(character) : "%" + (byte < 16 ? "0" : "") + String(byte, radix: 16, uppercase: true)
-        }
-        return text
-    }
+    static func escaped(_ path: String) -> String { percentEncoded(path, keeping: "/") }
 
     public func rewrite(file place: Int, of id: ContainerID, _ content: SecretBytes) async throws {
         try memory.rewrite(place, of: id, content.bytes)

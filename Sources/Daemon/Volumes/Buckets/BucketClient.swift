@@ -222,7 +222,7 @@ struct BucketClient: Sendable {
     }
 
     private func made(_ request: Request, _ sums: Checksums) -> HTTPRequest {
-        let key = request.name.map { "/" + RequestSignature.encoded(place.key($0), slashes: true) } ?? ""
+        let key = request.name.map { "/" + percentEncoded(place.key($0), keeping: "/") } ?? ""
         let path = host.path + key, query = RequestSignature.query(request.query)
         var fields = request.headers
         // Buckets that keep objects for a time ask for it.

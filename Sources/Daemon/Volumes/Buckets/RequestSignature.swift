@@ -13,23 +13,9 @@ struct RequestSignature: Sendable {
     let region: String
     let time: Timestamp
 
-    /// As a path or a query has it: only letters, digits and `-._~` stay as they are.
-    static func encoded(_ text: String, slashes: Bool = false) -> String {
-        var bytes: [UInt8] = []
-        for byte in text.utf8 {
-            switch byte {
-            case 48...57, 65...90, 97...122, UInt8(ascii: "-"), UInt8(ascii: "."), UInt8(ascii: "_"), UInt8(ascii: "~"):
-                bytes.append(byte)
-            case UInt8(ascii: "/") where slashes: bytes.append(byte)
-            default: bytes += "%\(Hexadecimal.text([byte]).uppercased())".utf8
-            }
-        }
-        return String(decoding: bytes, as: UTF8.self)
-    }
-
     /// In the order it is signed in.
     static func query(_ fields: [Field]) -> String {
-        fields.map { (encoded($0.name), encoded($0.value)) }.sorted { $0 < $1 }.map { "\($0)=\($1)" }
+        fields.map { (percentEncoded($0.name), percentEncoded($0.value)) }.sorted { $0 < $1 }.map { "\($0)=\($1)" }
             .joined(separator: "&")
     }
 

@@ -1,29 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import FoundationEssentials
 internal import GRDB
 public import Model
 
 /// Whom an app may call.
-public struct EgressPolicyRow: Hashable, Sendable {
-    public var key: ObjectKey
-    public var spec: EgressPolicySpec
-    public var version: UInt64
-    public var createdAt: Timestamp
-
-    public init(key: ObjectKey, spec: EgressPolicySpec, version: UInt64 = 0, createdAt: Timestamp) {
-        self.key = key
-        self.spec = spec
-        self.version = version
-        self.createdAt = createdAt
-    }
-
-    init(row: Row) throws {
-        self.init(
-            key: ObjectKey(namespace: row.text("namespace"), name: row.text("name")),
-            spec: try JSON.decodeExact(EgressPolicySpec.self, from: Data(row.text("spec").utf8)),
-            version: row.index("version"), createdAt: row.time("created_at"))
-    }
-}
+public typealias EgressPolicyRow = PolicyRow<EgressPolicySpec>
 
 /// One is taken away as any network policy is: their names are all different.
 public enum EgressChange: Hashable, Codable, Sendable {

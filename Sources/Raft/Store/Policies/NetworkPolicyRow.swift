@@ -1,28 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import FoundationEssentials
 internal import GRDB
 public import Model
 
-public struct NetworkPolicyRow: Hashable, Sendable {
-    public var key: ObjectKey
-    public var spec: NetworkPolicySpec
-    public var version: UInt64
-    public var createdAt: Timestamp
-
-    public init(key: ObjectKey, spec: NetworkPolicySpec, version: UInt64 = 0, createdAt: Timestamp) {
-        self.key = key
-        self.spec = spec
-        self.version = version
-        self.createdAt = createdAt
-    }
-
-    init(row: Row) throws {
-        self.init(
-            key: ObjectKey(namespace: row.text("namespace"), name: row.text("name")),
-            spec: try JSON.decodeExact(NetworkPolicySpec.self, from: Data(row.text("spec").utf8)),
-            version: row.index("version"), createdAt: row.time("created_at"))
-    }
-}
+public typealias NetworkPolicyRow = PolicyRow<NetworkPolicySpec>
 
 public struct PutNetworkPolicy: Hashable, Codable, Sendable {
     public var policy: ObjectKey

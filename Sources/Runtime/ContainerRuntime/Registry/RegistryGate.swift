@@ -202,7 +202,7 @@ final class RegistryGate: Sendable {
         // What is believed about a registry holds for who gives out its tokens, mostly another port of the same machine.
         if trust == .system, !RegistryName.isLoopback(host) { trust = way.trust }
         func form(_ fields: [(String, String)]) -> String {
-            fields.map { "\($0.0)=\(Self.escape($0.1))" }.joined(separator: "&")
+            fields.map { "\($0.0)=\(percentEncoded($0.1))" }.joined(separator: "&")
         }
         if let login, login.isIdentityToken {
             let all =
@@ -222,22 +222,5 @@ final class RegistryGate: Sendable {
 
     private static func basic(_ login: RegistryLogin) -> Secret {
         Secret("Basic " + Data("\(login.username):\(login.secret.text)".utf8).base64EncodedString())
-    }
-
-    private static func escape(_ text: String) -> String {
-        let digits = Array("0123456789ABCDEF".unicodeScalars)
-        var result = ""
-        for byte in text.utf8 {
-            switch byte {
-            case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"), 48...57,
-                UInt8(ascii: "-"), UInt8(ascii: "."), UInt8(ascii: "_"), UInt8(ascii: "~"):
-                result.unicodeScalars.append(Unicode.Scalar(byte))
-            default:
-                result += "%"
-                result.unicodeScalars.append(digits[Int(byte >> 4)])
-                result.unicodeScalars.append(digits[Int(byte & 15)])
-            }
-        }
-        return result
     }
 }
