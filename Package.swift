@@ -232,9 +232,12 @@ let package = Package(
         // Tests.
         .target(
             name: "TestSupport", dependencies: ["Model", "Raft"], path: "Tests/Support", swiftSettings: strict + quick),
+        .target(
+            name: "DiskSimulation", dependencies: ["Store", "TestSupport"], path: "Tests/DiskSimulation",
+            swiftSettings: strict + quick),
         .executableTarget(
             name: "simulate",
-            dependencies: ["Orchestrator", "Store", "Raft", "Model", "TestSupport"],
+            dependencies: ["DiskSimulation", "Orchestrator", "Store", "Raft", "Model", "TestSupport"],
             path: "Tests/Simulation",
             swiftSettings: strict + quick
         ),
@@ -246,7 +249,7 @@ let package = Package(
             swiftSettings: strict
         ),
         .testTarget(
-            name: "StoreTests", dependencies: ["Store", "Raft", "Model", "TestSupport", grdb],
+            name: "StoreTests", dependencies: ["DiskSimulation", "Store", "Raft", "Model", "TestSupport", grdb],
             swiftSettings: strict),
         .testTarget(
             name: "OrchestratorTests",

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import DiskSimulation
 internal import Raft
 internal import Store
 internal import TestSupport

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import TestSupport
 
 /// A directory of files on a disk that may lose, at a crash, whatever was not synced.
 ///
