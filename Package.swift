@@ -78,6 +78,7 @@ let package = Package(
         .executable(name: "hivemind", targets: ["ClientExecutable"]),
         .executable(name: "hivemindd", targets: ["DaemonExecutable"]),
         .executable(name: "hivemind-log", targets: ["LogCapture"]),
+        .library(name: "APIClient", targets: ["APIClient"]),
     ],
     dependencies: [
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
@@ -209,15 +210,19 @@ let package = Package(
         .target(name: "PageFiles", path: "Sources/Daemon/Page", exclude: ["Assets"]),
         .target(name: "CICUData", path: "Sources/CLI/CICUData"),
         .target(
+            name: "APIClient", dependencies: ["Model", "HTTPClient", crypto], path: "Sources/CLI/APIClient",
+            swiftSettings: strict + small),
+        .target(
             name: "Compose", dependencies: ["JSONTree", "Spelling", yams], path: "Sources/CLI/Compose",
             swiftSettings: strict + quick),
         .target(
             name: "CLI",
             dependencies: [
-                "Model", "HTTPClient", "Archive", "Compose", "Spelling", "Threads", "Daemon", "BackupFormat", "CUnpack",
+                "APIClient", "Model", "HTTPClient", "Archive", "Compose", "Spelling", "Threads", "Daemon",
+                "BackupFormat", "CUnpack",
                 "JSONTree", "Programs", argumentParser, crypto, yams,
             ],
-            exclude: ["CICUData", "Compose", "Executables"],
+            exclude: ["APIClient", "CICUData", "Compose", "Executables"],
             swiftSettings: strict + small
         ),
         .executableTarget(
@@ -286,7 +291,9 @@ let package = Package(
         ),
         .testTarget(
             name: "CLITests",
-            dependencies: ["CLI", "Compose", "Daemon", "Store", "Raft", "Model", "TestSupport", argumentParser],
+            dependencies: [
+                "APIClient", "CLI", "Compose", "Daemon", "Store", "Raft", "Model", "TestSupport", argumentParser,
+            ],
             exclude: ["Golden"],
             swiftSettings: strict
         ),

@@ -3,7 +3,7 @@ import Foundation
 import Model
 import Testing
 
-@testable import CLI
+@testable import APIClient
 @testable import Daemon
 
 struct AuthorityPinTests {

@@ -3,6 +3,7 @@ import FoundationEssentials
 import Model
 import Testing
 
+@testable import APIClient
 @testable import CLI
 
 struct ClusterTests {
@@ -116,7 +117,7 @@ struct EventsTests {
             daemon.log.map { $0.split(separator: "=")[1] } == [
                 "40&kind", "45&kind", "45&kind", "46.0&kind", "46.0&kind",
             ])
-        #expect(daemon.requests.allSatisfy { $0.timeout == nil && $0.silence == EventWatch.silence })
+        #expect(daemon.requests.allSatisfy { $0.timeout == nil && $0.silence == Client.eventSilence })
     }
 
     @Test func `a job says what it did, and where live begins is said once`() async {

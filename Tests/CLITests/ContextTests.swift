@@ -158,7 +158,7 @@ struct ContextTests {
             }
             #expect(await target([:]) == "one")
             #expect(await target([:], "--context", "two") == "two")
-            #expect(await target([:], "--context", "local") == GlobalOptions.defaultSocket)
+            #expect(await target([:], "--context", "local") == Target.defaultSocket)
             #expect(await target(["HIVEMIND_CONTEXT": "two"]) == "two")
             #expect(await target(["HIVEMIND_CONTEXT": "two", "HIVEMIND_SOCKET": "/s"]) == "/s")
             #expect(await target(["HIVEMIND_SOCKET": "/s"], "--context", "two") == "two")

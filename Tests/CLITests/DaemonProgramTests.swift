@@ -67,6 +67,6 @@ struct DaemonProgramTests {
     }
 
     @Test func `the client and the daemon have the same default socket`() {
-        #expect(GlobalOptions.defaultSocket == DaemonConfiguration.standardSocketPath)
+        #expect(Target.defaultSocket == DaemonConfiguration.standardSocketPath)
     }
 }

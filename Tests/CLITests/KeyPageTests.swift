@@ -30,6 +30,6 @@ import Testing
     @Test func `every exit code has its row`() throws {
         let text = try Repository.text("docs/reference/cli.md")
         let table = text.split(separator: "## ").first { $0.hasPrefix("Exit codes") } ?? ""
-        for status in ExitStatus.allCases { #expect(table.contains("\n| \(status.rawValue) | "), "\(status)") }
+        for status in CLIExitStatus.allCases { #expect(table.contains("\n| \(status.rawValue) | "), "\(status)") }
     }
 }

@@ -76,11 +76,11 @@ import Testing
             "POST /v1/apps/web/plan?plan=old",
             .problem(Problem(.preconditionFailed, "the plan does not hold any more: the app was changed")))
         let refused = await hivemind("app", "deploy", "web", "--image", "web:2", "--plan", "old", daemon: stale)
-        #expect(refused.status == ExitStatus.conflict.rawValue && refused.err.contains("the app was changed"))
+        #expect(refused.status == CLIExitStatus.conflict.rawValue && refused.err.contains("the app was changed"))
         #expect(!stale.log.contains { $0.hasPrefix("PUT") })
         let dry = await hivemind(
             "app", "deploy", "web", "--image", "web:2", "--plan", "old", "--dry-run", daemon: stale)
-        #expect(dry.status == ExitStatus.conflict.rawValue, "\(dry)")
+        #expect(dry.status == CLIExitStatus.conflict.rawValue, "\(dry)")
     }
 
     @Test func `without a name it is about the Compose file, which names its app itself`() async throws {

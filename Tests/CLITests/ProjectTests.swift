@@ -407,7 +407,7 @@ import Testing
         let words = ["up", directory.path, "--plan", "old"]
         for line in [words, words + ["--dry-run"]] {
             let result = await hivemind(line, daemon: daemon)
-            #expect(result.status == ExitStatus.conflict.rawValue, "\(result)")
+            #expect(result.status == CLIExitStatus.conflict.rawValue, "\(result)")
             #expect(result.err.contains("the app was changed"), "\(result)")
         }
         let forced = await hivemind(words + ["--force-recreate"], daemon: daemon)

@@ -4,7 +4,7 @@ internal import ArgumentParser
 /// The same done to several things. As with docker, what one of them meets does not keep the others waiting.
 enum EachOf {
     /// These are about all of them.
-    private static let common: Set<ExitStatus> = [.connection, .authentication, .interrupted]
+    private static let common: Set<CLIExitStatus> = [.connection, .authentication, .interrupted]
 
     /// - Throws: what they met, after all others are done, with the exit code of the first.
     static func run(_ names: [String], _ work: (String) async throws -> Void) async throws {

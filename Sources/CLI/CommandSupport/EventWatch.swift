@@ -10,8 +10,6 @@ struct EventWatch: Sendable {
 
     /// Between attempts to reach the daemon again.
     private static let pauses: [Duration] = [.milliseconds(100), .milliseconds(250), .milliseconds(500), .seconds(1)]
-    /// The daemon sends something every 5 s; after this long it is taken for dead.
-    static let silence = Duration.seconds(20)
 
     /// Ends only by cancellation.
     /// - Parameter live: called once, when all that was has been handed over.
@@ -62,38 +60,5 @@ struct EventWatch: Sendable {
         return CLIError(
             .general, problem?.detail ?? "events were dropped before they were read", hint: Hints.problem(.compacted),
             code: Problem.Code.compacted.rawValue)
-    }
-}
-
-/// One frame of a stream of server-sent events.
-struct EventFrame: Sendable, Hashable {
-    var id: String?
-    var event: String?
-    var data: [UInt8] = []
-
-    /// Reads lines; a frame ends with an empty one. Comments and unknown fields count for nothing.
-    struct Reader {
-        private var frame = EventFrame()
-        private var isEmpty = true
-
-        /// - Parameter line: without its end.
-        mutating func take(_ line: [UInt8]) -> EventFrame? {
-            let line = line.last == UInt8(ascii: "\r") ? line.dropLast() : line[...]
-            guard !line.isEmpty else {
-                defer { self = Reader() }
-                return isEmpty ? nil : frame
-            }
-            let colon = line.firstIndex(of: UInt8(ascii: ":")) ?? line.endIndex
-            var value = line[colon...].dropFirst()
-            if value.first == UInt8(ascii: " ") { value = value.dropFirst() }
-            switch String(decoding: line[..<colon], as: UTF8.self) {
-            case "id": frame.id = String(decoding: value, as: UTF8.self)
-            case "event": frame.event = String(decoding: value, as: UTF8.self)
-            case "data": frame.data += (frame.data.isEmpty ? [] : [UInt8(ascii: "\n")]) + value
-            default: return nil
-            }
-            isEmpty = false
-            return nil
-        }
     }
 }

@@ -72,7 +72,7 @@ enum NameCompletion {
         guard
             let target = try? Target.chosen(socket: value(of: "--socket"), context: value(of: "--context"), terminal)
         else { return [] }
-        let client = Client(transport: terminal.transport(target), namespace: value(of: "--namespace"))
+        let client = Terminal.client(transport: terminal.transport(target), namespace: value(of: "--namespace"))
         guard let reply = try? await client.send(client.request(endpoint, timeout: .seconds(1))),
             let list: Answer<ItemList<Item>> = try? client.decode(reply)
         else { return [] }

@@ -8,7 +8,7 @@ extension Terminal {
     func exitCode(of command: () async throws -> Void) async throws -> Int32 {
         do {
             try await command()
-            return ExitStatus.ok.rawValue
+            return CLIExitStatus.ok.rawValue
         } catch let error as CLIError {
             return report(error)
         } catch let error as ExitCode {

@@ -3,9 +3,6 @@ internal import ArgumentParser
 
 /// On every verb that talks to the daemon.
 struct GlobalOptions: ParsableArguments {
-    /// Where the daemon listens unless it is told otherwise.
-    static let defaultSocket = "/run/hivemind/hivemind.sock"
-
     @Option(
         help: ArgumentHelp(
             "Socket of the daemon (HIVEMIND_SOCKET; default /run/hivemind/hivemind.sock).", valueName: "path"),
@@ -28,7 +25,7 @@ struct GlobalOptions: ParsableArguments {
         } catch {
             transport = ClosedTransport(error: error)
         }
-        return Client(transport: transport, namespace: namespace ?? terminal.setting("HIVEMIND_NAMESPACE"))
+        return Terminal.client(transport: transport, namespace: namespace ?? terminal.setting("HIVEMIND_NAMESPACE"))
     }
 
     /// The daemon of this machine is asked, not a node elsewhere.
@@ -43,10 +40,10 @@ struct GlobalOptions: ParsableArguments {
         guard context == nil else {
             let error = CLIError.usage(
                 "this is about the machine itself: it takes no --context", hint: "run it on that machine")
-            return Client(transport: ClosedTransport(error: error), namespace: nil)
+            return Terminal.client(transport: ClosedTransport(error: error), namespace: nil)
         }
-        let path = socket ?? terminal.setting("HIVEMIND_SOCKET") ?? Self.defaultSocket
-        return Client(transport: terminal.connect(path), namespace: nil)
+        let path = socket ?? terminal.setting("HIVEMIND_SOCKET") ?? Target.defaultSocket
+        return Terminal.client(transport: terminal.connect(path), namespace: nil)
     }
 
     /// - Parameter namespace: as given by flag; one from the environment need not be repeated in suggestions.

@@ -47,7 +47,7 @@ struct Hivemindd: AsyncParsableCommand {
             guard let found = command as? any DaemonTool else {
                 // The root, a noun or `help`: running it throws the request for its help.
                 try command.run()
-                return ExitStatus.ok.rawValue
+                return CLIExitStatus.ok.rawValue
             }
             tool = found
         } catch {
@@ -55,7 +55,7 @@ struct Hivemindd: AsyncParsableCommand {
                 return terminal.report(.usage(message(for: error), hint: "see `hivemindd --help`"))
             }
             terminal.print(fullMessage(for: error))
-            return ExitStatus.ok.rawValue
+            return CLIExitStatus.ok.rawValue
         }
         do {
             return try await terminal.exitCode { try await Pager.around(tool) { try await tool.perform() } }

@@ -79,7 +79,7 @@ struct Hivemind: AsyncParsableCommand {
         case .text(let text): Terminal.current.print(text)
         case .refused(let error): return Terminal.current.report(error)
         }
-        return ExitStatus.ok.rawValue
+        return CLIExitStatus.ok.rawValue
     }
 
     /// Runs one command line and gives its exit code.
@@ -150,11 +150,11 @@ struct Hivemind: AsyncParsableCommand {
 
     /// Help, version and completions are asked for by errors as well.
     private static func finish(
-        _ error: any Error, _ arguments: [String], _ terminal: Terminal, otherwise: ExitStatus
+        _ error: any Error, _ arguments: [String], _ terminal: Terminal, otherwise: CLIExitStatus
     ) -> Int32 {
         if exitCode(for: error).isSuccess {
             Pager.print(ShortFormHelp.mended(fullMessage(for: error)), on: terminal)
-            return ExitStatus.ok.rawValue
+            return CLIExitStatus.ok.rawValue
         }
         if otherwise == .usage {
             return terminal.report(UsageError.describe(error, arguments: arguments, root: Hivemind.self))

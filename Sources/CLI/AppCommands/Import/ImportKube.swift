@@ -45,7 +45,7 @@ struct ImportKube: AsyncParsableCommand {
         let plan = KubePlan(try KubeReader(terminal: terminal).read(filename + files), namespace: standard)
         if dryRun {
             try KubeText.show(plan, all: all, output)
-            if !plan.refused.isEmpty, !partly { throw ExitCode(ExitStatus.usage.rawValue) }
+            if !plan.refused.isEmpty, !partly { throw ExitCode(CLIExitStatus.usage.rawValue) }
             return
         }
         for finding in plan.findings where KubeText.isNews(finding) && finding.verdict != .refused {

@@ -61,7 +61,7 @@ struct AppCheck: AsyncParsableCommand {
         if !all, !rows.isEmpty, !ignored.isEmpty {
             output.note("note: keys without a meaning here, see --all: \(ignored.printable)")
         }
-        if findings.contains(where: { $0.verdict == .refused }) { throw ExitCode(ExitStatus.usage.rawValue) }
+        if findings.contains(where: { $0.verdict == .refused }) { throw ExitCode(CLIExitStatus.usage.rawValue) }
     }
 
     private static func place(of finding: Finding) -> String? {

@@ -34,7 +34,7 @@ struct AdminBundle: AsyncParsableCommand {
             throw CLIError(.conflict, "`\(path)` is there already", hint: "name another file, or add --force")
         }
         // Of all namespaces.
-        let client = Client(transport: global.client().transport, namespace: nil)
+        let client = Terminal.client(transport: global.client().transport, namespace: nil)
         var bundle = SupportBundle()
         await Self.ask(client, into: &bundle)
         if isHere {

@@ -29,7 +29,7 @@ struct AuthTokenCreate: AsyncParsableCommand {
     func run() async throws {
         let output = try global.result()
         if let ttl { _ = try DurationParser.milliseconds(ttl, flag: "--ttl") }
-        let client = Client(transport: global.client().transport, namespace: nil)
+        let client = Terminal.client(transport: global.client().transport, namespace: nil)
         let words = without.map { $0.split(separator: ",", omittingEmptySubsequences: false).map(String.init) }
         let made = try await client.call(
             TokenAPI.create,

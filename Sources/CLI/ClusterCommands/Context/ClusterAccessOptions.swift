@@ -39,7 +39,7 @@ struct ClusterAccessOptions: ParsableArguments {
                 throw CLIError.usage("--ca and --ca-digest name two authorities", hint: "give one of them")
             }
         } else {
-            authority = try await ClusterAuthority.fetch(addresses, digest: digest, terminal) { found in
+            authority = try await ClusterAuthority.fetch(addresses, digest: digest, remote: terminal.remote) { found in
                 terminal.note("the authority of \(addresses[0]) has digest \(found)")
                 try terminal.confirm("believe it", yes: false, instead: "give --ca-digest")
             }
@@ -47,7 +47,7 @@ struct ClusterAccessOptions: ParsableArguments {
         let context = Context(
             name: name, addresses: addresses, token: token.text, authority: authority.certificates,
             digest: authority.digest)
-        let client = Client(transport: terminal.remote(context), namespace: nil)
+        let client = Terminal.client(transport: terminal.remote(context), namespace: nil)
         let who = try await client.call(TokenAPI.whoAmI)
         return (context, who.value)
     }

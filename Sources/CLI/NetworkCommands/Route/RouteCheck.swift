@@ -40,6 +40,6 @@ struct RouteCheck: AsyncParsableCommand {
             ).rendered(style)
         }
         for step in steps { if let hint = step.hint { output.note("hint: \(step.what): \(hint)") } }
-        if steps.contains(where: { !$0.passed }) { throw ExitCode(ExitStatus.general.rawValue) }
+        if steps.contains(where: { !$0.passed }) { throw ExitCode(CLIExitStatus.general.rawValue) }
     }
 }

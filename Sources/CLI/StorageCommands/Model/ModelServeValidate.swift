@@ -31,7 +31,9 @@ struct ModelServeValidate: AsyncParsableCommand {
         for hint in report.items.filter({ $0.verdict != .pass }).compactMap(\.hint) {
             output.note("hint: \(hint.printable)")
         }
-        guard !report.items.contains(where: { $0.verdict == .fail }) else { throw ExitCode(ExitStatus.usage.rawValue) }
+        guard !report.items.contains(where: { $0.verdict == .fail }) else {
+            throw ExitCode(CLIExitStatus.usage.rawValue)
+        }
         output.next("model apply -f \(source.file)")
     }
 }

@@ -51,7 +51,7 @@ struct SecretSource {
         throw Self.fault("did not end within \(limit.components.seconds) s", exit: .timeout)
     }
 
-    private static func fault(_ what: String, exit: ExitStatus = .general) -> CLIError {
+    private static func fault(_ what: String, exit: CLIExitStatus = .general) -> CLIError {
         CLIError(
             exit, "the command of --from-command \(what)",
             hint: "nothing was changed; it has to print the secret and end with 0, without asking anything")

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// How `hivemind` ends. The numbers are promised in docs/reference: scripts depend on them.
-enum ExitStatus: Int32, Sendable, CaseIterable {
+public enum CLIExitStatus: Int32, Sendable, CaseIterable {
     case ok = 0
     case general = 1
     case usage = 2
@@ -21,36 +21,36 @@ enum ExitStatus: Int32, Sendable, CaseIterable {
 }
 
 /// What a command failed with: printed as `error: …` and `hint: …`, and an exit code.
-struct CLIError: Error, Hashable, Sendable {
-    var exit: ExitStatus
+public struct CLIError: Error, Hashable, Sendable {
+    public var exit: CLIExitStatus
     /// Which object, what failed; lower case, no full stop.
-    var message: String
+    public var message: String
     /// What to do next.
-    var hint: String?
+    public var hint: String?
     /// The API's problem code, when the daemon refused.
-    var code: String?
+    public var code: String?
     /// The registry that wants a login, when that is the cause.
-    var registry: String?
+    public var registry: String?
     /// The request was sent, and nobody knows what became of it.
-    var isAnswerLost = false
+    public var isAnswerLost = false
 
-    init(_ exit: ExitStatus, _ message: String, hint: String? = nil, code: String? = nil) {
+    public init(_ exit: CLIExitStatus, _ message: String, hint: String? = nil, code: String? = nil) {
         self.exit = exit
         self.message = message
         self.hint = hint
         self.code = code
     }
 
-    static func lostAnswer(_ exit: ExitStatus, _ message: String, hint: String) -> Self {
+    public static func lostAnswer(_ exit: CLIExitStatus, _ message: String, hint: String) -> Self {
         var error = Self(exit, message, hint: hint)
         error.isAnswerLost = true
         return error
     }
 
-    static func usage(_ message: String, hint: String? = nil) -> Self { Self(.usage, message, hint: hint) }
+    public static func usage(_ message: String, hint: String? = nil) -> Self { Self(.usage, message, hint: hint) }
 }
 
 /// For where it is told as the cause of another error.
 extension CLIError: CustomStringConvertible {
-    var description: String { message }
+    public var description: String { message }
 }

@@ -3,21 +3,23 @@ internal import FoundationEssentials
 internal import Model
 
 /// Finds out which authority vouches for a cluster, before anything secret is said to it.
-struct ClusterAuthority: Sendable {
+public struct ClusterAuthority: Sendable {
     /// PEM of everything the cluster believes.
-    var certificates: String
+    public var certificates: String
     /// Of the one that was pinned.
-    var digest: String
+    public var digest: String
 
     /// Asks the cluster without trusting it, and takes only an authority with the expected digest.
     /// - Parameters:
     ///   - digest: hexadecimal; nil takes what is there, if `accept` does.
+    ///   - remote: creates the transport to the nodes.
     ///   - accept: is shown the digest when none is expected.
-    static func fetch(
-        _ addresses: [String], digest: String?, _ terminal: Terminal, accept: (String) throws -> Void
+    public static func fetch(
+        _ addresses: [String], digest: String?, remote: (Context) -> any Transport = { RemoteTransport($0) },
+        accept: (String) throws -> Void
     ) async throws -> ClusterAuthority {
         var context = Context(name: "new", addresses: addresses, digest: "")
-        let offered = try await list(context, terminal)
+        let offered = try await list(remote(context))
         guard !offered.isEmpty else {
             throw CLIError(
                 .general, "\(addresses[0]) has no authority",
@@ -43,12 +45,12 @@ struct ClusterAuthority: Sendable {
             context.digest = digests[0]
         }
         // Again, now over a trusted connection: while an authority is being exchanged the cluster has two.
-        let all = try await list(context, terminal)
+        let all = try await list(remote(context))
         return ClusterAuthority(certificates: all.joined(separator: "\n"), digest: context.digest)
     }
 
     /// Of a file with PEM.
-    static func read(_ text: String, from path: String) throws(CLIError) -> ClusterAuthority {
+    public static func read(_ text: String, from path: String) throws(CLIError) -> ClusterAuthority {
         do {
             return ClusterAuthority(certificates: text, digest: try AuthorityPin.digest(of: text))
         } catch {
@@ -56,8 +58,8 @@ struct ClusterAuthority: Sendable {
         }
     }
 
-    private static func list(_ context: Context, _ terminal: Terminal) async throws -> [String] {
-        let client = Client(transport: terminal.remote(context), namespace: nil)
+    private static func list(_ transport: any Transport) async throws -> [String] {
+        let client = Client(transport: transport, namespace: nil)
         let answer = try await client.call(SecurityAPI.authority)
         return answer.value.authorities
     }

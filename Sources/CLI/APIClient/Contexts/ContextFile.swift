@@ -5,20 +5,22 @@ internal import Model
 
 /// Where contexts are kept: `contexts.json` in `HIVEMIND_CONFIG_DIR`, else in `~/.config/hivemind`. It holds tokens, so only
 /// its owner may read it.
-struct ContextFile: Sendable {
+public struct ContextFile: Sendable {
     static let bytesMax = 4 << 20
 
     /// Nil when the environment names no place.
-    let directory: String?
+    public let directory: String?
 
-    init(_ terminal: Terminal) {
-        directory = terminal.setting("HIVEMIND_CONFIG_DIR") ?? terminal.setting("HOME").map { "\($0)/.config/hivemind" }
+    /// Finds the directory. It reads no file yet.
+    public init(environment: Environment) {
+        func setting(_ name: String) -> String? { environment(name).flatMap { $0.isEmpty ? nil : $0 } }
+        directory = setting("HIVEMIND_CONFIG_DIR") ?? setting("HOME").map { "\($0)/.config/hivemind" }
     }
 
     private func path(_ directory: String) -> String { "\(directory)/contexts.json" }
 
     /// Empty when there is no file.
-    func read() throws(CLIError) -> SavedContexts {
+    public func read() throws(CLIError) -> SavedContexts {
         guard let directory else { return SavedContexts() }
         let path = path(directory)
         let file = open(path, O_RDONLY | O_CLOEXEC)
@@ -57,7 +59,7 @@ struct ContextFile: Sendable {
     }
 
     /// Whole or not at all: another process never sees a half of it.
-    func write(_ list: SavedContexts) throws {
+    public func write(_ list: SavedContexts) throws {
         guard let directory else {
             throw CLIError(.general, "there is no place for contexts: HOME is not set", hint: "set HIVEMIND_CONFIG_DIR")
         }

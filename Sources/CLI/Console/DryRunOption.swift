@@ -2,73 +2,13 @@
 internal import ArgumentParser
 internal import FoundationEssentials
 internal import Model
-internal import Synchronization
 
 /// All that a verb needs for `--dry-run`, if it has no effect but by its `Client`. The verb itself does not look at it.
 struct DryRunOption: ParsableArguments {
     @Flag(help: "Show what would change, and change nothing.") var dryRun = false
 }
 
-/// A verb that runs with `--dry-run`: each of its writes asks the daemon what it would do. The verb asks nothing, shows nothing, and
-/// ends where it needs the answer of a write that was made.
-final class DryRun: Sendable {
-    /// The verb cannot go on, and need not.
-    struct Ended: Error {}
-
-    @TaskLocal static var current: DryRun?
-
-    private struct State {
-        var changes: [DryRunView.Item] = []
-        var failure: CLIError?
-    }
-
-    /// In the place of the answer to a write.
-    static let reply = APIReply(status: 204, headers: ["hivemind-dry-run": "true"], body: [])
-
-    private let state = Mutex(State())
-
-    /// Apps that would be deleted by now.
-    private var gone: [String] {
-        state.withLock { $0.changes }.filter { $0.kind == "app" && $0.change == "deleted" }.map(\.name)
-    }
-
-    /// For each write.
-    var query: [(String, String?)] {
-        let gone = gone
-        return [("dry_run", "true"), ("without", gone.isEmpty ? nil : gone.joined(separator: ","))]
-    }
-
-    /// Those of these apps that would still be there; all of them outside of a dry run.
-    static func remaining(_ apps: [String]) -> [String] {
-        let gone = current?.gone ?? []
-        return apps.filter { !gone.contains($0) }
-    }
-
-    /// Takes the daemon's answer to a write.
-    func note(_ reply: APIReply) throws {
-        guard let view = try? JSON.decode(DryRunView.self, from: Data(reply.body)), view.dryRun else {
-            throw CLIError(
-                .general, "the daemon's answer is not that of a dry run",
-                hint: "look whether the change was made, and compare versions with `hivemind version`")
-        }
-        state.withLock { state in
-            let known = Set(state.changes)
-            state.changes += view.changes.filter { !known.contains($0) }
-        }
-    }
-
-    /// What the verb would fail with at its end, which it may not reach.
-    func failLater(_ error: CLIError) { state.withLock { $0.failure = error } }
-
-    /// A loop that a dry run goes through to its end.
-    static func each<Item>(_ items: [Item], _ work: (Item) async throws -> Void) async throws {
-        var isEnded = false
-        for item in items {
-            do { try await work(item) } catch is Ended { isEnded = true }
-        }
-        if isEnded { throw Ended() }
-    }
-
+extension DryRun {
     /// Runs a verb, as a dry run if it was given the flag.
     /// - Parameter words: that it was parsed from. Looking through all options of a verb takes milliseconds, and is spared where none
     ///   of them can be the flag.
@@ -86,7 +26,7 @@ final class DryRun: Sendable {
         } catch let error as CLIError {
             run.failLater(error)
         }
-        let (changes, failure) = run.state.withLock { ($0.changes, $0.failure) }
+        let (changes, failure) = run.outcome
         if let failure, changes.isEmpty { throw failure }
         let output = Output(format: format, terminal: terminal)
         let json = Array(try JSON.encode(DryRunView(changes: changes)))

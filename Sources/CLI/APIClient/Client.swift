@@ -1,22 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
-internal import Model
+public import Model
 internal import Synchronization
 
 /// A decoded answer together with the bytes it came as: `-o json` shows those.
-struct Answer<Value: Sendable>: Sendable {
-    var value: Value
-    var body: [UInt8]
-    var status: Int
+public struct Answer<Value: Sendable>: Sendable {
+    public var value: Value
+    public var body: [UInt8]
+    public var status: Int
     /// Id of the operation to follow, from `Location: /v1/operations/{id}`.
-    var operation: String?
+    public var operation: String?
+
+    public init(value: Value, body: [UInt8], status: Int, operation: String? = nil) {
+        self.value = value
+        self.body = body
+        self.status = status
+        self.operation = operation
+    }
 }
 
 /// Says once that a node which knows no leader shows what it knew when it last had one.
 final class Staleness: Sendable {
-    private let isSaid: Mutex<Bool>
+    private let isSaid = Mutex(false)
+    private let show: @Sendable (String) -> Void
 
-    init(isSaid: Bool = false) { self.isSaid = Mutex(isSaid) }
+    init(show: @escaping @Sendable (String) -> Void) { self.show = show }
 
     func note(_ reply: APIReply) {
         guard let text = reply.headers["hivemind-leaderless-milliseconds"], let milliseconds = Int64(text),
@@ -25,30 +33,38 @@ final class Staleness: Sendable {
                 defer { said = true }; return said
             })
         else { return }
-        Terminal.current.note(
-            "note: this node has known no leader for \(milliseconds / 1_000) s: it shows what it knew then")
+        show("note: this node has known no leader for \(milliseconds / 1_000) s: it shows what it knew then")
     }
 }
 
-/// Typed calls of the API.
-struct Client: Sendable {
+/// Calls the endpoints of a Hivemind daemon, over its socket or over TLS.
+///
+///     let client = try Client.connect()
+///     for app in try await client.call(AppAPI.list).value.items { print(app.name) }
+///     _ = try await client.call(AppAPI.scale, "web", body: ScaleRequest(service: nil, replicas: 3))
+public struct Client: Sendable {
     /// Query parameters in order. A nil value leaves the parameter out.
-    typealias Query = [(String, String?)]
+    public typealias Query = [(String, String?)]
 
-    let transport: any Transport
+    /// The daemon sends something every 5 s; after this long it is taken for dead.
+    static let eventSilence = Duration.seconds(20)
+
+    public let transport: any Transport
     /// Nil leaves the choice to the daemon.
-    let namespace: String?
-    private var staleness = Staleness()
+    public let namespace: String?
+    private var staleness: Staleness?
 
-    init(transport: any Transport, namespace: String?) {
+    /// - Parameter note: receives a warning for the user, at most once, if a node without a leader sends old state.
+    public init(transport: any Transport, namespace: String?, note: (@Sendable (String) -> Void)? = nil) {
+        staleness = note.map { Staleness(show: $0) }
         self.transport = transport
         self.namespace = namespace
     }
 
     /// Without the note on staleness, for callers that wait for a leader.
-    var silent: Client {
+    public var silent: Client {
         var client = self
-        client.staleness = Staleness(isSaid: true)
+        client.staleness = nil
         return client
     }
 
@@ -57,7 +73,7 @@ struct Client: Sendable {
     ///   - parameters: one for each `{name}` in the endpoint's path, not yet percent-encoded.
     ///   - query: pairs with a nil value are left out.
     /// - Throws: `CLIError` if the daemon cannot be reached, rejects the request or sends a reply of another type.
-    func call<Reply: Codable & Sendable>(
+    public func call<Reply: Codable & Sendable>(
         _ endpoint: Endpoint<some Decodable & Sendable, Reply>, _ parameters: any PathParameter...,
         query: Query = [], headers: [String: String] = [:], timeout: Duration? = .seconds(60)
     ) async throws -> Answer<Reply> {
@@ -66,7 +82,7 @@ struct Client: Sendable {
     }
 
     /// Calls an endpoint with a JSON body and decodes the reply.
-    func call<Body: Codable & Sendable, Reply: Codable & Sendable>(
+    public func call<Body: Codable & Sendable, Reply: Codable & Sendable>(
         _ endpoint: Endpoint<Body, Reply>, _ parameters: any PathParameter..., query: Query = [], body: Body,
         headers: [String: String] = [:], timeout: Duration? = .seconds(60)
     ) async throws -> Answer<Reply> {
@@ -76,7 +92,7 @@ struct Client: Sendable {
     }
 
     /// Like `call`, but does not decode the reply, which may be empty.
-    func send(
+    public func send(
         _ endpoint: Endpoint<some Decodable & Sendable, some Decodable & Sendable>, _ parameters: any PathParameter...,
         query: Query = [], body: APIRequest.Body = .none, headers: [String: String] = [:],
         timeout: Duration? = .seconds(60)
@@ -86,7 +102,7 @@ struct Client: Sendable {
     }
 
     /// Like `call` with a JSON body, but does not decode the reply, which may be empty.
-    func send<Body: Codable & Sendable>(
+    public func send<Body: Codable & Sendable>(
         _ endpoint: Endpoint<Body, some Decodable & Sendable>, _ parameters: any PathParameter...,
         query: Query = [], body: Body, headers: [String: String] = [:], timeout: Duration? = .seconds(60)
     ) async throws -> APIReply {
@@ -98,10 +114,10 @@ struct Client: Sendable {
 
     /// Sends a request that `request` built.
     /// - Throws: `CLIError` for any status outside 2xx.
-    func send(_ request: APIRequest) async throws -> APIReply {
+    public func send(_ request: APIRequest) async throws -> APIReply {
         let reply = try await transport.send(request)
         guard reply.isSuccess else { throw Self.error(reply, request) }
-        staleness.note(reply)
+        staleness?.note(reply)
         if request.method != "GET", let run = DryRun.current {
             try run.note(reply)
             return DryRun.reply
@@ -109,7 +125,8 @@ struct Client: Sendable {
         return reply
     }
 
-    func decode<Value: Decodable & Sendable>(_ reply: APIReply) throws -> Answer<Value> {
+    /// Decodes the JSON body of a reply.
+    public func decode<Value: Decodable & Sendable>(_ reply: APIReply) throws -> Answer<Value> {
         if reply == DryRun.reply { throw DryRun.Ended() }
         do {
             let value = try JSON.decode(Value.self, from: Data(reply.body))
@@ -126,7 +143,7 @@ struct Client: Sendable {
     ///   - app: nil for those that the query names.
     ///   - endpoint: where lines are that are of no single app.
     ///   - pause: called when each line that has come was handed over.
-    func logs(
+    public func logs(
         app: String?, from endpoint: Endpoint<NoBody, RawBody> = TaskAPI.logs, _ query: Query, timeout: Duration?,
         pause: () -> Void = {},
         each: (AppLogLine, UnsafeRawBufferPointer) throws -> Void
@@ -143,7 +160,7 @@ struct Client: Sendable {
     }
 
     /// The body of an answer in pieces.
-    func pieces(
+    public func pieces(
         _ endpoint: Endpoint<NoBody, RawBody>, _ parameters: any PathParameter..., query: Query = [],
         timeout: Duration?,
         each: ([UInt8]) throws -> Void
@@ -160,11 +177,11 @@ struct Client: Sendable {
     }
 
     /// Frames of the event stream as they come, until the daemon ends it.
-    func events(
+    public func events(
         after position: String?, _ query: Query, each: (EventFrame) throws -> Void
     ) async throws {
         var request = self.request(EventAPI.stream.description, query: [("after", position)] + query, timeout: nil)
-        request.silence = EventWatch.silence
+        request.silence = Self.eventSilence
         var reader = EventFrame.Reader()
         do {
             for try await line in transport.lines(request) {
@@ -176,7 +193,7 @@ struct Client: Sendable {
     }
 
     /// Builds a request, for callers that choose the endpoint at run time or change the request before they send it.
-    func request(
+    public func request(
         _ endpoint: EndpointDescription, _ parameters: [any PathParameter] = [], query: Query = [],
         body: APIRequest.Body = .none,
         headers: [String: String] = [:], timeout: Duration? = .seconds(60)
@@ -195,7 +212,7 @@ struct Client: Sendable {
     }
 
     /// Percent-encodes all but the unreserved characters of RFC 3986.
-    static func escape(_ text: String) -> String {
+    public static func escape(_ text: String) -> String {
         let digits = Array("0123456789ABCDEF".unicodeScalars)
         var escaped = String.UnicodeScalarView()
         for byte in text.utf8 {
@@ -230,7 +247,7 @@ extension Client {
     }
 
     /// The table from problems to exit codes.
-    static func error(_ reply: APIReply, _ request: APIRequest) -> CLIError {
+    public static func error(_ reply: APIReply, _ request: APIRequest) -> CLIError {
         guard let problem = try? JSON.decode(ProblemReply.self, from: Data(reply.body)),
             let text = problem.detail ?? problem.title
         else {
@@ -250,7 +267,8 @@ extension Client {
         return error
     }
 
-    static func exitStatus(code: Problem.Code?, status: Int) -> ExitStatus {
+    /// The exit status for a problem code, or for the HTTP status if the code is unknown.
+    public static func exitStatus(code: Problem.Code?, status: Int) -> CLIExitStatus {
         switch code {
         case .badRequest, .invalidName, .invalidSpec: return .usage
         case .notFound, .imageNotFound: return .notFound

@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 
 /// What to do next, where neither the daemon nor the command said it.
-enum Hints {
-    static let startDaemon =
+package enum Hints {
+    package static let startDaemon =
         "start it with `sudo hivemind daemon`, or name the right socket with --socket (HIVEMIND_SOCKET)"
     /// A daemon makes its socket only when it starts.
-    static let noSocket: String = startDaemon + "; if it runs and its socket was deleted: `systemctl restart hivemind`"
-    static let loopbackCluster: String =
+    package static let noSocket: String =
+        startDaemon + "; if it runs and its socket was deleted: `systemctl restart hivemind`"
+    package static let loopbackCluster: String =
         "for other machines to join, begin at an address that they reach: `hivemind cluster leave`, which deletes "
         + "the apps, then `hivemind cluster init --advertise ADDRESS`"
-    static let generic = "see `hivemind status` and the daemon's log"
+    package static let generic = "see `hivemind status` and the daemon's log"
 
     /// Used when a problem came without a hint.
-    static func problem(_ code: Problem.Code) -> String? {
+    package static func problem(_ code: Problem.Code) -> String? {
         switch code {
         case .badRequest, .invalidSpec: "see the command's --help"
         case .invalidName: "use lower-case letters, digits and hyphens"

@@ -5,17 +5,17 @@ internal import Synchronization
 
 /// HTTP over TLS to the nodes of a context. Only certificates of its authority are trusted. A node that cannot be reached is
 /// passed over for the next one.
-struct RemoteTransport: Transport {
-    let context: Context
+public struct RemoteTransport: Transport {
+    public let context: Context
     private let client = HTTPClient(userAgent: "hivemind/\(BuildInfo.version)", transfersMax: 4)
     private let order: AddressOrder
 
-    init(_ context: Context) {
+    public init(_ context: Context) {
         self.context = context
         order = AddressOrder(context.addresses)
     }
 
-    func send(_ request: APIRequest) async throws -> APIReply {
+    public func send(_ request: APIRequest) async throws -> APIReply {
         var faults: [String] = []
         for address in order.addresses {
             let started = ContinuousClock.now
@@ -30,11 +30,11 @@ struct RemoteTransport: Transport {
         throw unreachable(faults)
     }
 
-    func lines(_ request: APIRequest) -> AsyncThrowingStream<[UInt8], any Error> {
+    public func lines(_ request: APIRequest) -> AsyncThrowingStream<[UInt8], any Error> {
         stream(request) { $0.lines($1) }
     }
 
-    func pieces(_ request: APIRequest) -> AsyncThrowingStream<[UInt8], any Error> {
+    public func pieces(_ request: APIRequest) -> AsyncThrowingStream<[UInt8], any Error> {
         stream(request) { $0.pieces($1) }
     }
 

@@ -4,27 +4,35 @@ internal import Model
 /// A cluster as this user reaches it from elsewhere: where, how to know it, and the token to show.
 ///
 /// The token is never shown: descriptions and mirrors leave it out.
-struct Context: Hashable, Codable, Sendable, CustomStringConvertible, CustomReflectable {
-    static let addressesMax = 16
+public struct Context: Hashable, Codable, Sendable, CustomStringConvertible, CustomReflectable {
+    public static let addressesMax = 16
 
-    var name: String
+    public var name: String
     /// `host:port` of nodes, tried in order.
-    var addresses: [String]
+    public var addresses: [String]
     /// Without one only requests are made that need no permission.
-    var token: String?
+    public var token: String?
     /// PEM of the authorities that are trusted; nil before the first contact, when none is.
-    var authority: String?
+    public var authority: String?
     /// SHA-256 of the public key of the authority this context began with, hexadecimal.
-    var digest: String
+    public var digest: String
+
+    public init(name: String, addresses: [String], token: String? = nil, authority: String? = nil, digest: String) {
+        self.name = name
+        self.addresses = addresses
+        self.token = token
+        self.authority = authority
+        self.digest = digest
+    }
 
     /// The context that is always there: this machine's daemon, over its socket.
-    static let local = "local"
+    public static let local = "local"
 
-    var description: String { "context `\(name)`" }
-    var customMirror: Mirror { Mirror(self, children: ["name": name, "addresses": addresses]) }
+    public var description: String { "context `\(name)`" }
+    public var customMirror: Mirror { Mirror(self, children: ["name": name, "addresses": addresses]) }
 
     /// - Throws: usage errors naming what is wrong.
-    static func checkName(_ name: String) throws(CLIError) {
+    public static func checkName(_ name: String) throws(CLIError) {
         guard name != local else {
             throw .usage(
                 "`\(local)` is always this machine's daemon, over its socket",
@@ -40,7 +48,7 @@ struct Context: Hashable, Codable, Sendable, CustomStringConvertible, CustomRefl
     }
 
     /// `host:port`, port 4483 when none is said.
-    static func address(_ text: String) throws(CLIError) -> String {
+    public static func address(_ text: String) throws(CLIError) -> String {
         let hint = "write it as 10.0.0.1:4483 or [fd00::1]:4483"
         let isPlain = text.utf8.allSatisfy { $0 > 32 && $0 < 127 && $0 != UInt8(ascii: "/") && $0 != UInt8(ascii: "@") }
         guard isPlain, (1...255).contains(text.utf8.count) else {
@@ -57,14 +65,15 @@ struct Context: Hashable, Codable, Sendable, CustomStringConvertible, CustomRefl
 }
 
 /// `contexts.json`: every context of this user, and which one is used.
-struct SavedContexts: Hashable, Codable, Sendable {
-    static let countMax = 100
+public struct SavedContexts: Hashable, Codable, Sendable {
+    public static let countMax = 100
 
     /// Nil: the local daemon.
-    var current: String?
-    var contexts: [Context] = []
+    public var current: String?
+    public var contexts: [Context] = []
 
-    subscript(name: String) -> Context? {
+    /// The context with this name. Setting it keeps the list sorted by name.
+    public subscript(name: String) -> Context? {
         get { contexts.first { $0.name == name } }
         set {
             contexts.removeAll { $0.name == name }
@@ -73,7 +82,8 @@ struct SavedContexts: Hashable, Codable, Sendable {
         }
     }
 
-    func required(_ name: String) throws(CLIError) -> Context {
+    /// - Throws: `notFound` if no context has this name.
+    public func required(_ name: String) throws(CLIError) -> Context {
         guard let context = self[name] else {
             throw CLIError(
                 .notFound, "there is no context `\(name)`",

@@ -4,11 +4,11 @@ internal import Glibc
 internal import Model
 
 /// The token that a container has for the API of its cluster, where its service has an identity.
-struct IdentityFile: Sendable {
-    let path: String
+public struct IdentityFile: Sendable {
+    public let path: String
 
     /// Nil outside of such a container.
-    init?(_ environment: (String) -> String?) {
+    public init?(_ environment: Environment) {
         if let named = environment(ContainerIdentity.tokenVariable), !named.isEmpty {
             path = named
         } else if access(ContainerIdentity.tokenPath, R_OK) == 0 {
@@ -18,10 +18,11 @@ struct IdentityFile: Sendable {
         }
     }
 
-    init(path: String) { self.path = path }
+    /// Uses the token file at this path.
+    public init(path: String) { self.path = path }
 
     /// As it is now: it is renewed while the container runs.
-    var token: String? {
+    public var token: String? {
         let text = FileManager.default.contents(atPath: path).map { String(decoding: $0, as: UTF8.self) }
         return text.map { String($0.filter { !$0.isWhitespace }) }.flatMap { $0.isEmpty ? nil : $0 }
     }

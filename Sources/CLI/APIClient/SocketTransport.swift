@@ -4,18 +4,18 @@ internal import HTTPClient
 internal import Model
 
 /// HTTP over the daemon's unix socket.
-struct SocketTransport: Transport {
-    let socket: String
+public struct SocketTransport: Transport {
+    public let socket: String
     /// What it shows there; nil where whoever opens the socket needs nothing.
     private let identity: IdentityFile?
     private let client = HTTPClient(userAgent: "hivemind/\(BuildInfo.version)", transfersMax: 4)
 
-    init(socket: String, identity: IdentityFile? = nil) {
+    public init(socket: String, identity: IdentityFile? = nil) {
         self.socket = socket
         self.identity = identity
     }
 
-    func send(_ request: APIRequest) async throws -> APIReply {
+    public func send(_ request: APIRequest) async throws -> APIReply {
         do {
             return APIReply(try await client.send(httpRequest(request)))
         } catch {
@@ -23,11 +23,11 @@ struct SocketTransport: Transport {
         }
     }
 
-    func lines(_ request: APIRequest) -> AsyncThrowingStream<[UInt8], any Error> {
+    public func lines(_ request: APIRequest) -> AsyncThrowingStream<[UInt8], any Error> {
         stream(client.lines(httpRequest(request)), request)
     }
 
-    func pieces(_ request: APIRequest) -> AsyncThrowingStream<[UInt8], any Error> {
+    public func pieces(_ request: APIRequest) -> AsyncThrowingStream<[UInt8], any Error> {
         stream(client.pieces(httpRequest(request)), request)
     }
 

@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+public import Model
 
 /// A value for a `{name}` in the path of an endpoint.
-protocol PathParameter: Sendable {
+public protocol PathParameter: Sendable {
     /// The path segments of the value, not yet percent-encoded. Only `{name...}` accepts more than one.
     var pathSegments: [String] { get }
 }
 
 /// A string is always one segment: a slash in it is percent-encoded.
 extension String: PathParameter {
-    var pathSegments: [String] { [self] }
+    public var pathSegments: [String] { [self] }
 }
 
 /// The address of a route keeps its slashes: `/v1/routes/example.com/api`.
 extension WebAddress: PathParameter {
-    var pathSegments: [String] { description.split(separator: "/").map { String($0) } }
+    public var pathSegments: [String] { description.split(separator: "/").map { String($0) } }
 }
 
 extension EndpointDescription {

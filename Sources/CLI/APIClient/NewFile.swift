@@ -2,16 +2,16 @@
 internal import Glibc
 
 /// A file that is there whole or not at all, for its owner only.
-final class NewFile {
+package final class NewFile {
     /// Makes an error of what could not be done (`make`, `write`…), with which path, and errno.
-    typealias Fault = (_ verb: String, _ path: String, _ number: Int32) -> CLIError
+    package typealias Fault = (_ verb: String, _ path: String, _ number: Int32) -> CLIError
 
     private let path: String
     private let temporary: String
     private let descriptor: Int32
     private let fault: Fault
 
-    init(_ path: String, fault: @escaping Fault) throws(CLIError) {
+    package init(_ path: String, fault: @escaping Fault) throws(CLIError) {
         self.path = path
         self.fault = fault
         temporary = "\(path).\(getpid()).part"
@@ -24,7 +24,7 @@ final class NewFile {
     // After an init that threw there is nothing to close, and nobody's descriptor is -1.
     deinit { close(descriptor) }
 
-    func write(_ bytes: [UInt8]) throws(CLIError) {
+    package func write(_ bytes: [UInt8]) throws(CLIError) {
         var rest = bytes[...]
         while !rest.isEmpty {
             let count = rest.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress, $0.count) }
@@ -35,7 +35,7 @@ final class NewFile {
     }
 
     /// Puts it in the place of what was there.
-    func finish() throws(CLIError) {
+    package func finish() throws(CLIError) {
         guard fsync(descriptor) == 0 else { throw fault("write", path, errno) }
         guard rename(temporary, path) == 0 else { throw fault("make", path, errno) }
         let parent = String(path[..<(path.lastIndex(of: "/") ?? path.startIndex)])
@@ -45,5 +45,5 @@ final class NewFile {
         guard fsync(directory) == 0 else { throw fault("sync", parent, errno) }
     }
 
-    func discard() { unlink(temporary) }
+    package func discard() { unlink(temporary) }
 }
