@@ -19,7 +19,8 @@ let package = Package(
             swiftSettings: [.unsafeFlags(["-warnings-as-errors"])]),
         .target(
             name: "Model", dependencies: ["JSONTree"], path: "Rooms/Model",
-            exclude: ["JSONTree", "Programs", "Threads"], swiftSettings: strict),
+            exclude: ["BackupFormat", "CCrashReports", "JSONTree", "Programs", "Spelling", "Threads"],
+            swiftSettings: strict),
         .target(name: "JSONTree", path: "Rooms/Model/JSONTree", swiftSettings: strict),
         .target(name: "Threads", path: "Rooms/Model/Threads", swiftSettings: strict),
         .target(name: "Programs", dependencies: ["CLinux"], path: "Rooms/Model/Programs", swiftSettings: strict),

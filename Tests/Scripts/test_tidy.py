@@ -215,6 +215,12 @@ class GraphTests(unittest.TestCase):
         self.assertEqual(found(Module("CLinux", "Sources/Network/CLinux")), [])
         self.assertEqual(found(Module("M", "Sources/M", products={"Yams": "Yams"})), [])
 
+    def test_a_module_that_benchmarks_declares_differently_is_found(self):
+        manifest = manifest_of(Module("A", "Sources/A", ["B"], excluded=["B"]))
+        for dependencies, excluded, count in [(["B"], ["B"], 0), ([], ["B"], 1), (["B"], [], 1)]:
+            copy = manifest_of(Module("A", "Links/A", dependencies, excluded=excluded), Module("Bench", "Bench"))
+            self.assertEqual(len(messages(modules.outdated_copies(copy, manifest))), count)
+
 
 class ArchitectureTests(unittest.TestCase):
     manifest = manifest_of(Module("A", "Sources/A", ["B"]), Module("B", "Sources/A/B"), Module("T", "Tests/T"))

@@ -88,3 +88,12 @@ def server_code_in_client(manifest: Manifest) -> Iterator[Violation]:
             links = [chain]
         for link in links:
             yield Violation("Package.swift", 1, f"`{CLIENT}` must not link {link[-1]}: {' -> '.join(link)}")
+
+
+def outdated_copies(benchmarks: Manifest, manifest: Manifest) -> Iterator[Violation]:
+    """Benchmarks compiles some of our modules through symbolic links. No test builds it, so it could break unnoticed."""
+    for name in sorted(benchmarks.modules.keys() & manifest.modules.keys()):
+        copy, module = benchmarks.modules[name], manifest.modules[name]
+        if (set(copy.dependencies), set(copy.excluded)) != (set(module.dependencies), set(module.excluded)):
+            message = f"give {name} the same dependencies and excluded folders as in the top-level Package.swift"
+            yield Violation("Benchmarks/Package.swift", 1, message)
