@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import ArgumentParser
+internal import Daemon
+internal import Model
+
+extension DaemonCommand: DaemonTool {
+    func perform() async throws {
+        do {
+            let configuration = try daemonConfiguration(Terminal.current)
+            do {
+                try await DaemonMain.run(
+                    configuration, readers: FileReaders(compose: SentProject.check, model: ModelServeFile.check))
+            } catch is CancellationError {
+                throw CancellationError()
+            } catch {
+                throw DaemonFault.translated(error) ?? CLIError(.general, "\(error)", hint: Hints.generic)
+            }
+        } catch let error as CLIError where Journal.isConnected {
+            // The journal has it with its level; printed as well it would be there twice.
+            Journal.fail(error.message, hint: error.hint)
+            throw ExitCode(error.exit.rawValue)
+        }
+    }
+
+    /// Flag, else environment, else file, else default.
+    func daemonConfiguration(_ terminal: Terminal) throws(CLIError) -> DaemonConfiguration {
+        let settings = try DaemonSettings(file: config, terminal)
+        var result = DaemonConfiguration()
+        if let path = settings.path(dataDir, "data-dir") { result.dataDirectory = path }
+        if let path = settings.path(socket, "socket") { result.socketPath = path }
+        if let text = settings.value(listen, "listen") {
+            guard let address = ListenAddress(text) else {
+                throw .usage(
+                    "--listen `\(text)` is no IPv4 address with a port",
+                    hint: "write it like 10.0.0.1:4483, 127.0.0.1, or :4483 for all addresses")
+            }
+            result.listen = address
+        }
+        result.containerdAddress = settings.value(containerd, "containerd")
+        result.peersFile = settings.path(peers, "peers")
+        result.nodeName = settings.value(nodeName, "node-name")
+        if let text = settings.value(runtime, "runtime") { result.runtime = try Self.runtime(text) }
+        if let text = settings.value(logLevel, "log-level") { result.logLevel = try Self.level(text) }
+        if let time = try settings.duration(compareInterval, "compare-interval") { result.compareInterval = time }
+        if settings.value(snapshotInterval, "snapshot-interval") == "off" {
+            result.snapshotInterval = nil
+        } else if let time = try settings.duration(snapshotInterval, "snapshot-interval") {
+            result.snapshotInterval = time
+        }
+        if let time = try settings.duration(minHealthy, "min-healthy") { result.minHealthy = time }
+        if let subnet = try settings.subnet(containerSubnet, "container-subnet") { result.containerSubnet = subnet }
+        if let subnet = try settings.subnet(virtualSubnet, "virtual-subnet") { result.virtualSubnet = subnet }
+        if let gives = try settings.truth(ipv6, "ipv6") { result.givesIPv6 = gives }
+        if let forbids = try settings.truth(noNewPrivileges, "no-new-privileges") {
+            result.forbidsNewPrivileges = forbids
+        }
+        if let text = settings.value(webPorts, "web-ports") {
+            let ports = text.split(separator: ",").compactMap { UInt16($0) }
+            guard ports.count == 2, !ports.contains(0), ports[0] != ports[1] else {
+                throw .usage("--web-ports `\(text)` are no two ports", hint: "write them like 8080,8443")
+            }
+            result.webPorts = WebPorts(http: ports[0], https: ports[1])
+        }
+        result.registries = try RegistryParser.settings(
+            insecure: settings.list(insecureRegistry, "insecure-registry"),
+            authorities: settings.list(registryCa, "registry-ca"),
+            mirrors: settings.list(registryMirror, "registry-mirror"), absolute: terminal.absolutePath)
+        return result
+    }
+
+    private static func runtime(_ text: String) throws(CLIError) -> DaemonConfiguration.RuntimeKind {
+        guard let kind = DaemonConfiguration.RuntimeKind(rawValue: text) else {
+            throw .usage("--runtime `\(text)` is unknown", hint: "give containerd or simulated")
+        }
+        return kind
+    }
+
+    private static func level(_ text: String) throws(CLIError) -> String {
+        let levels = ["trace", "debug", "info", "notice", "warning", "error", "critical"]
+        guard levels.contains(text) else {
+            throw .usage("--log-level `\(text)` is unknown", hint: "give one of \(levels.joined(separator: ", "))")
+        }
+        return text
+    }
+}
