@@ -73,7 +73,7 @@ struct ImageUploadTests {
             let node = Node(blob: digest, replies: [Self.sent])
             let notes = try await send(directory.file("all.tar"), to: node)
             #expect(notes == ["292.9 KiB of it are there already"])
-            #expect(node.asked.count == 1 && node.asked[0].contains(Client.escape(digest)), "\(node.asked)")
+            #expect(node.asked.count == 1 && node.asked[0].contains(percentEncoded(digest)), "\(node.asked)")
             let part = try #require(node.bodies.first)
             #expect(node.bodies.count == 1)
             try part.write(to: URL(fileURLWithPath: directory.file("part.tar")))

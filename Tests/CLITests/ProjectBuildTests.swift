@@ -39,7 +39,7 @@ struct ProjectBuildTests {
         let all = try await run("compose", "build", "--no-cache")
         #expect(all.result.status == 0 && all.asked.count == 2, "\(all)")
         #expect(all.asked.allSatisfy { $0.contains(" --no-cache ") && $0.hasSuffix(" \(directory.path)") }, "\(all)")
-        #expect(all.sent == ["shop:1", "shop-worker:1"].map { "POST /v1/images/import?name=\(Client.escape($0))" })
+        #expect(all.sent == ["shop:1", "shop-worker:1"].map { "POST /v1/images/import?name=\(percentEncoded($0))" })
 
         let one = try await run("app", "build", "worker", "--build-arg", "LEVEL=2")
         #expect(one.asked.count == 1 && one.asked[0].contains("--target worker --build-arg LEVEL=2"), "\(one)")
@@ -72,7 +72,7 @@ struct ProjectBuildTests {
         let unnamed = FakeDaemon().on("POST /v1/images/import?", .ok(Sample.list(summary("my-shop:latest"))))
         let named = await hivemind("build", "./My _Shop/", daemon: unnamed, options: options)
         #expect(named.status == 0 && named.err.contains("`my-shop:latest`"), "\(named)")
-        #expect(unnamed.log == ["POST /v1/images/import?name=\(Client.escape("my-shop:latest"))"])
+        #expect(unnamed.log == ["POST /v1/images/import?name=\(percentEncoded("my-shop:latest"))"])
         let nameless = await hivemind("build", "https://example.com/shop.git", daemon: unnamed, options: options)
         #expect(nameless.status == 2 && nameless.err.contains("write -t"), "\(nameless)")
     }

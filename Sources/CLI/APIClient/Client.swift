@@ -201,7 +201,7 @@ public struct Client: Sendable {
         let method = endpoint.method.rawValue, path = endpoint.path(with: parameters)
         let dry: [(String, String?)] = method == "GET" ? [] : DryRun.current?.query ?? []
         let pairs = ([("namespace", namespace)] + query + dry).compactMap { name, value in
-            value.map { "\(name)=\(Self.escape($0))" }
+            value.map { "\(name)=\(percentEncoded($0))" }
         }
         var headers = headers
         if case .bytes = body { headers["Content-Type"] = "application/json" }
@@ -211,19 +211,6 @@ public struct Client: Sendable {
             headers: headers, body: body, timeout: timeout)
     }
 
-    /// Percent-encodes all but the unreserved characters of RFC 3986.
-    public static func escape(_ text: String) -> String {
-        let digits = Array("0123456789ABCDEF".unicodeScalars)
-        var escaped = String.UnicodeScalarView()
-        for byte in text.utf8 {
-            let scalar = Unicode.Scalar(byte)
-            switch scalar {
-            case "a"..."z", "A"..."Z", "0"..."9", "-", ".", "_", "~": escaped.append(scalar)
-            default: escaped.append(contentsOf: ["%", digits[Int(byte >> 4)], digits[Int(byte & 15)]])
-            }
-        }
-        return String(escaped)
-    }
 }
 
 extension APIReply {

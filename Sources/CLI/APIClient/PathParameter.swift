@@ -26,7 +26,7 @@ extension EndpointDescription {
         var rest = parameters[...]
         return parts.map { part in
             part.hasPrefix("{")
-                ? rest.removeFirst().pathSegments.map(Client.escape).joined(separator: "/") : String(part)
+                ? rest.removeFirst().pathSegments.map { percentEncoded($0) }.joined(separator: "/") : String(part)
         }.joined(separator: "/")
     }
 }
