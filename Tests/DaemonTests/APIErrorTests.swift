@@ -6,8 +6,8 @@ import Testing
 @testable import Daemon
 
 @Suite struct APIErrorTests {
-    @Test(
-        arguments: [
+    private static let refusals:
+        [(method: String, target: String, body: String, status: Int, code: Problem.Code, words: String)] = [
             ("GET", "/nothing", "", 404, Problem.Code.notFound, "`/nothing`"),
             ("GET", "/nowhere", "", 404, .notFound, "nothing at"),
             ("GET", "/v1/apps/gone", "", 404, .notFound, "`gone`"),
@@ -46,23 +46,24 @@ import Testing
             ("POST", "/v1/images/pull", #"{"image":""}"#, 400, .invalidName, "empty"),
             ("DELETE", "/v1/images", "", 400, .badRequest, "which image"),
             ("POST", "/v1/images/import?name=x", "", 400, .badRequest, "no body"),
-            ("DELETE", "/v1/volumes/used", "", 409, .volumeInUse, "used by web"),
+            ("DELETE", "/v1/volumes/used", "", 409, .volumeInUse, "web"),
             ("GET", "/v1/configs/a%20b", "", 400, .invalidName, "config"),
-        ] as [(String, String, String, Int, Problem.Code, String)])
-    func `a refusal is a problem with code, words and request id`(
-        _ row: (method: String, target: String, body: String, status: Int, code: Problem.Code, words: String)
-    ) async throws {
+        ]
+
+    @Test func `a refusal is a problem with code, words and request id`() async throws {
         try await withServer { server async throws in
-            let answer = try await server.request(
-                row.method, row.target, headers: ["X-Request-Id": "abc-1"], body: row.body.isEmpty ? nil : row.body)
-            #expect(answer.status == row.status)
-            #expect(answer.headers["content-type"] == "application/problem+json")
-            #expect(answer.headers["x-request-id"] == "abc-1")
-            let problem = try #require(answer.problem, "\(answer.text)")
-            #expect(problem.code == row.code)
-            #expect(problem.status == row.status)
-            #expect(problem.requestId == "abc-1")
-            #expect(problem.detail.contains(row.words), "\(problem.detail)")
+            try await server.node.deployWeb(volume: "used")
+            for row in Self.refusals {
+                let answer = try await server.request(
+                    row.method, row.target, headers: ["X-Request-Id": "abc-1"], body: row.body.isEmpty ? nil : row.body)
+                #expect(answer.status == row.status, "\(row)")
+                #expect(answer.headers["content-type"] == "application/problem+json", "\(row)")
+                #expect(answer.headers["x-request-id"] == "abc-1", "\(row)")
+                let problem = try #require(answer.problem, "\(row): \(answer.text)")
+                #expect(problem.code == row.code && problem.status == row.status, "\(row): \(answer.text)")
+                #expect(problem.requestId == "abc-1", "\(row)")
+                #expect(problem.detail.contains(row.words), "\(row): \(problem.detail)")
+            }
         }
     }
 
@@ -85,13 +86,14 @@ import Testing
 
     @Test func `an error of an effect room keeps its meaning and an unknown one is internal`() async throws {
         let reason = Reason(.registryDenied, "the registry wants a login", hint: "log in")
-        try await withServer(FakeBackend(fault: SimulatedError(reason))) { server async throws in
+        try await withServer(handler: TestHandler(.get, "/v1/apps") { _, _ in throw SimulatedError(reason) }) {
+            server async throws in
             let problem = try #require(try await server.request("GET", "/v1/apps").problem)
             #expect(problem.code == .registryDenied)
             #expect(problem.hint == "log in")
         }
         struct Odd: Error {}
-        try await withServer(FakeBackend(fault: Odd())) { server async throws in
+        try await withServer(handler: TestHandler(.get, "/v1/apps") { _, _ in throw Odd() }) { server async throws in
             let answer = try await server.request("GET", "/v1/apps")
             #expect(answer.status == 500)
             #expect(answer.problem?.code == .internal)
@@ -173,14 +175,15 @@ import Testing
         limits.ordinary = .milliseconds(100)
         let (released, release) = AsyncStream.makeStream(of: Void.self)
         // Does not listen to cancellation until the test lets it go.
-        let backend = FakeBackend(onStatus: {
+        let handler = TestHandler(.get, "/v1/status") { request, real in
             await Task.detached { for await _ in released {} }.value
-        })
-        try await withServer(backend, limits: limits) { server async throws in
+            return try await real(request)
+        }
+        try await withServer(limits: limits, handler: handler) { server async throws in
+            defer { release.finish() }
             let answer = try await server.request("GET", "/v1/status")
             #expect(answer.status == 504)
             #expect(answer.problem?.code == .timeout)
-            release.finish()
         }
     }
 

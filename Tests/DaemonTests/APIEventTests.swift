@@ -2,7 +2,11 @@
 import Foundation
 import Model
 import Synchronization
+import TestSupport
 import Testing
+
+import struct Store.PutApp
+import struct Store.PutVolume
 
 @testable import Daemon
 
@@ -63,92 +67,124 @@ extension RawConnection {
         }
     }
 
+    /// Writes so many entries concurrently.
+    /// - Returns: their indexes, ascending.
+    private func write(_ count: Int, _ entry: @escaping @Sendable (Int) async throws -> UInt64) async throws -> [UInt64]
+    {
+        var indexes: [UInt64] = []
+        for start in stride(from: 0, to: count, by: 50) {
+            try await withThrowingTaskGroup(of: UInt64.self) { group in
+                for number in start..<min(count, start + 50) { group.addTask { try await entry(number) } }
+                for try await index in group { indexes.append(index) }
+            }
+        }
+        return indexes.sorted()
+    }
+
+    /// Far more bytes of events than a connection buffers.
+    private func writeLargeEvents(to node: SimulatedNode) async throws -> [UInt64] {
+        let data = String(repeating: "x", count: 5000)
+        return try await write(1000) { try await node.putConfig("c\($0)", data) }
+    }
+
+    /// Writes one entry with several events: an app and its services, which have no replicas.
+    @discardableResult
+    private func putIdleApp(_ name: String, on node: SimulatedNode) async throws -> UInt64 {
+        let services = ["a", "b"].map { ServiceSpec(name: "\(name)-\($0)", image: "nginx", replicas: 0) }
+        return try await node.write(.putApp(PutApp(spec: AppSpec(key: ObjectKey(name: name), services: services))))
+    }
+
     @Test func `an event comes with its index as id, its kind and the object as it is now`() async throws {
-        let backend = FakeBackend()
-        try await withServer(backend) { server async throws in
-            backend.happen("config", "before")
+        try await withServer { server async throws in
+            let before = try await server.node.putConfig("before")
             let connection = try await opened(server)
             let first = try await onThread { try connection.frames() }
             // Where a stream without a resume point begins.
-            #expect(first == [EventFrame(id: "8", event: nil, data: nil, comment: "bookmark 8")])
-            backend.happen("config", "a")
+            #expect(first == [EventFrame(id: "\(before)", event: nil, data: nil, comment: "bookmark \(before)")])
+            let index = try await server.node.putConfig("a")
             let frame = try #require(try await onThread { try connection.events(1) }.first)
-            #expect(frame.id == "9" && frame.event == "config")
+            #expect(frame.id == "\(index)" && frame.event == "config")
             let event = try JSON.decode(EventView.self, from: Data((frame.data ?? "").utf8))
-            #expect(event.name == "a" && event.namespace == "default" && event.index == 9 && event.sub == 0)
-            #expect(event.object == .config(ConfigView(name: "a", namespace: "default", data: "now", version: 9)))
+            #expect(event.name == "a" && event.namespace == "default" && event.index == index && event.sub == 0)
+            #expect(event.object == .config(ConfigView(name: "a", namespace: "default", data: "now", version: index)))
             connection.hangUp()
         }
     }
 
-    @Test(arguments: ["?after=8", "Last-Event-ID: 8", "both"])
-    func `a stream resumes after the index it is given`(how: String) async throws {
-        let backend = FakeBackend()
-        for name in ["a", "b", "c"] { backend.happen("config", name) }
-        try await withServer(backend) { server async throws in
-            let query = how == "both" ? "?after=10" : how.hasPrefix("?") ? how : ""
-            let headers = how.hasPrefix("?") ? "" : "Last-Event-ID: 8\r\n"
-            let connection = try await opened(server, query, headers)
-            #expect(try await onThread { try connection.events(2) }.map(\.id) == ["9", "10"])
-            connection.hangUp()
+    @Test func `a stream resumes after the index it is given`() async throws {
+        try await withServer { server async throws in
+            let ids = try await write(3) { try await server.node.putConfig("c\($0)") }.map { "\($0)" }
+            let header = "Last-Event-ID: \(ids[0])\r\n"
+            // The header wins over the query.
+            for (query, headers) in [("?after=\(ids[0])", ""), ("", header), ("?after=\(ids[2])", header)] {
+                let connection = try await opened(server, query, headers)
+                #expect(
+                    try await onThread { try connection.events(2) }.map(\.id) == [ids[1], ids[2]], "\(query) \(headers)"
+                )
+                connection.hangUp()
+            }
         }
     }
 
     @Test func `a stream cut in the middle of an entry resumes in its middle`() async throws {
-        let backend = FakeBackend()
-        backend.happen("task", "a", "b", "c")
-        backend.happen("task", "d")
-        try await withServer(backend) { server async throws in
-            let whole = try await opened(server, "?after=7")
-            #expect(try await onThread { try whole.events(4) }.map(\.id) == ["8.0", "8.1", "8", "9"])
-            let rest = try await opened(server, "", "Last-Event-ID: 8.0\r\n")
-            #expect(try await onThread { try rest.events(3) }.map(\.id) == ["8.1", "8", "9"])
+        try await withServer { server async throws in
+            let index = try await putIdleApp("shop", on: server.node)
+            try await server.node.putConfig("d")
+            let next = try #require(try await server.node.storedEvents(after: index).first).index
+            let whole = try await opened(server, "?after=\(index - 1)")
+            let ids = try await onThread { try whole.events(4) }.compactMap(\.id)
+            #expect(ids.prefix(3) == ["\(index).0", "\(index).1", "\(index)"])
+            #expect(ids.dropFirst(3).first.flatMap { EventPosition($0) }?.index == next)
+            let rest = try await opened(server, "", "Last-Event-ID: \(index).0\r\n")
+            #expect(try await onThread { try rest.events(3) }.compactMap(\.id).prefix(3) == ids.dropFirst().prefix(3))
             whole.hangUp()
             rest.hangUp()
         }
     }
 
-    @Test func `pages that end in the middle of an entry lose and repeat nothing`() async throws {
-        let backend = FakeBackend()
-        // More than one page, in entries of three.
-        for number in 0..<150 { backend.happen("task", "a\(number)", "b\(number)", "c\(number)") }
-        try await withServer(backend) { server async throws in
-            let connection = try await opened(server, "?after=0")
-            let frames = try await onThread { try connection.events(450) }
-            let names = try frames.map { try JSON.decode(EventView.self, from: Data(($0.data ?? "").utf8)).name }
-            #expect(names == (0..<150).flatMap { ["a\($0)", "b\($0)", "c\($0)"] })
-            let ids = (8..<158).flatMap { ["\($0).0", "\($0).1", "\($0)"] }
-            // Where a page ends with an entry nobody knows yet that it was its last: the id says so, and resumes alike.
-            #expect(frames.map { $0.id.map { $0.hasSuffix(".2") ? String($0.dropLast(2)) : $0 } } == ids)
+    @Test func `pages whose limit falls in the middle of an entry lose and repeat nothing`() async throws {
+        try await withServer { server async throws in
+            // More than one page, in entries of three.
+            let indexes = try await write(50) { try await putIdleApp("app\($0)", on: server.node) }
+            let stored = try await server.node.storedEvents(after: indexes[0] - 1)
+            try #require(stored.count > EventStream.pageEventsMax)
+            let connection = try await opened(server, "?after=\(indexes[0] - 1)")
+            let frames = try await onThread { try connection.events(stored.count) }.prefix(stored.count)
+            let events = try frames.map { try JSON.decode(EventView.self, from: Data(($0.data ?? "").utf8)) }
+            #expect(
+                events.map { "\($0.index).\($0.sub) \($0.name)" } == stored.map { "\($0.index).\($0.sub) \($0.name)" })
+            let ids = zip(frames, events).filter { indexes.contains($1.index) }.map { frame, _ in frame.id }
+            #expect(ids == indexes.flatMap { ["\($0).0", "\($0).1", "\($0)"] })
             connection.hangUp()
         }
     }
 
     @Test func `only the kinds and the namespace asked for come, and the place moves on with a bookmark`() async throws
     {
-        let backend = FakeBackend()
-        backend.happen("config", "a")
-        backend.happen("task", "t")
-        backend.happen("config", "b", namespace: "other")
-        backend.happen("app", "web")
-        backend.happen("node", "n", namespace: nil)
         var limits = RequestLimits()
         limits.bookmark = .milliseconds(50)
-        try await withServer(backend, limits: limits) { server async throws in
-            let connection = try await opened(server, "?after=7&kind=config,app&namespace=default")
-            #expect(try await onThread { try connection.events(2) }.map(\.id) == ["8", "11"])
+        try await withServer(limits: limits) { server async throws in
+            let config = try await server.node.putConfig("a")
+            try await putIdleApp("web", on: server.node)
+            try await server.node.putConfig("b", namespace: "other")
+            let volume = try await server.node.write(.putVolume(PutVolume(volume: ObjectKey(name: "data"), node: nil)))
+            let patched = try await server.request("PATCH", "/v1/nodes/n1", body: #"{"labels":{"zone":"eu"}}"#)
+            try #require(patched.status == 200)
+            let connection = try await opened(server, "?after=\(config - 1)&kind=config,volume,node&namespace=default")
+            #expect(try await onThread { try connection.events(2) }.map(\.id) == ["\(config)", "\(volume)"])
             let bookmark = try #require(try await onThread { try connection.frames() }?.first)
-            #expect(bookmark == EventFrame(id: "12", event: nil, data: nil, comment: "bookmark 12"))
+            let place = try #require(bookmark.id.flatMap { UInt64($0) })
+            #expect(place > volume)
+            #expect(bookmark == EventFrame(id: "\(place)", event: nil, data: nil, comment: "bookmark \(place)"))
             connection.hangUp()
         }
     }
 
     @Test func `where what was ends and news begins is marked, once`() async throws {
-        let backend = FakeBackend()
-        // More than one page.
-        for number in 0..<150 { backend.happen("config", "c\(number)") }
-        try await withServer(backend) { server async throws in
-            let connection = try await opened(server, "?after=7")
+        try await withServer { server async throws in
+            // More than one page.
+            let indexes = try await write(150) { try await server.node.putConfig("c\($0)") }
+            let connection = try await opened(server, "?after=\(indexes[0] - 1)")
             let frames = try await onThread {
                 var frames: [EventFrame] = []
                 while !frames.contains(where: { $0.event == "live" }), let some = try connection.frames() {
@@ -159,89 +195,76 @@ extension RawConnection {
             #expect(frames.last == EventFrame(id: nil, event: "live", data: nil, comment: nil))
             #expect(frames.count { $0.data != nil } == 150)
             for name in ["a", "b"] {
-                backend.happen("config", name)
+                try await server.node.putConfig(name)
                 #expect(try await onThread { try connection.frames() }?.map(\.event) == ["config"])
             }
             connection.hangUp()
         }
     }
 
-    /// The only job of the backend, as it is from now on.
-    private func be(_ state: JobState, _ progress: Int, _ text: String, in backend: FakeBackend) {
-        var job = JobView(
-            id: "load-3", name: "load", namespace: "default", state: state, exitCode: nil, reason: nil, cron: nil,
-            scheduledAt: nil, createdAt: Timestamp(milliseconds: 0), startedAt: Timestamp(milliseconds: 0),
-            endedAt: nil, copies: .init(total: 1, running: 1, completed: 0, failed: 0), version: 3,
-            spec: JobSpec(service: ServiceSpec(name: "load", image: "load:1")))
-        (job.progress, job.progressText) = (progress, text)
-        backend.state.withLock { [job] in $0.jobs = [job] }
-    }
-
     @Test func `how far a job is comes when it changes, and the last word before its end`() async throws {
-        let backend = FakeBackend()
         var limits = RequestLimits()
         limits.progress = .milliseconds(20)
-        try await withServer(backend, limits: limits) { server async throws in
+        try await withServer(limits: limits) { server async throws in
+            let container = try await server.node.startJob("load").container
             let connection = try await opened(server, "?kind=job")
             func next(_ count: Int) async throws -> [String] {
                 let frames = try await onThread { try connection.events(count) }
                 return try frames.map { frame in
                     let event = try JSON.decode(EventView.self, from: Data((frame.data ?? "").utf8))
                     guard case .job(let job)? = event.object else { return "no job" }
-                    return "\(frame.id ?? "-") \(frame.event ?? "-") \(event.type) \(job.progress ?? -1)"
+                    return "\(frame.id == nil ? "-" : "id") \(frame.event ?? "-") \(event.type) \(job.progress ?? -1)"
                 }
             }
-            be(.running, 10, "begun", in: backend)
+            server.node.runtime.write("::progress 10 begun", by: container.task)
             #expect(try await next(1) == ["- job job.progress 10"])
-            be(.running, 42, "half", in: backend)
+            server.node.runtime.write("::progress 42 half", by: container.task)
             #expect(try await next(1) == ["- job job.progress 42"])
-            be(.completed, 100, "done", in: backend)
-            backend.happen("job", "load-3")
-            #expect(try await next(2) == ["- job job.progress 100", "8 job job.updated 100"])
+            server.node.runtime.write("::progress 100 done", by: container.task)
+            server.node.runtime.end(container.id, code: 0)
+            #expect(try await next(2) == ["- job job.progress 100", "id job job.completed 100"])
             connection.hangUp()
         }
     }
 
     @Test func `too old an index is refused with the oldest and the present one`() async throws {
-        let backend = FakeBackend()
-        for name in ["a", "b", "c"] { backend.happen("config", name) }
-        backend.state.withLock { $0.eventsGone = 9 }
-        try await withServer(backend) { server async throws in
-            let answer = try await server.request("GET", "/v1/events?after=8")
+        try await withServer { server async throws in
+            let indexes = try await write(3) { try await server.node.putConfig("c\($0)") }
+            try server.node.compactEvents(through: indexes[1])
+            let answer = try await server.request("GET", "/v1/events?after=\(indexes[0])")
             #expect(answer.status == 410)
             let problem = try #require(answer.problem)
-            #expect(problem.code == .compacted && problem.oldestIndex == 9 && problem.currentIndex == 10)
-            #expect(answer.text.contains("\"oldest_index\":9"))
-            let connection = try await opened(server, "?after=9")
-            #expect(try await onThread { try connection.events(1) }.map(\.id) == ["10"])
+            #expect(
+                problem.code == .compacted && problem.oldestIndex == indexes[2] && problem.currentIndex == indexes[2])
+            #expect(answer.text.contains("\"oldest_index\":\(indexes[2])"))
+            let connection = try await opened(server, "?after=\(indexes[1])")
+            #expect(try await onThread { try connection.events(1) }.map(\.id) == ["\(indexes[2])"])
             connection.hangUp()
         }
     }
 
     @Test func `an index in the future waits for it and keeps the place`() async throws {
-        let backend = FakeBackend()
         var limits = RequestLimits()
         limits.bookmark = .milliseconds(20)
-        try await withServer(backend, limits: limits) { server async throws in
-            let connection = try await opened(server, "?after=9")
+        try await withServer(limits: limits) { server async throws in
+            let now = try await server.node.putConfig("before")
+            let connection = try await opened(server, "?after=\(now + 2)")
             let waiting = try #require(try await onThread { try connection.frames() }?.first)
-            #expect(waiting == EventFrame(id: nil, event: nil, data: nil, comment: "bookmark 7"))
-            for name in ["early", "also early", "due"] { backend.happen("config", name) }
+            #expect(waiting == EventFrame(id: nil, event: nil, data: nil, comment: "bookmark \(now)"))
+            for name in ["early", "also early", "due"] { try await server.node.putConfig(name) }
             let frame = try #require(try await onThread { try connection.events(1) }.first)
-            #expect(frame.id == "10" && frame.data?.contains("due") == true)
+            #expect(frame.id == "\(now + 3)" && frame.data?.contains("due") == true)
             connection.hangUp()
         }
     }
 
     @Test func `a client that reads too slowly is told so and never skips`() async throws {
-        let backend = FakeBackend()
-        let name = String(repeating: "x", count: 5000)
-        for _ in 0..<1000 { backend.happen("config", name) }
-        try await withServer(backend) { server async throws in
-            let connection = try await opened(server, "?after=7", receiveBytes: 4096)
+        try await withServer { server async throws in
+            let indexes = try await writeLargeEvents(to: server.node)
+            let connection = try await opened(server, "?after=\(indexes[0] - 1)", receiveBytes: 4096)
             // What the connection holds is far less than all: the rest goes while nobody reads.
             _ = try await onThread { try connection.frames() }
-            backend.state.withLock { $0.eventsGone = 1006 }
+            try server.node.compactEvents(through: indexes[998])
             let frames = try await onThread {
                 var frames: [EventFrame] = []
                 while let some = try connection.frames() { frames += some.filter { $0.data != nil } }
@@ -250,21 +273,19 @@ extension RawConnection {
             let end = try #require(frames.last)
             #expect(end.event == "compacted" && end.id == nil)
             let problem = try JSON.decode(Problem.self, from: Data((end.data ?? "").utf8))
-            #expect(problem.code == .compacted && problem.currentIndex == 1007)
+            #expect(problem.code == .compacted && problem.currentIndex == indexes.last)
             let ids = frames.dropLast().compactMap { $0.id.flatMap { UInt64($0) } }
             #expect(ids.count < 1000)
-            #expect(ids == Array(8..<8 + UInt64(ids.count)), "a gap")
+            #expect(ids == Array(indexes.prefix(ids.count)), "a gap")
         }
     }
 
     @Test func `a client that does not read at all is let go and resumes where it was`() async throws {
-        let backend = FakeBackend()
-        let name = String(repeating: "x", count: 5000)
-        for _ in 0..<1000 { backend.happen("config", name) }
         var limits = RequestLimits()
         limits.stall = .milliseconds(200)
-        try await withServer(backend, limits: limits) { server async throws in
-            let connection = try await opened(server, "?after=7", receiveBytes: 4096)
+        try await withServer(limits: limits) { server async throws in
+            let indexes = try await writeLargeEvents(to: server.node)
+            let connection = try await opened(server, "?after=\(indexes[0] - 1)", receiveBytes: 4096)
             let isLetGo = await eventually {
                 guard let metrics = try? await server.request("GET", "/metrics") else { return false }
                 return metrics.text.contains("hivemind_api_streams 0")
@@ -280,8 +301,8 @@ extension RawConnection {
                 } catch is RawConnection.Failure {}
                 return ids
             }
-            #expect(seen.count < 1000 && seen == Array(8..<8 + UInt64(seen.count)), "\(seen.count)")
-            let last = seen.last ?? 7
+            #expect(seen.count < 1000 && seen == Array(indexes.prefix(seen.count)), "\(seen.count)")
+            let last = seen.last ?? indexes[0] - 1
             let again = try await opened(server, "?after=\(last)")
             let next = try #require(try await onThread { try again.events(1) }.first)
             #expect(next.id == "\(last + 1)")
@@ -318,8 +339,7 @@ extension RawConnection {
         let held = Mutex<RawConnection?>(nil)
         let clock = ContinuousClock()
         let stopping = Mutex(clock.now)
-        let backend = FakeBackend()
-        try await withServer(backend) { server async throws in
+        try await withServer { server async throws in
             let connection = try await opened(server)
             // Where it begins, and that all is new from there.
             for _ in 0..<2 { _ = try await onThread { try connection.frames() } }
@@ -332,14 +352,14 @@ extension RawConnection {
         #expect(try await onThread { try connection.frames() } == nil)
     }
 
-    @Test(arguments: [
-        "after=x", "after=-1", "after=5.x", "after=5.-1", "kind=apps", "kind=app,", "kind=", "namespace=A",
-    ])
-    func `a filter or a place that cannot be is refused`(query: String) async throws {
+    @Test func `a filter or a place that cannot be is refused`() async throws {
         try await withServer { server async throws in
-            let answer = try await server.request("GET", "/v1/events?\(query)")
-            #expect(answer.status == 400, "\(answer.text)")
-            #expect(answer.problem?.hint?.isEmpty == false)
+            for query in [
+                "after=x", "after=-1", "after=5.x", "after=5.-1", "kind=apps", "kind=app,", "kind=", "namespace=A",
+            ] {
+                let answer = try await server.request("GET", "/v1/events?\(query)")
+                #expect(answer.status == 400 && answer.problem?.hint?.isEmpty == false, "\(query): \(answer.text)")
+            }
         }
     }
 }

@@ -28,27 +28,25 @@ import Testing
                 secret: [UInt8](repeating: byte &* 7, count: APIToken.secretBytes))
         }
 
-        func rows(now: Timestamp = Clock.now()) -> [APITokenRow] {
-            func row(_ token: APIToken?, _ role: APIRole, namespace: String? = nil, life: Int64 = 3_600_000)
-                -> APITokenRow?
+        func register(on node: SimulatedNode) async throws {
+            func put(_ token: APIToken?, _ role: APIRole, namespace: String? = nil, life: Int64 = 3_600_000)
+                async throws
             {
-                token.map {
-                    APITokenRow(
-                        id: $0.id, name: "\(role)", hash: Hexadecimal.text(Authentication.digest(of: $0)), role: role,
-                        namespace: namespace, createdAt: now, expiresAt: now + life)
-                }
+                try await node.putToken(
+                    try #require(token), name: "\(role)", role: role, namespace: namespace, lifeMilliseconds: life)
             }
-            return [
-                row(viewer, .viewer), row(worker, .operator), row(admin, .admin),
-                row(bound, .operator, namespace: "shop"), row(expired, .admin, life: -1_000),
-            ].compactMap { $0 }
+            try await put(viewer, .viewer)
+            try await put(worker, .operator)
+            try await put(admin, .admin)
+            try await put(bound, .operator, namespace: "shop")
+            try await put(expired, .admin, life: -1_000)
         }
     }
 
     private struct Listener: Sendable {
         var port: Int
         var directory: TemporaryDirectory
-        var backend: FakeBackend
+        var node: SimulatedNode
         var recorder: PeerRecorder
 
         struct Answer: Sendable {
@@ -78,57 +76,48 @@ import Testing
     }
 
     private func withListener(
-        _ backend: FakeBackend = FakeBackend(), limits: RequestLimits = RequestLimits(),
+        limits: RequestLimits = RequestLimits(), handler: TestHandler? = nil,
         _ body: @Sendable (Listener) async throws -> Void
     ) async throws {
-        let directory = try TemporaryDirectory("listener")
-        defer { directory.remove() }
-        let authority = try CertificateAuthority.make(clusterID: "c1", now: Date())
+        // A node has a certificate authority to publish only when it is told to listen. Its own listener is not started.
+        let address = try #require(ListenAddress("127.0.0.1:4483"))
+        try await withSimulatedNode(SimulatedNode.Options(configure: { $0.listen = address })) { node in
+            try await issued.register(on: node)
+            let directory = try node.directory.subdirectory("listener")
+            let recorder = PeerRecorder(), port = Noted<Int?>(nil)
+            try Spool(dataDirectory: directory.path, limits: limits).prepare()
+            let listener = TLSListener(
+                address: PeerAddress(host: "127.0.0.1", port: 0), dataDirectory: directory.path,
+                routes: try node.routes(replacing: handler), node: node.backend,
+                certificates: try await issueCertificates(of: node.backend.identity, in: directory),
+                eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
+                logger: Logger(label: "test") { _ in RecordingLog(recorder: recorder) }, limits: limits,
+                metrics: APIMetrics(), onListening: { port.value = $0 })
+            try await withServices([.init(service: listener, successTerminationBehavior: .gracefullyShutdownGroup)]) {
+                _ in
+                let port: Int = try await eventually("the listener has a port") { port.value }
+                try await body(Listener(port: port, directory: directory, node: node, recorder: recorder))
+            }
+        }
+    }
+
+    /// Writes the certificates of the node `n1` and of `gone`, which is not in the cluster.
+    private func issueCertificates(of identity: NodeIdentity, in directory: TemporaryDirectory) async throws
+        -> PeerCertificates
+    {
+        let authority = try CertificateAuthority.make(clusterID: identity.clusterID, now: Date())
         try directory.write(authority.certificateText, to: "ca.pem")
-        for name in ["n1", "gone"] {
+        for (name, id) in [("n1", identity.id.raw), ("gone", "gone-id")] {
             let request = try CertificateRequest(name: name)
-            let certificate = try authority.issue(
-                request.request, to: CertificateAuthority.Subject(name: name, node: "\(name)-id", clusterID: "c1"),
-                now: Date())
+            let subject = CertificateAuthority.Subject(name: name, node: id, clusterID: identity.clusterID)
+            let certificate = try authority.issue(request.request, to: subject, now: Date())
             try directory.write(try CertificateAuthority.text(of: certificate), to: "\(name).pem")
             try directory.write(try request.keyText, to: "\(name).key")
         }
-        let certificates = try await PeerCertificates.load(
+        return try await PeerCertificates.load(
             CertificateFiles(
                 authority: directory.file("ca.pem"), certificate: directory.file("n1.pem"),
                 key: directory.file("n1.key")), name: "n1")
-        backend.state.withLock {
-            $0.tokens = issued.rows()
-            $0.certified = [PeerConfiguration.uri(clusterID: "c1", node: "n1-id"): "n1"]
-        }
-        let recorder = PeerRecorder()
-        let logger = Logger(label: "test") { _ in RecordingLog(recorder: recorder) }
-        try Spool(dataDirectory: directory.path, limits: limits).prepare()
-        let (ports, told) = AsyncStream.makeStream(of: Int.self)
-        let listener = TLSListener(
-            address: PeerAddress(host: "127.0.0.1", port: 0), dataDirectory: directory.path, backend: backend,
-            certificates: certificates, eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: logger,
-            version: VersionView(version: "1", api: "v1"), limits: limits, metrics: APIMetrics(),
-            onListening: { told.yield($0) })
-        let group = ServiceGroup(
-            configuration: ServiceGroupConfiguration(
-                services: [.init(service: listener, successTerminationBehavior: .gracefullyShutdownGroup)],
-                logger: Logger(label: "group") { _ in SwiftLogNoOpLogHandler() }))
-        try await withThrowingTaskGroup(of: Void.self) { tasks in
-            tasks.addTask {
-                defer { told.finish() }
-                try await group.run()
-            }
-            let result: Result<Void, any Error>
-            do {
-                guard let port = await ports.first(where: { _ in true }) else { throw TestFailure("nobody listens") }
-                try await body(Listener(port: port, directory: directory, backend: backend, recorder: recorder))
-                result = .success(())
-            } catch { result = .failure(error) }
-            await group.triggerGracefulShutdown()
-            try await tasks.waitForAll()
-            try result.get()
-        }
     }
 
     /// Whatever it has open ends then, as a program in a container.
@@ -241,10 +230,12 @@ import Testing
             #expect(try await with("n1").status == 200)
             let gone = try await with("gone")
             #expect(gone.status == 401 && gone.problem?.detail.contains("names no node") == true, "\(gone)")
-            let foreign = try CertificateAuthority.make(clusterID: "c1", now: Date())
+            let identity = listener.node.backend.identity
+            let foreign = try CertificateAuthority.make(clusterID: identity.clusterID, now: Date())
             let request = try CertificateRequest(name: "n1")
             let certificate = try foreign.issue(
-                request.request, to: CertificateAuthority.Subject(name: "n1", node: "n1-id", clusterID: "c1"),
+                request.request,
+                to: CertificateAuthority.Subject(name: "n1", node: identity.id.raw, clusterID: identity.clusterID),
                 now: Date())
             try listener.directory.write(try CertificateAuthority.text(of: certificate), to: "foreign.pem")
             try listener.directory.write(try request.keyText, to: "foreign.key")
@@ -273,7 +264,7 @@ import Testing
             #expect(
                 deploy.status == 403 && deploy.problem?.detail.contains("an operator or an admin") == true, "\(deploy)")
             #expect(deploy.problem?.hint?.contains("--role operator") == true)
-            #expect(listener.backend.state.withLock { $0.puts.isEmpty }, "nothing changed")
+            #expect(try await listener.node.backend.apps(namespace: nil).items.isEmpty, "nothing changed")
             #expect(try await listener.request("PUT", "/v1/apps/web", token: worker.text, body: spec).status == 202)
             for (method, target) in [
                 ("GET", "/v1/tokens"), ("DELETE", "/v1/nodes/n1"), ("POST", "/v1/snapshots"), ("POST", "/v1/backup"),
@@ -287,7 +278,7 @@ import Testing
                 "PATCH", "/v1/nodes/n1", token: worker.text, body: #"{"role":"voter"}"#)
             #expect(pin.status == 403, "\(pin)")
             let drain = try await listener.request(
-                "PATCH", "/v1/nodes/n1", token: worker.text, body: #"{"availability":"drained"}"#)
+                "PATCH", "/v1/nodes/n9", token: worker.text, body: #"{"availability":"drained"}"#)
             #expect(drain.status == 404, "may, but there is none: \(drain)")
             #expect(try await listener.request("GET", "/v1/tokens", token: admin.text).status == 200)
         }
@@ -305,7 +296,7 @@ import Testing
             }
             // Without a namespace its own is meant.
             #expect(try await ask("PUT", "/v1/apps/web", spec).status == 202)
-            #expect(listener.backend.state.withLock { $0.puts.first?.0.key.namespace } == "shop")
+            #expect(try await listener.node.backend.apps(namespace: nil).items.map(\.namespace) == ["shop"])
             #expect(try await ask("GET", "/v1/apps?namespace=shop").status == 200)
             for (method, target, body) in [
                 ("GET", "/v1/apps?namespace=default", nil), ("PUT", "/v1/apps/web?namespace=default", spec),
@@ -322,10 +313,17 @@ import Testing
             #expect(try await ask("GET", "/v1/metrics/range?name=hivemind_node_load_1m").status == 403)
             #expect(try await ask("GET", "/v1/metrics/range?name=cpu_percent&namespace=default").status == 403)
             #expect(try await ask("GET", "/v1/metrics/range?name=cpu_percent").status == 200)
-            let seen = try #require(listener.backend.state.withLock { $0.metricQueries.last })
-            #expect(seen.namespace == "shop" && !seen.showsNodes)
-            // Of another namespace: as if it were not there.
-            #expect(try await ask("GET", "/v1/operations/op1").status == 404)
+            // Nodes, and the apps and operations of another namespace, are as if they were not there.
+            let other = AppSpec(key: ObjectKey(name: "other"), services: [ServiceSpec(name: "other", image: "nginx")])
+            let operation = try #require(
+                try await listener.node.backend.putApp(other, .none, canary: nil, pull: [:]).operation)
+            let range = "/v1/metrics/range?name=cpu_percent&target="
+            #expect(try await ask("GET", "\(range)web").status == 200)
+            for target in ["\(range)n1", "\(range)other", "/v1/operations/\(operation)"] {
+                #expect(try await ask("GET", target).status == 404, "\(target)")
+                #expect(
+                    try await listener.request("GET", target, token: issued.worker?.text).status == 200, "\(target)")
+            }
         }
     }
 
@@ -349,18 +347,17 @@ import Testing
     @Test func `uploads and streams work over TLS, and an upload of a stranger is not stored`() async throws {
         let worker = try #require(issued.worker)
         let bytes = 3 << 20
-        let backend = FakeBackend(onImport: { path in
-            let size = try FileManager.default.attributesOfItem(atPath: path)[.size] as? Int
-            guard size == bytes else { throw TestFailure("\(size ?? 0) bytes came") }
-        })
-        try await withListener(backend) { listener in
+        let files = ImportedFiles()
+        try await withListener(handler: files.handler) { listener in
             let archive = try listener.directory.write(String(repeating: "x", count: bytes), to: "a.tar")
-            let stranger = try await listener.request("POST", "/v1/images/import", body: "@\(archive)")
+            let stranger = try await listener.request("POST", "/v1/images/import?name=app:1", body: "@\(archive)")
             #expect(stranger.status == 401, "\(stranger)")
-            #expect(backend.state.withLock { $0.pathsSeen.isEmpty })
-            let taken = try await listener.request("POST", "/v1/images/import", token: worker.text, body: "@\(archive)")
-            #expect(taken.status == 200 && backend.state.withLock { $0.pathsSeen.count } == 1, "\(taken)")
-            let lines = try await listener.request("GET", "/v1/apps/web/logs?follow=true", token: worker.text)
+            #expect(files.sizes.isEmpty)
+            let taken = try await listener.request(
+                "POST", "/v1/images/import?name=app:1", token: worker.text, body: "@\(archive)")
+            #expect(taken.status == 200 && files.sizes == [bytes], "\(taken)")
+            try await listener.node.deployWebWithLines()
+            let lines = try await listener.request("GET", "/v1/apps/web/logs", token: worker.text)
             #expect(lines.status == 200 && lines.text.contains("line 3"), "\(lines)")
         }
     }
@@ -385,12 +382,12 @@ import Testing
 }
 
 @Suite struct AuthorizationTests {
-    @Test func `every path that changes something is refused to a viewer, and every path is known`() throws {
-        let routes = APIServer.routes(version: VersionView(version: "1", api: "v1")).routes
+    @Test func `every path that changes something is refused to a viewer, and every path is known`() async throws {
+        let routes = try await allRoutes().routes
         let viewer = Caller(kind: .token, name: "v", role: .viewer)
         var open: [String] = []
         for route in routes {
-            let (verb, kind) = Authorization.subject(of: route)
+            let (verb, kind) = (route.verb, route.kind)
             if route.isPublic {
                 open.append("\(route.method.rawValue) \(route.parts)")
                 continue
@@ -407,7 +404,7 @@ import Testing
         #expect(open.count == 14, "\(open)")
     }
 
-    @Test func `a token does without the rights it was made without, and gives them to no container`() throws {
+    @Test func `a token does without the rights it was made without, and gives them to no container`() async throws {
         var caller = Caller(kind: .token, name: "ci", token: "t", role: .operator)
         caller.without = [.secret, .forward]
         let service = ServiceSpec(name: "web", image: "web:1")
@@ -431,8 +428,8 @@ import Testing
         }
         // What a session is for is judged when its body was read: ports do not take the right to programs.
         caller.without = [.exec]
-        let routes = APIServer.routes(version: VersionView(version: "1", api: "v1")).routes
-        let session = try #require(routes.first { Authorization.subject(of: $0).kind == .exec })
+        let routes = try await allRoutes().routes
+        let session = try #require(routes.first { $0.kind == .exec })
         try Authorization.judge(caller, session, namespace: nil)
         try Authorization.judge(caller, .write, .forward, namespace: nil)
         #expect(throws: Problem.self) { try Authorization.judge(caller, .write, .exec, namespace: nil) }

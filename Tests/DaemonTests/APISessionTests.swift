@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Foundation
 import Model
+import TestSupport
 import Testing
 
 @testable import Daemon
@@ -8,8 +9,9 @@ import Testing
 /// Programs in containers as clients of the API use them; `SimulatedProgram` says what it is told.
 @Suite struct APISessionTests {
     private func open(_ purpose: String, _ server: TestServer) async throws -> String {
+        let task = try await server.node.deployWeb()
         let answer = try await server.request(
-            "POST", "/v1/sessions", body: #"{"task":"t1","purpose":\#(purpose)}"#)
+            "POST", "/v1/sessions", body: #"{"task":"\#(task.raw)","purpose":\#(purpose)}"#)
         #expect(answer.status == 201, "\(answer.text)")
         return try answer.json(SessionView.self).id
     }
@@ -56,19 +58,23 @@ import Testing
     }
 
     @Test func `the record says what a session was for, in which replica of which namespace`() async throws {
-        let backend = FakeBackend()
-        try await withServer(backend) { server async throws in
+        try await withServer { server async throws in
             _ = try await open(#"{"run":{"command":["hello"]}}"#, server)
+            let recorded = try await eventually("the audit record") { () -> [TimelineView]? in
+                let items = try await server.request("GET", "/v1/audit").json(ItemList<TimelineView>.self).items
+                return items.isEmpty ? nil : items
+            }
+            #expect(recorded.map(\.what) == ["exec"])
+            var task = try #require(
+                try await server.node.backend.tasks(namespace: nil, app: "web", all: false).items.first)
+            (task.namespace, task.app, task.service, task.replica) = ("team", "shop", "shop", 2)
+            let purposes: [SessionPurpose] = [.run(ProgramSpec(command: ["sh"])), .join, .port(80), .readFiles("/srv")]
+            let acts = purposes.map { Authorization.entering(task, by: .root, for: $0) }
+            #expect(acts.map(\.what) == ["exec", "attach", "port-forward", "cp"])
+            #expect(acts.allSatisfy { $0.namespace == "team" && $0.name == "shop.2" && $0.app == "shop" })
+            task.service = "db"
+            #expect(Authorization.entering(task, by: .root, for: .attach).name == "shop/db.2")
         }
-        #expect(backend.state.withLock { $0.acts.map(\.what) } == ["exec"])
-        var task = try await backend.task("t1")
-        (task.namespace, task.app, task.service, task.replica) = ("team", "shop", "shop", 2)
-        let purposes: [SessionPurpose] = [.run(ProgramSpec(command: ["sh"])), .join, .port(80), .readFiles("/srv")]
-        let acts = purposes.map { Authorization.entering(task, by: .root, for: $0) }
-        #expect(acts.map(\.what) == ["exec", "attach", "port-forward", "cp"])
-        #expect(acts.allSatisfy { $0.namespace == "team" && $0.name == "shop.2" && $0.app == "shop" })
-        task.service = "db"
-        #expect(Authorization.entering(task, by: .root, for: .attach).name == "shop/db.2")
     }
 
     @Test func `a terminal that is asked for has a size that terminals have`() throws {
@@ -92,8 +98,7 @@ import Testing
     }
 
     @Test func `a client that goes away ends its program`() async throws {
-        let backend = FakeBackend()
-        try await withServer(backend) { server async throws in
+        try await withServer { server async throws in
             let id = try await open(#"{"run":{"command":["cat"],"has_input":true}}"#, server)
             let socket = server.socket
             let connection = try await onThread {
@@ -114,28 +119,32 @@ import Testing
         }
     }
 
-    @Test(arguments: [
-        (#"{"run":{"command":[]}}"#, "no command"), (#"{"run":{"command":[""]}}"#, "no command"),
-        (#"{"run":{"command":["a\u0000b"]}}"#, "character"),
-        (#"{"run":{"command":["a"],"environment":{"A=B":"c"}}}"#, "character"),
-        (#"{"run":{"command":["a"],"working_directory":"srv"}}"#, "container's root"),
-        (#"{"port":0}"#, "no port 0"), (#"{"port":70000}"#, "not valid"),
-        (#"{"read_files":"etc"}"#, "container's root"),
-        (#"{"write_files":{"path":"../etc"}}"#, "container's root"), ("{}", "one of run"),
-        (#"{"port":80,"attach":true}"#, "one of run"),
-    ])
-    func `what cannot be opened is refused with the reason`(purpose: String, says: String) async throws {
+    @Test func `what cannot be opened is refused with the reason`() async throws {
+        let rows: [(purpose: String, says: String)] = [
+            (#"{"run":{"command":[]}}"#, "no command"), (#"{"run":{"command":[""]}}"#, "no command"),
+            (#"{"run":{"command":["a\u0000b"]}}"#, "character"),
+            (#"{"run":{"command":["a"],"environment":{"A=B":"c"}}}"#, "character"),
+            (#"{"run":{"command":["a"],"working_directory":"srv"}}"#, "container's root"),
+            (#"{"port":0}"#, "no port 0"), (#"{"port":70000}"#, "not valid"),
+            (#"{"read_files":"etc"}"#, "container's root"),
+            (#"{"write_files":{"path":"../etc"}}"#, "container's root"), ("{}", "one of run"),
+            (#"{"port":80,"attach":true}"#, "one of run"),
+        ]
         try await withServer { server async throws in
-            let answer = try await server.request(
-                "POST", "/v1/sessions", body: #"{"task":"t1","purpose":\#(purpose)}"#)
-            #expect(answer.status == 400 && answer.text.contains(says), "\(answer.text)")
+            let task = try await server.node.deployWeb()
+            for (purpose, says) in rows {
+                let answer = try await server.request(
+                    "POST", "/v1/sessions", body: #"{"task":"\#(task.raw)","purpose":\#(purpose)}"#)
+                #expect(answer.status == 400 && answer.text.contains(says), "\(purpose): \(answer.text)")
+            }
         }
     }
 
     @Test func `an app goes with its client only where that client is attached to it`() async throws {
         try await withServer { server async throws in
+            let task = try await server.node.deployWeb()
             let answer = try await server.request(
-                "POST", "/v1/sessions?remove=true", body: #"{"task":"t1","purpose":{"port":80}}"#)
+                "POST", "/v1/sessions?remove=true", body: #"{"task":"\#(task.raw)","purpose":{"port":80}}"#)
             #expect(answer.status == 400 && answer.text.contains("`attach` alone"), "\(answer.text)")
         }
     }

@@ -2,28 +2,79 @@
 import Foundation
 import Model
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import Daemon
 
+extension RawConnection {
+    /// Reads chunks until they contain `word` or the body ends.
+    fileprivate func text(until word: String) throws -> String {
+        var text = ""
+        while !text.contains(word), let chunk = try chunk() { text += String(decoding: chunk, as: UTF8.self) }
+        return text
+    }
+}
+
 @Suite struct APIStreamTests {
-    private let follow =
-        "GET /v1/apps/web/logs?follow=true&tail=5&service=web&task=t1&since=2026-03-01T00:00:00Z HTTP/1.1\r\n"
-        + "Host: h\r\n\r\n"
+    private let follow = "GET /v1/apps/web/logs?follow=true HTTP/1.1\r\nHost: h\r\n\r\n"
+
+    private static func line(_ text: String) -> AppLogLine {
+        AppLogLine(task: "t1", service: "web", at: .epoch, stream: .stdout, text: text)
+    }
+
+    /// Answers requests for the logs of an app from a source that the test controls.
+    private func logs(from lines: @escaping @Sendable () -> LogLines) -> TestHandler {
+        TestHandler(.get, "/v1/apps/web/logs") { request, _ in
+            var reply = APIReply(.ok)
+            reply.body = .stream(LogStream(lines: lines(), follow: try request.flag("follow")))
+            return reply
+        }
+    }
+
+    private func texts(_ body: String) throws -> [String] {
+        try body.split(separator: "\n").map { try JSON.decode(AppLogLine.self, from: Data($0.utf8)).text }
+    }
 
     @Test func `logs come as one JSON line each and end with the logs`() async throws {
-        let backend = FakeBackend()
-        try await withServer(backend) { server async throws in
+        try await withServer { server async throws in
+            try await server.node.deployWebWithLines()
             let answer = try await server.request("GET", "/v1/apps/web/logs?tail=3")
             #expect(answer.status == 200)
             #expect(answer.headers["content-type"] == "application/x-ndjson")
-            let lines = try answer.text.split(separator: "\n").map {
-                try JSON.decode(AppLogLine.self, from: Data($0.utf8))
+            #expect(try texts(answer.text) == ["line 1", "line 2", "line 3"])
+        }
+    }
+
+    @Test func `followed logs are filtered by service, task, tail and time`() async throws {
+        try await withServer { server async throws in
+            let services = [
+                ServiceSpec(name: "web", image: "nginx", replicas: 2), ServiceSpec(name: "db", image: "redis"),
+            ]
+            let tasks = try await server.node.deploy("web", services)
+            let task = try #require(tasks.first { $0.service == "web" }).id
+            func write(_ text: String) {
+                for one in tasks {
+                    server.node.runtime.write(one.id == task ? text : "other \(one.service)", by: one.id)
+                }
             }
-            #expect(lines.map(\.text) == ["line 1", "line 2", "line 3"])
-            #expect(
-                backend.state.withLock { $0.filters }
-                    == [LogFilter(service: nil, task: nil, tail: 3, since: nil, follow: false)])
+            for number in 1...7 { write("line \(number)") }
+            let path = "/v1/apps/web/logs"
+            #expect(try texts(try await server.request("GET", "\(path)?service=db&tail=1").text) == ["other db"])
+            #expect(try await server.request("GET", "\(path)?since=2999-01-01T00:00:00Z").text.isEmpty)
+
+            let socket = server.socket
+            let query = "follow=true&tail=5&service=web&task=\(task.raw)&since=2020-03-01T00:00:00Z"
+            let connection = try await onThread { try RawConnection(socket) }
+            try connection.send("GET \(path)?\(query) HTTP/1.1\r\nHost: h\r\n\r\n")
+            #expect(try await onThread { try connection.head() }.status == 200)
+            func read(through last: String) async throws -> [String] {
+                try texts(try await onThread { try connection.text(until: last) })
+            }
+            #expect(try await read(through: "line 7") == (3...7).map { "line \($0)" })
+            write("now")
+            #expect(try await read(through: "now") == ["now"])
+            connection.hangUp()
         }
     }
 
@@ -31,8 +82,7 @@ import Testing
         let ended = Mutex(false)
         let (lines, source) = AsyncThrowingStream.makeStream(of: [AppLogLine].self, throwing: (any Error).self)
         source.onTermination = { _ in ended.withLock { $0 = true } }
-        let backend = FakeBackend(lines: { lines })
-        try await withServer(backend) { server async throws in
+        try await withServer(handler: logs { lines }) { server async throws in
             let socket = server.socket, follow = follow
             let connection = try await onThread {
                 let connection = try RawConnection(socket)
@@ -41,13 +91,10 @@ import Testing
                 return connection
             }
             for number in 1...3 {
-                source.yield([FakeBackend.line("now \(number)")])
+                source.yield([Self.line("now \(number)")])
                 let chunk = try await onThread { try connection.chunk() }
                 #expect(chunk.map { String(decoding: $0, as: UTF8.self) }?.contains("now \(number)") == true)
             }
-            let filter = try #require(backend.state.withLock { $0.filters.first })
-            #expect(filter.follow && filter.tail == 5 && filter.service == "web" && filter.task == "t1")
-            #expect(filter.since == Timestamp("2026-03-01T00:00:00Z"))
             #expect(!ended.withLock { $0 })
             connection.hangUp()
             // Nothing is written meanwhile: the server has to notice by itself.
@@ -56,38 +103,32 @@ import Testing
     }
 
     @Test func `a quiet log says that it goes on, where readers pass over that`() async throws {
-        let (lines, source) = AsyncThrowingStream.makeStream(of: [AppLogLine].self, throwing: (any Error).self)
         var limits = RequestLimits()
         limits.stall = .milliseconds(200)
-        try await withServer(FakeBackend(lines: { lines }), limits: limits) { server async throws in
+        try await withServer(limits: limits) { server async throws in
+            let task = try await server.node.deployWeb()
             let socket = server.socket
             let connection = try await onThread {
                 let connection = try RawConnection(socket)
-                try connection.send("GET /api/realtime/logs HTTP/1.1\r\nHost: h\r\n\r\n")
+                try connection.send("GET /api/realtime/logs?grep=arrived HTTP/1.1\r\nHost: h\r\n\r\n")
                 _ = try connection.head()
                 return connection
             }
             for _ in 0..<3 { #expect(try await onThread { try connection.chunk() } == Data(":\n\n".utf8)) }
-            source.yield([FakeBackend.line("late")])
-            let rest = try await onThread {
-                var text = ""
-                while !text.contains("late"), let chunk = try connection.chunk() {
-                    text += String(decoding: chunk, as: UTF8.self)
-                }
-                return text
-            }
+            server.node.runtime.write("arrived", by: task)
+            let rest = try await onThread { try connection.text(until: "arrived") }
             #expect(rest.components(separatedBy: "data: ").count == 2, "\(rest)")
         }
         // All of it is lines of JSON.
-        #expect(LogStream(lines: lines, follow: true).heartbeat == nil)
+        #expect(LogStream(lines: LogLines { $0.finish() }, follow: true).heartbeat == nil)
     }
 
     @Test func `a follower that takes nothing gives its place back`() async throws {
         let text = String(repeating: "x", count: 100_000)
-        let backend = FakeBackend(lines: { AsyncThrowingStream(unfolding: { [FakeBackend.line(text)] }) })
+        let endless = logs { AsyncThrowingStream(unfolding: { [Self.line(text)] }) }
         var limits = RequestLimits()
         (limits.stall, limits.streamsMax) = (.milliseconds(500), 1)
-        try await withServer(backend, limits: limits) { server async throws in
+        try await withServer(limits: limits, handler: endless) { server async throws in
             let socket = server.socket, follow = follow
             @Sendable func beginning() throws -> (RawConnection, status: Int) {
                 let connection = try RawConnection(socket, receiveBytes: 4096)
@@ -103,17 +144,35 @@ import Testing
     }
 
     @Test func `lines of several apps are chosen by what the query says`() async throws {
-        let backend = FakeBackend()
-        try await withServer(backend) { server async throws in
-            let path = "/v1/logs?namespace=blue&target=web,shop/db.2&task=kabc&tail=5&grep=err%7Cwarn"
-            let answer = try await server.request("GET", path + "&until=2026-03-01T00:00:00Z&previous=true")
-            #expect(answer.status == 200 && answer.text.contains("line 3"))
+        let selections = Noted<[LogSelection]>([])
+        let noting = TestHandler(.get, "/v1/logs") { request, real in
+            let selection = try request.logSelection()
+            selections.update { $0.append(selection) }
+            return try await real(request)
+        }
+        try await withServer(handler: noting) { server async throws in
+            var tasks = try await server.node.deploy("web")
+            for name in ["web", "single", "other"] { tasks += try await server.node.deploy(name, namespace: "blue") }
+            let db = ServiceSpec(name: "db", image: "redis", replicas: 2)
+            tasks += try await server.node.deploy("shop", [db], namespace: "blue")
+            for task in tasks {
+                for level in ["err", "info"] {
+                    server.node.runtime.write(
+                        "\(level) \(task.namespace)/\(task.app).\(task.replica ?? 0)", by: task.id)
+                }
+            }
+            let single = try #require(tasks.first { $0.app == "single" }).id.raw
+            let path = "/v1/logs?namespace=blue&target=web,shop/db.2&task=\(single)&tail=5&grep=err%7Cwarn"
+            let answer = try await server.request("GET", path)
+            #expect(try texts(answer.text).sorted() == ["err blue/shop.2", "err blue/single.1", "err blue/web.1"])
+
+            #expect(try await server.request("GET", path + "&until=2026-03-01T00:00:00Z&previous=true").status == 200)
             var wanted = LogSelection(
                 namespace: "blue",
-                targets: [.init(app: "web"), .init(app: "shop", service: "db", replica: 2), .init(task: "kabc")])
+                targets: [.init(app: "web"), .init(app: "shop", service: "db", replica: 2), .init(task: single)])
             (wanted.isPrevious, wanted.tail) = (true, 5)
             (wanted.until, wanted.pattern) = (Timestamp("2026-03-01T00:00:00Z"), try LinePattern("err|warn"))
-            #expect(backend.state.withLock { $0.selections } == [wanted])
+            #expect(selections.value.last == wanted)
         }
     }
 
@@ -121,13 +180,13 @@ import Testing
     func `a client that does not read stops the source`(follow: Bool) async throws {
         let produced = Mutex(0)
         let text = String(repeating: "x", count: 10_000)
-        let backend = FakeBackend(lines: {
+        let handler = logs {
             AsyncThrowingStream(unfolding: {
                 produced.withLock { $0 += 1 }
-                return [FakeBackend.line(text)]
+                return [Self.line(text)]
             })
-        })
-        try await withServer(backend) { server async throws in
+        }
+        try await withServer(handler: handler) { server async throws in
             let socket = server.socket
             let connection = try await onThread {
                 let connection = try RawConnection(socket, receiveBytes: 4096)
@@ -155,13 +214,13 @@ import Testing
 
     @Test func `a source that fails cuts the body off`() async throws {
         struct Lost: Error {}
-        let backend = FakeBackend(lines: {
+        let handler = logs {
             AsyncThrowingStream { continuation in
-                continuation.yield([FakeBackend.line("last")])
+                continuation.yield([Self.line("last")])
                 continuation.finish(throwing: Lost())
             }
-        })
-        try await withServer(backend) { server async throws in
+        }
+        try await withServer(handler: handler) { server async throws in
             await #expect(throws: RawConnection.Failure.self) {
                 try await server.request("GET", "/v1/apps/web/logs")
             }
@@ -174,16 +233,16 @@ import Testing
     func `a graceful stop waits for no open log stream`(readsNothing: Bool) async throws {
         let text = String(repeating: "x", count: 10_000)
         let (quiet, source) = AsyncThrowingStream.makeStream(of: [AppLogLine].self, throwing: (any Error).self)
-        let backend = FakeBackend(lines: {
-            readsNothing ? AsyncThrowingStream(unfolding: { [FakeBackend.line(text)] }) : quiet
-        })
+        let handler = logs {
+            readsNothing ? AsyncThrowingStream(unfolding: { [Self.line(text)] }) : quiet
+        }
         // Other requests would have so long.
         var limits = RequestLimits()
         limits.drain = .seconds(120)
         let clock = ContinuousClock()
         let stopping = Mutex(clock.now)
         let held = Mutex<RawConnection?>(nil)
-        try await withServer(backend, limits: limits) { server async throws in
+        try await withServer(limits: limits, handler: handler) { server async throws in
             let socket = server.socket, follow = follow
             let connection = try await onThread {
                 let connection = try RawConnection(socket, receiveBytes: 4096)
@@ -206,11 +265,12 @@ import Testing
     @Test func `a request under way is answered during a graceful stop`() async throws {
         let (entered, enter) = AsyncStream.makeStream(of: Void.self)
         let (released, release) = AsyncStream.makeStream(of: Void.self)
-        let backend = FakeBackend(onStatus: {
+        let handler = TestHandler(.get, "/v1/status") { request, real in
             enter.finish()
             for await _ in released {}
-        })
-        try await withServer(backend) { server async throws in
+            return try await real(request)
+        }
+        try await withServer(handler: handler) { server async throws in
             async let answer = server.request("GET", "/v1/status")
             for await _ in entered {}
             await server.stop()
@@ -224,11 +284,12 @@ import Testing
         var limits = RequestLimits()
         limits.drain = .milliseconds(100)
         let (entered, enter) = AsyncStream.makeStream(of: Void.self)
-        let backend = FakeBackend(onStatus: {
+        let handler = TestHandler(.get, "/v1/status") { request, real in
             enter.finish()
             try await Task.sleep(for: .seconds(60))
-        })
-        try await withServer(backend, limits: limits) { server async throws in
+            return try await real(request)
+        }
+        try await withServer(limits: limits, handler: handler) { server async throws in
             async let answer = server.request("GET", "/v1/status")
             for await _ in entered {}
             await server.stop()

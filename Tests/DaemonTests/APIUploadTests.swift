@@ -1,21 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 import Foundation
 import Model
-import Synchronization
 import Testing
 
 @testable import Daemon
 
+/// Notes the file of each upload that reaches the handler of imports.
+struct ImportedFiles: Sendable {
+    private let noted = Noted<[(size: Int?, mode: Int?)]>([])
+
+    var sizes: [Int?] { noted.value.map(\.size) }
+    var modes: [Int?] { noted.value.map(\.mode) }
+
+    var handler: TestHandler {
+        TestHandler(.post, "/v1/images/import") { request, real in
+            let attributes = try FileManager.default.attributesOfItem(atPath: request.archive ?? "")
+            let (size, mode) = (attributes[.size] as? NSNumber, attributes[.posixPermissions] as? NSNumber)
+            noted.update { $0.append((size?.intValue, mode?.intValue)) }
+            return try await real(request)
+        }
+    }
+}
+
 @Suite struct APIUploadTests {
     @Test func `an archive reaches the backend whole as a private file that is deleted afterwards`() async throws {
-        let seen = Mutex((size: 0, mode: 0))
-        let backend = FakeBackend(onImport: { path in
-            let attributes = try FileManager.default.attributesOfItem(atPath: path)
-            let size = (attributes[.size] as? NSNumber)?.intValue ?? 0
-            let mode = (attributes[.posixPermissions] as? NSNumber)?.intValue ?? 0
-            seen.withLock { $0 = (size, mode) }
-        })
-        try await withServer(backend) { server async throws in
+        let files = ImportedFiles()
+        try await withServer(handler: files.handler) { server async throws in
             let socket = server.socket
             let answer = try await onThread {
                 try RawConnection(socket).request(
@@ -23,9 +33,7 @@ import Testing
             }
             #expect(answer.status == 200, "\(answer.text)")
             #expect(try answer.json(ItemList<ImageSummary>.self).items.first?.name == "team/app:1")
-            let (size, mode) = seen.withLock { $0 }
-            #expect(size == 9_000_000)
-            #expect(mode == 0o600)
+            #expect(files.sizes == [9_000_000] && files.modes == [0o600])
             #expect(server.spooled.isEmpty)
         }
     }
@@ -40,11 +48,14 @@ import Testing
     }
 
     @Test func `an import that fails leaves no file`() async throws {
-        let backend = FakeBackend(onImport: { _ in throw Problem(.imageInvalid, "no manifest") })
-        try await withServer(backend) { server async throws in
-            let answer = try await server.request("POST", "/v1/images/import", body: "not a tar")
+        let files = ImportedFiles()
+        try await withServer(handler: files.handler) { server async throws in
+            var faults = Faults()
+            faults.fail(.importImages, with: Reason(.imageInvalid, "no manifest"))
+            server.node.runtime.setFaults(faults)
+            let answer = try await server.request("POST", "/v1/images/import?name=app:1", body: "not a tar")
             #expect(answer.problem?.code == .imageInvalid)
-            #expect(backend.state.withLock { $0.pathsSeen.count } == 1)
+            #expect(files.sizes.count == 1)
             #expect(server.spooled.isEmpty)
         }
     }
@@ -74,8 +85,8 @@ import Testing
     }
 
     @Test func `an upload whose client dies leaves no file and reaches no backend`() async throws {
-        let backend = FakeBackend()
-        try await withServer(backend) { server async throws in
+        let files = ImportedFiles()
+        try await withServer(handler: files.handler) { server async throws in
             let socket = server.socket
             let connection = try await onThread {
                 let connection = try RawConnection(socket)
@@ -88,7 +99,7 @@ import Testing
             connection.hangUp()
             let removed = await eventually { server.spooled.isEmpty }
             #expect(removed)
-            #expect(backend.state.withLock { $0.pathsSeen.isEmpty })
+            #expect(files.sizes.isEmpty)
         }
     }
 

@@ -46,16 +46,15 @@ extension RawConnection {
 @Suite struct APIWebSocketTests {
     @Test(arguments: ["/ws", "/v1/events?kind=config"])
     func `changes come as messages, and the client can ping and end it`(path: String) async throws {
-        let backend = FakeBackend()
-        try await withServer(backend) { server async throws in
+        try await withServer { server async throws in
             let socket = server.socket
             let connection = try await onThread { try RawConnection(socket) }
             let head = try await onThread { try connection.openWebSocket(path) }
             #expect(head.status == 101 && head.headers["upgrade"] == "websocket")
             #expect(head.headers["sec-websocket-accept"] == "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=")
             #expect(head.headers["transfer-encoding"] == nil && head.headers["content-length"] == nil)
-            backend.happen("config", "a")
-            backend.happen("config", "b")
+            try await server.node.putConfig("a")
+            try await server.node.putConfig("b")
             struct Message: Decodable {
                 var event: String
                 var id: String
@@ -84,11 +83,12 @@ extension RawConnection {
     }
 
     @Test func `lines of logs end with the end of the socket`() async throws {
-        try await withServer(FakeBackend()) { server async throws in
+        try await withServer { server async throws in
+            try await server.node.deployWebWithLines()
             let socket = server.socket
             let frames = try await onThread {
                 let connection = try RawConnection(socket)
-                #expect(try connection.openWebSocket("/api/realtime/logs?follow=false&target=web").status == 101)
+                #expect(try connection.openWebSocket("/api/realtime/logs?follow=false&target=web&tail=3").status == 101)
                 return try (0..<4).map { _ in try connection.message() }
             }
             #expect(frames.map(\.opcode) == [1, 1, 1, 8] && frames.last?.payload == [3, 0xe8])
@@ -96,7 +96,7 @@ extension RawConnection {
     }
 
     @Test func `what is no WebSocket is told so, and what is no stream is answered as ever`() async throws {
-        try await withServer(FakeBackend()) { server async throws in
+        try await withServer { server async throws in
             #expect(try await server.request("GET", "/ws").problem?.code == .badRequest)
             let socket = server.socket
             let answer = try await onThread {

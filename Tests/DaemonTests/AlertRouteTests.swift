@@ -1,20 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-import Logging
 import Model
 import TestSupport
 import Testing
 
-import struct Store.APITokenRow
-
 @testable import Daemon
 
 @Suite struct AlertRouteTests {
-    private static func alert(_ id: String, in namespace: String?) -> AlertView {
-        AlertView(
-            id: id, rule: "app_short", kind: "app", namespace: namespace, name: id, message: "", hint: nil,
-            since: FakeBackend.epoch, endedAt: nil, ackedBy: nil, silencedUntil: nil)
-    }
-
     @Test func `a cluster that takes long to read is looked at less often`() {
         #expect(AlertWatcher.pause(after: .milliseconds(3)) == .seconds(5))
         #expect(AlertWatcher.pause(after: .seconds(2)) == .seconds(20))
@@ -43,33 +34,28 @@ import struct Store.APITokenRow
     }
 
     @Test func `whoever is bound to a namespace sees and answers its alerts alone`() async throws {
-        let backend = FakeBackend()
         let token = try #require(APIToken(identity: [1, 2, 3, 4, 5], secret: [UInt8](0..<20)))
-        let now = Clock.now()
-        let row = APITokenRow(
-            id: token.id, name: "ana", hash: Hexadecimal.text(Authentication.digest(of: token)), role: .operator,
-            namespace: "shop", createdAt: now, expiresAt: now + 3_600_000)
-        backend.state.withLock { state in
-            state.tokens = [row]
-            state.alerts = [Self.alert("a", in: "shop"), Self.alert("b", in: "other"), Self.alert("c", in: nil)]
-        }
-        let log = RateLimitedLogger(Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
         let bound = ["Authorization": "Bearer \(token.text)"]
-        try await withServer(backend, authentication: .browser(log)) { server async throws in
-            let list = try await server.request("GET", "/v1/alerts", headers: bound)
-            #expect(try list.json(ItemList<AlertView>.self).items.map(\.id) == ["a"])
-            #expect(try await server.request("GET", "/v1/alerts?namespace=other", headers: bound).status == 403)
-            for (id, status) in [("a", 200), ("b", 404), ("c", 404), ("d", 404)] {
-                let answer = try await server.request(
-                    "POST", "/v1/alerts/answer", headers: bound, body: #"{"id":"\#(id)","silence_milliseconds":60000}"#)
-                #expect(answer.status == status, "\(id): \(answer.text)")
+        try await withSimulatedNode { node in
+            try await node.putToken(token, name: "ana", role: .operator, namespace: "shop")
+            try await node.raiseAlerts([("a", "shop"), ("b", "other"), ("c", "")])
+            try await node.withServer(authentication: .browser(RateLimitedLogger(SimulatedNode.quiet))) {
+                server async throws in
+                let list = try await server.request("GET", "/v1/alerts", headers: bound)
+                #expect(try list.json(ItemList<AlertView>.self).items.map(\.name) == ["a"])
+                #expect(try await server.request("GET", "/v1/alerts?namespace=other", headers: bound).status == 403)
+                for (id, status) in [("shop/a", 200), ("other/b", 404), ("c", 404), ("shop/d", 404)] {
+                    let body = #"{"id":"app_short/\#(id)","silence_milliseconds":60000}"#
+                    let answer = try await server.request("POST", "/v1/alerts/answer", headers: bound, body: body)
+                    #expect(answer.status == status, "\(id): \(answer.text)")
+                }
+                #expect(server.observed.acts.map(\.namespace) == ["shop"])
             }
-            #expect(backend.state.withLock { $0.acts.map(\.namespace) } == ["shop"])
-        }
-        try await withServer(backend) { server async throws in
-            for (query, ids) in [("", ["a", "b", "c"]), ("?namespace=shop", ["a", "c"])] {
-                let list = try await server.request("GET", "/v1/alerts\(query)")
-                #expect(try list.json(ItemList<AlertView>.self).items.map(\.id) == ids, "\(query)")
+            try await node.withServer { server async throws in
+                for (query, names) in [("", ["a", "b", "c"]), ("?namespace=shop", ["a", "c"])] {
+                    let list = try await server.request("GET", "/v1/alerts\(query)")
+                    #expect(try list.json(ItemList<AlertView>.self).items.map(\.name).sorted() == names, "\(query)")
+                }
             }
         }
     }

@@ -8,14 +8,13 @@ import Testing
 
 @Suite struct ComposeRouteTests {
     @Test func `a Compose file is judged without a trace, and what cannot be one is refused`() async throws {
-        let backend = FakeBackend()
-        try await withServer(backend) { server async throws in
+        try await withServer { server async throws in
             let path = "/v1/compose/check"
             let answer = try await server.request("POST", path, body: #"{"text":"services: {}","name":"shop"}"#)
             #expect(answer.status == 200)
             let view = try answer.json(ComposeCheckView.self)
             #expect(view.app == "shop" && view.findings.first?.verdict == .honoured)
-            #expect(backend.state.withLock { $0.acts.isEmpty })
+            #expect(server.observed.acts.isEmpty)
             #expect(try await server.request("POST", path, body: #"{"text":"a","name":"A b"}"#).status == 400)
             #expect(try await server.request("POST", path, body: #"{"name":"shop"}"#).status == 400)
             let large = String(repeating: "a", count: (1 << 20) + 1)

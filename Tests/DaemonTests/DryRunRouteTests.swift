@@ -24,8 +24,8 @@ struct DryRunRouteTests {
         PUT:/v1/volumes/{name}/backups
         """
 
-    @Test func `every write can be tried, or is known to refuse`() {
-        let table = APIServer.routes(version: VersionView(version: "1", api: "v1"))
+    @Test func `every write can be tried, or is known to refuse`() async throws {
+        let table = try await allRoutes()
         let refusing = Set(Self.refusing.split(whereSeparator: \.isWhitespace).map { String($0) })
         for route in table.routes where route.method != .get && route.reads == nil {
             let words = route.parts.map { part -> String in

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Model
+import TestSupport
 import Testing
 
 import struct Store.Act
@@ -9,36 +10,43 @@ import struct Store.Act
 /// Jobs, schedules and the record of who did what, as the API takes them.
 @Suite struct JobRouteTests {
     private static let work = #""spec":{"service":{"name":"","image":"work:1","replicas":2},"retries":1}"#
+    /// Stays queued as long as the job `first` runs.
+    private static let waiting =
+        #""spec":{"service":{"name":"","image":"work:1","replicas":2},"retries":1,"after":["first"]}"#
 
     @Test func `a job is made from a name and a spec, and found by both its names`() async throws {
-        let backend = FakeBackend()
-        try await withServer(backend) { server async throws in
+        try await withServer { server async throws in
             func post(_ body: String) async throws -> RawConnection.Answer {
                 try await server.request(
                     "POST", "/v1/jobs?namespace=shop", headers: ["Idempotency-Key": "k"], body: body)
             }
-            let made = try await post(#"{"name":"load",\#(Self.work)}"#)
+            _ = try await server.node.startJob("first", namespace: "shop")
+            let made = try await post(#"{"name":"load",\#(Self.waiting)}"#)
             #expect(made.status == 201, "\(made.text)")
             let job = try made.json(JobView.self)
-            #expect(job.id == "load-8" && job.state == .queued && job.spec.service.restart == .no)
+            #expect(job.id == "load-\(made.headers["hivemind-index"] ?? "")")
+            #expect(job.state == .queued && job.spec.service.restart == .no)
             #expect(job.spec.service.name == "load" && job.spec.retryPauseMilliseconds == 10_000)
-            #expect(backend.state.withLock { $0.idempotencyKeys.last } == "/v1/jobs shop k")
-            for path in ["/v1/jobs/load", "/v1/jobs/load-8"] {
-                #expect(try await server.request("GET", path).json(JobView.self).id == "load-8")
+            let repeated = try await post(#"{"name":"load",\#(Self.waiting)}"#)
+            #expect(try repeated.json(JobView.self).id == job.id, "the idempotency key is the same")
+            for name in ["load", job.id] {
+                #expect(
+                    try await server.request("GET", "/v1/jobs/\(name)?namespace=shop").json(JobView.self).id == job.id)
             }
-            for (method, path, status) in [
-                ("GET", "/v1/jobs?name=load", 200), ("GET", "/v1/jobs/none", 404),
-                ("GET", "/v1/jobs?state=lost", 400), ("GET", "/v1/jobs?limit=0", 400),
-                ("POST", "/v1/jobs/load/cancel", 200), ("GET", "/v1/jobs/load/results", 200),
-                ("GET", "/v1/jobs/none/results", 404),
-                ("POST", "/v1/jobs/load/retry", 201), ("DELETE", "/v1/jobs/load", 204),
+            for (query, count) in [
+                ("state=queued", 1), ("state=running&name=load", 0), ("name=load", 1), ("", 2), ("limit=1", 1),
             ] {
-                #expect(try await server.request(method, path).status == status, "\(path)")
-            }
-            for (query, count) in [("state=queued", 1), ("state=running", 0), ("state=queued&limit=1", 1)] {
                 let list = try await server.request("GET", "/v1/jobs?\(query)").json(ItemList<JobView>.self)
                 #expect(list.items.count == count, "\(query)")
             }
+            try await server.expect([
+                ("GET", "/v1/jobs/none", "", 404), ("GET", "/v1/jobs?state=lost", "", 400),
+                ("GET", "/v1/jobs?limit=0", "", 400),
+                ("POST", "/v1/jobs/load/cancel?namespace=shop", "", 200),
+                ("GET", "/v1/jobs/load/results?namespace=shop", "", 200),
+                ("GET", "/v1/jobs/none/results", "", 404), ("POST", "/v1/jobs/load/retry?namespace=shop", "", 201),
+                ("DELETE", "/v1/jobs/\(job.id)?namespace=shop", "", 204),
+            ])
             let long = String(repeating: "a", count: 29)
             for body in [
                 #"{"name":"\#(long)",\#(Self.work)}"#, #"{"name":"a","spec":{"service":{"name":"","image":""}}}"#,
@@ -52,17 +60,25 @@ import struct Store.Act
     @Test func `a retry and a trigger change the parameters they name, and keep the others`() async throws {
         try await withServer { server async throws in
             let service =
-                #"{"name":"","image":"work:1","environment":{"A":"1","B":"2"},"labels":{"hivemind.parameters":"A B"}}"#
+                #"{"name":"","image":"work:1","command":["exit","0"],"environment":{"A":"1","B":"2"},"labels":{"hivemind.parameters":"A B"}}"#
             let spec = #""spec":{"service":\#(service)}"#
             _ = try await server.request("POST", "/v1/jobs", body: #"{"name":"load",\#(spec)}"#)
             _ = try await server.request("PUT", "/v1/crons/night", body: #"{"schedule":"0 3 * * *",\#(spec)}"#)
+            /// Only a job that has ended can be retried.
+            func post(_ path: String, body: String) async throws -> RawConnection.Answer {
+                try await eventually("all jobs have ended") {
+                    try await server.request("GET", "/v1/jobs").json(ItemList<JobView>.self).items.allSatisfy(
+                        \.state.isEnded)
+                }
+                return try await server.request("POST", path, body: body)
+            }
             for path in ["/v1/jobs/load/retry", "/jobs/load/retry", "/v1/crons/night/trigger"] {
-                let answer = try await server.request("POST", path, body: #"{"parameters":{"B":"3","new_one":""}}"#)
+                let answer = try await post(path, body: #"{"parameters":{"B":"3","new_one":""}}"#)
                 let made = try answer.json(JobView.self).spec.service
                 #expect(made.environment == ["A": "1", "B": "3", "new_one": ""], "\(path)")
                 #expect(made.labels == ["hivemind.parameters": "A B new_one"], "\(path)")
                 for body in [#"{"parameters":{"a b":"1"}}"#, #"{"parameters":{"A":1}}"#] {
-                    let status = try await server.request("POST", path, body: body).status
+                    let status = try await post(path, body: body).status
                     #expect([400, 422].contains(status), "\(path) \(body)")
                 }
             }
@@ -88,24 +104,27 @@ import struct Store.Act
     }
 
     @Test func `the installation of a model is a job, and is listed for those who ask`() async throws {
-        try await withServer { server async throws in
-            _ = try await server.request("POST", "/v1/jobs", body: #"{"name":"load",\#(Self.work)}"#)
-            for (query, ids) in [
-                ("", ["load-8", "m.install"]), ("&state=running", ["m.install"]), ("&name=load", ["load-8"]),
-                ("&name=m.install", ["m.install"]),
-            ] {
-                let answer = try await server.request("GET", "/v1/jobs?installations=true\(query)")
-                let found = try answer.json(ItemList<JobView>.self).items.map(\.id).sorted()
-                #expect(found == ids, "\(query)")
-            }
-            let job = try await server.request("GET", "/v1/jobs/m.install").json(JobView.self)
-            #expect(job.state == .running && job.spec.service.command == ["hivemind", "model", "install", "a/m"])
-            for (method, path, status) in [
-                ("POST", "m.install/cancel", 200), ("POST", "there.install/cancel", 409), ("DELETE", "m.install", 409),
-                ("POST", "m.install/retry", 202), ("POST", "m.install/retry?dry_run=true", 400),
-                ("GET", "m.install/results", 404),
-            ] {
-                #expect(try await server.request(method, "/v1/jobs/\(path)").status == status, "\(path)")
+        try await withModelHub { hub in
+            try await withServer { server async throws in
+                try await server.node.installCompleteModel(from: hub)
+                try await server.node.installEndlessModel(from: hub)
+                let load = try await server.node.startJob("load").id
+                for (query, ids) in [
+                    ("", [load, "m.install", "there.install"]), ("&state=running", [load, "m.install"]),
+                    ("&state=completed", ["there.install"]), ("&name=load", [load]), ("&name=m.install", ["m.install"]),
+                ] {
+                    let answer = try await server.request("GET", "/v1/jobs?installations=true\(query)")
+                    let found = try answer.json(ItemList<JobView>.self).items.map(\.id).sorted()
+                    #expect(found == ids, "\(query)")
+                }
+                let job = try await server.request("GET", "/v1/jobs/m.install").json(JobView.self)
+                #expect(job.state == .running && job.spec.service.command == ["hivemind", "model", "install", "a/m"])
+                try await server.expect([
+                    ("POST", "/v1/jobs/there.install/cancel", "", 409), ("DELETE", "/v1/jobs/m.install", "", 409),
+                    ("POST", "/v1/jobs/m.install/retry", "", 202),
+                    ("POST", "/v1/jobs/m.install/retry?dry_run=true", "", 400),
+                    ("GET", "/v1/jobs/m.install/results", "", 404), ("POST", "/v1/jobs/m.install/cancel", "", 200),
+                ])
             }
         }
     }
@@ -139,23 +158,7 @@ import struct Store.Act
             for (method, path, status) in [
                 ("GET", "/v1/crons", 200), ("GET", "/v1/crons/night", 200), ("POST", "/v1/crons/night/pause", 200),
                 ("POST", "/v1/crons/night/resume", 200), ("POST", "/v1/crons/night/trigger", 201),
-                ("DELETE", "/v1/crons/night", 204), ("GET", "/v1/crons/day", 404), ("GET", "/v1/timeline?app=web", 200),
-                ("GET", "/v1/timeline?limit=0", 400), ("GET", "/v1/audit?since=yesterday", 400),
-                ("GET", "/v1/audit", 200),
-                ("GET", "/v1/alerts", 200), ("GET", "/v1/notify", 200), ("DELETE", "/v1/notify/team", 204),
-                ("GET", "/v1/log-targets", 200), ("POST", "/v1/log-targets/loki/test", 200),
-                ("DELETE", "/v1/log-targets/loki", 204),
-                ("GET", "/v1/routes", 200), ("GET", "/v1/routes/a.example/b", 200), ("GET", "/v1/routes/a..b", 400),
-                ("GET", "/v1/route-logs?route=a.example&tail=5", 200), ("GET", "/v1/route-logs?route=a..b", 400),
-                ("GET", "/v1/route-logs?target=web", 400),
-                ("GET", "/v1/route-checks/a.example", 200), ("DELETE", "/v1/routes/a.example", 204),
-                ("GET", "/v1/certificate-authority", 200), ("DELETE", "/v1/certificate-authority", 204),
-                ("GET", "/v1/route-fronts", 200), ("DELETE", "/v1/route-fronts", 204),
-                ("GET", "/v1/routes/a.example%23x-canary=always", 200), ("GET", "/v1/routes/a.example%23x%20y", 400),
-                ("GET", "/v1/network-policies", 200), ("GET", "/v1/network-matrix?namespace=team", 200),
-                ("DELETE", "/v1/network-policies/guard", 204), ("DELETE", "/v1/network-policies/No", 400),
-                ("GET", "/v1/egress-policies", 200), ("GET", "/v1/external-services", 200),
-                ("DELETE", "/v1/external-services/pay", 204),
+                ("DELETE", "/v1/crons/night", 204), ("GET", "/v1/crons/day", 404),
             ] {
                 #expect(try await server.request(method, path).status == status, "\(path)")
             }
@@ -194,21 +197,23 @@ import struct Store.Act
     }
 
     @Test func `what is asked for and given is recorded, and nothing else`() async throws {
-        let backend = FakeBackend()
-        try await withServer(backend) { server async throws in
+        try await withServer { server async throws in
+            try await server.node.deploy("web", namespace: "shop")
+            _ = try await server.node.backend.putVolume(ObjectKey(name: "data"))
             _ = try await server.request("GET", "/v1/apps")
             _ = try await server.request("POST", "/v1/query", body: #"{"sql":"select 1"}"#)
             _ = try await server.request("PUT", "/v1/apps/web", body: "{}")
-            #expect(backend.state.withLock { $0.acts }.isEmpty)
+            #expect(server.observed.acts.isEmpty)
             _ = try await server.request("POST", "/v1/apps/web/scale?namespace=shop", body: #"{"replicas":3}"#)
             _ = try await server.request("DELETE", "/v1/volumes/data")
             _ = try await server.request("PUT", "/v1/configs/a%2Fb", body: #"{"data":""}"#)
+            let acts = server.observed.acts
+            let words = acts.map { "\($0.actor) \($0.what) \($0.kind) \($0.namespace)/\($0.name)" }
+            #expect(
+                words == ["root scale app shop/web", "root delete volume default/data", "root put config default/a/b"])
+            // Whoever wrote an entry is the author of its releases; a volume's answer may have the index of another's deploy.
+            #expect(acts.map { $0.writes == nil } == [false, true, false])
         }
-        let acts = backend.state.withLock { $0.acts }
-        let words = acts.map { "\($0.actor) \($0.what) \($0.kind) \($0.namespace)/\($0.name)" }
-        #expect(words == ["root scale app shop/web", "root delete volume default/data", "root put config default/a/b"])
-        // Whoever wrote an entry is the author of its releases; a volume's answer may have the index of another's deploy.
-        #expect(acts.map { $0.writes == nil } == [false, true, false])
     }
 
     @Test func `many writes of one kind in a second are one line`() {

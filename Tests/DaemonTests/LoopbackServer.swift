@@ -61,6 +61,9 @@ final class LoopbackServer: Sendable {
 
     func stop() async throws { try await channel.close() }
 
+    /// The same without waiting, for `defer`.
+    func close() { channel.close(promise: nil) }
+
     /// Only touched on its channel's loop.
     private final class Conversation: ChannelInboundHandler {
         typealias InboundIn = ByteBuffer

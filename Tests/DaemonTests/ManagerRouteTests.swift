@@ -7,35 +7,41 @@ import Testing
 /// Served models by our paths, and by those of model managers.
 @Suite struct ManagerRouteTests {
     @Test func `clients of model managers find what they know`() async throws {
-        let backend = FakeBackend()
-        try await withServer(backend) { server async throws in
-            for path in ["/v1/models", "/models/status"] {
-                let answer = try await server.request("GET", path)
-                #expect(answer.headers["hivemind-index"] == "9")
-                #expect(try answer.json(ItemList<ServedModelView>.self).items.isEmpty, "an app is no model")
+        try await withModelHub { hub in
+            try await withServer { server async throws in
+                try await server.node.deployWeb()
+                try await server.node.waitForRollout(of: "web")
+                let index = try await server.node.putConfig("last")
+                for path in ["/v1/models", "/models/status"] {
+                    let answer = try await server.request("GET", path)
+                    #expect(answer.headers["hivemind-index"] == "\(index)")
+                    #expect(try answer.json(ItemList<ServedModelView>.self).items.isEmpty, "an app is no model")
+                }
+                #expect(try await server.request("GET", "/models").text == "[]")
+                for path in ["/v1/models/check", "/catalog/validate"] {
+                    let report = try await server.request("POST", path, body: #"{"text":"name: chat"}"#)
+                    #expect(try report.json(ServedModelReport.self).items.map(\.detail) == ["name: chat"])
+                    let large = String(repeating: "a", count: (1 << 20) + 1)
+                    #expect(try await server.request("POST", path, body: #"{"text":"\#(large)"}"#).status == 413)
+                }
+                #expect(server.observed.acts.isEmpty, "nothing was changed")
+                let found = try await server.request("GET", "/huggingface/search?q=qwen&limit=5&endpoint=\(hub)")
+                #expect(try found.json(ItemList<HubModelSummary>.self).items.map(\.model) == ["a/m"])
+                #expect(try await server.request("GET", "/huggingface/search").status == 400)
+                #expect(
+                    try await server.request("GET", "/huggingface/search?q=a&limit=many&endpoint=\(hub)").status == 400)
+                let installed = try await server.request(
+                    "POST", "/weights/install", body: #"{"model":"a/m","endpoint":"\#(hub)"}"#)
+                #expect(installed.status == 202)
+                let own = try await server.request("GET", "/v1/jobs/none"),
+                    other = try await server.request("GET", "/jobs/none")
+                #expect(own.status == other.status && own.problem?.detail == other.problem?.detail)
+                #expect(try await server.request("GET", "/system/info").json(StatusView.self).node == "n1")
             }
-            #expect(try await server.request("GET", "/models").text == "[]")
-            for path in ["/v1/models/check", "/catalog/validate"] {
-                let report = try await server.request("POST", path, body: #"{"text":"name: chat"}"#)
-                #expect(try report.json(ServedModelReport.self).items.map(\.detail) == ["name: chat"])
-                let large = String(repeating: "a", count: (1 << 20) + 1)
-                #expect(try await server.request("POST", path, body: #"{"text":"\#(large)"}"#).status == 413)
-            }
-            #expect(backend.state.withLock { $0.acts.isEmpty }, "nothing was changed")
-            let found = try await server.request("GET", "/huggingface/search?q=qwen&limit=5")
-            #expect(try found.json(ItemList<HubModelSummary>.self).items.map(\.model) == ["a/m"])
-            #expect(try await server.request("GET", "/huggingface/search").status == 400)
-            #expect(try await server.request("GET", "/huggingface/search?q=a&limit=many").status == 400)
-            let installed = try await server.request("POST", "/weights/install", body: #"{"model":"a/m"}"#)
-            #expect(installed.status == 202)
-            let own = try await server.request("GET", "/v1/jobs/none"),
-                other = try await server.request("GET", "/jobs/none")
-            #expect(own.status == other.status && own.problem?.detail == other.problem?.detail)
-            #expect(try await server.request("GET", "/system/info").json(StatusView.self).node == "n1")
         }
     }
 
-    @Test func `they take the rights of what they repeat`() throws {
+    @Test func `they take the rights of what they repeat`() async throws {
         let own = [
             "GET /models": "GET /v1/models", "GET /models/status": "GET /v1/models",
             "POST /catalog/validate": "POST /v1/models/check", "POST /weights/install": "POST /v1/weights",
@@ -44,7 +50,7 @@ import Testing
             "POST /jobs/{}/retry": "POST /v1/jobs/{}/retry",
             "GET /events": "GET /v1/events", "GET /system/info": "GET /v1/status",
         ]
-        let routes = APIServer.routes(version: VersionView(version: "", api: "")).routes
+        let routes = try await allRoutes().routes
         func route(_ text: String) throws -> Route {
             try #require(
                 routes.first { route in
@@ -54,10 +60,10 @@ import Testing
         }
         for (theirs, ours) in own {
             let (first, second) = try (route(theirs), route(ours))
-            let (one, other) = (Authorization.subject(of: first), Authorization.subject(of: second))
-            #expect(one.verb == other.verb && one.kind == other.kind && one.kind != .other, "\(theirs)")
+            #expect(first.verb == second.verb && first.kind == second.kind && first.kind != .other, "\(theirs)")
             #expect(first.isPublic == second.isPublic, "\(theirs)")
         }
-        #expect(ManagerRoutes.all.count == own.count)
+        let aliases = routes.filter { route in if case .aliasOf = route.endpoint.access { true } else { false } }
+        #expect(aliases.count == own.count)
     }
 }

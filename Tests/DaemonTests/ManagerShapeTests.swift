@@ -11,52 +11,64 @@ import Testing
         try #require(try JSONSerialization.jsonObject(with: answer.body) as? [String: Any], "\(answer.text)")
     }
 
-    @Test(arguments: [#"{"hfModelId":"a/m","target":"a/m","overwrite":false}"#, #"{"model":"a/m"}"#])
-    func `an installation is a job that can be asked for`(body: String) async throws {
-        try await withServer { server async throws in
-            let answer = try await server.request("POST", "/weights/install", body: body)
-            #expect(answer.status == 202)
-            #expect(try answer.json(WeightsView.self).name == "m")
-            let begun = try object(answer)
-            let job = try #require(begun["job"] as? [String: Any])
-            #expect(job["id"] as? String == "m.install" && begun["jobUrl"] as? String == "/jobs/m.install")
-            let found = try await server.request("GET", "/jobs/m.install")
-            #expect(try found.json(JobView.self).state == .running)
-            let theirs = try object(found)
-            #expect(theirs["status"] as? String == "running" && theirs["type"] as? String == "weight_install")
-            #expect((theirs["payload"] as? [String: Any])?["hfModelId"] as? String == "a/m")
-            #expect(theirs["createdAt"] as? String == theirs["created_at"] as? String)
+    @Test(arguments: [#""hfModelId":"a/m","target":"a/m","overwrite":false"#, #""model":"a/m""#])
+    func `an installation is a job that can be asked for`(fields: String) async throws {
+        try await withModelHub { hub in
+            try await withServer { server async throws in
+                let answer = try await server.request(
+                    "POST", "/weights/install", body: #"{\#(fields),"endpoint":"\#(hub)"}"#)
+                #expect(answer.status == 202)
+                #expect(try answer.json(WeightsView.self).name == "m")
+                let begun = try object(answer)
+                let job = try #require(begun["job"] as? [String: Any])
+                #expect(job["id"] as? String == "m.install" && begun["jobUrl"] as? String == "/jobs/m.install")
+                let found = try await server.request("GET", "/jobs/m.install")
+                #expect(try found.json(JobView.self).state == .running)
+                let theirs = try object(found)
+                #expect(theirs["status"] as? String == "running" && theirs["type"] as? String == "weight_install")
+                #expect((theirs["payload"] as? [String: Any])?["hfModelId"] as? String == "a/m")
+                #expect(theirs["createdAt"] as? String == theirs["created_at"] as? String)
+            }
         }
     }
 
     @Test func `installations stand among the jobs, for both kinds of clients`() async throws {
-        try await withServer { server async throws in
-            let job = #"{"name":"load","spec":{"service":{"name":"","image":"work:1"}}}"#
-            #expect(try await server.request("POST", "/v1/jobs", body: job).status == 201)
-            for (query, ids) in [
-                ("", ["load-8", "m.install"]), ("?status=pending", ["load-8"]), ("?state=running", ["m.install"]),
-                ("?type=weight_install", ["m.install"]), ("?modelId=A/M", ["m.install"]), ("?name=load", ["load-8"]),
-                ("?name=m.install", ["m.install"]), ("?status=failed", []),
-            ] {
-                let answer = try await server.request("GET", "/jobs\(query)")
-                let ours = try answer.json(ItemList<JobView>.self).items.map(\.id)
-                let jobs = try #require(try object(answer)["jobs"] as? [[String: Any]])
-                #expect(ours.sorted() == ids && jobs.compactMap { $0["id"] as? String }.sorted() == ids, "\(query)")
+        try await withModelHub { hub in
+            try await withServer { server async throws in
+                try await server.node.installEndlessModel(from: hub)
+                let first = try await server.node.startJob("first").id
+                let job = #"{"name":"load","spec":{"service":{"name":"","image":"work:1"},"after":["first"]}}"#
+                let load = try await server.request("POST", "/v1/jobs", body: job).json(JobView.self).id
+                for (query, ids) in [
+                    ("", [first, load, "m.install"]), ("?status=pending", [load]),
+                    ("?state=running", [first, "m.install"]),
+                    ("?type=weight_install", ["m.install"]), ("?modelId=A/M", ["m.install"]), ("?name=load", [load]),
+                    ("?name=m.install", ["m.install"]), ("?status=failed", []),
+                ] {
+                    let answer = try await server.request("GET", "/jobs\(query)")
+                    let ours = try answer.json(ItemList<JobView>.self).items.map(\.id)
+                    let jobs = try #require(try object(answer)["jobs"] as? [[String: Any]])
+                    #expect(ours.sorted() == ids && jobs.compactMap { $0["id"] as? String }.sorted() == ids, "\(query)")
+                }
+                #expect(try await server.request("GET", "/jobs?status=lost").status == 400)
+                #expect(try await server.request("GET", "/v1/jobs").json(ItemList<JobView>.self).items.count == 2)
             }
-            #expect(try await server.request("GET", "/jobs?status=lost").status == 400)
-            #expect(try await server.request("GET", "/v1/jobs").json(ItemList<JobView>.self).items.count == 1)
         }
     }
 
     @Test func `an installation is cancelled and begun again like a job, unless it is over`() async throws {
-        try await withServer { server async throws in
-            let cancelled = try await server.request("POST", "/jobs/m.install/cancel")
-            #expect(try cancelled.json(JobView.self).state == .cancelled)
-            let job = try #require(try object(cancelled)["job"] as? [String: Any])
-            #expect(cancelled.status == 200 && job["status"] as? String == "cancelled")
-            #expect(try await server.request("POST", "/jobs/there.install/cancel").status == 409)
-            #expect(try await server.request("POST", "/jobs/m.install/retry").status == 202)
-            #expect(try await server.request("POST", "/jobs/M.install/retry").status == 400)
+        try await withModelHub { hub in
+            try await withServer { server async throws in
+                try await server.node.installCompleteModel(from: hub)
+                try await server.node.installEndlessModel(from: hub)
+                #expect(try await server.request("POST", "/jobs/m.install/retry").status == 202)
+                let cancelled = try await server.request("POST", "/jobs/m.install/cancel")
+                #expect(try cancelled.json(JobView.self).state == .cancelled)
+                let job = try #require(try object(cancelled)["job"] as? [String: Any])
+                #expect(cancelled.status == 200 && job["status"] as? String == "cancelled")
+                #expect(try await server.request("POST", "/jobs/there.install/cancel").status == 409)
+                #expect(try await server.request("POST", "/jobs/M.install/retry").status == 400)
+            }
         }
     }
 
@@ -69,7 +81,7 @@ import Testing
                 """
             let answer = try await server.request("POST", "/catalog/validate", body: model)
             let result = try object(answer)
-            // The backend of tests refuses every definition with its text.
+            // The reader of `SimulatedNode` refuses every definition with its text.
             #expect(answer.status == 400 && result["valid"] as? Bool == false)
             let errors = try #require(result["errors"] as? [String])
             #expect(
@@ -83,19 +95,19 @@ import Testing
         }
     }
 
-    @Test func `a served model has its name on the hub beside ours, and each name once`() async throws {
-        let installed = try await FakeBackend().weights(ObjectKey(namespace: "default", name: "m"))
+    @Test func `a served model has its name on the hub beside ours, and each name once`() throws {
+        let installed = WeightsView.sample("m", .fetching)
         let service = ServiceView(
             name: "chat", app: "chat", namespace: "default", version: 1, image: "vllm", imageDigest: "",
             replicas: ReplicaCounts(desired: 1, running: 1, ready: 1), vip: nil, endpointMode: .vip, endpoints: [],
             ports: [], reason: nil, spec: ServiceSpec(name: "chat", image: "vllm"))
         let label = ServedModelLabel(runtime: "vllm", port: 8000, volume: "model-m")
-        let model = ServedModelView(FakeBackend.view("chat"), service, label)
+        let model = ServedModelView(AppView.sample("chat"), service, label)
         let theirs = ManagerModel(model, installed: [installed])
         #expect(theirs.hfModelId == "a/m")
         let text = String(decoding: try ManagerRoutes.joined(model, theirs), as: UTF8.self)
         #expect(text.contains(#","displayName":"chat","hfModelId":"a/m","id":"chat"}"#), "\(text)")
-        let status = ManagerRuntimeStatus([model], at: FakeBackend.epoch)
+        let status = ManagerRuntimeStatus([model], at: .epoch)
         #expect(status.inferenceService?.ready == "True" && status.deployments.map(\.readyReplicas) == [1])
     }
 
@@ -103,7 +115,7 @@ import Testing
         func release(_ number: Int, _ state: RolloutView.State) -> ReleaseView {
             ReleaseView(
                 release: number, current: number == 4, image: "vllm", changes: nil, state: state,
-                createdAt: FakeBackend.epoch)
+                createdAt: .epoch)
         }
         let failed: [ReleaseView] = [release(4, .rolledBack), release(3, .rolledBack)]
         let worked: [ReleaseView] = [release(2, .succeeded), release(1, .succeeded)]
@@ -111,9 +123,9 @@ import Testing
         #expect(ModelRoutes.version(among: failed) == nil)
     }
 
-    @Test func `a model of a catalog fails when none of its installed files has weights`() async throws {
+    @Test func `a model of a catalog fails when none of its installed files has weights`() {
         let model = ManagerCatalogModel(id: "chat", hfModelId: "a/m")
-        var installed: WeightsView = try await FakeBackend().weights(ObjectKey(namespace: "default", name: "there"))
+        var installed = WeightsView.sample("there", .ready)
         let without: [ServedModelReport.Verdict] = model.remarks(installed: [installed]).map(\.verdict)
         #expect(without == [.fail])
         installed.files = [WeightsFile(path: "model.safetensors", sizeBytes: 5, digest: nil)]

@@ -9,40 +9,49 @@ import Testing
 @Suite struct MonitorRouteTests {
     @Test func `monitors find how the node is under the names they know`() async throws {
         try await withServer { server async throws in
+            try await server.node.deployWeb()
             let health = try await server.request("GET", "/api/health/detailed").json(MonitorHealthView.self)
-            #expect(health.status == .healthy && health.agent.agentId == "n1" && health.cluster.connected)
-            #expect(health.agent.uptime == "1s" && health.cluster.apps == 1)
+            #expect(health.agent.agentId == "n1" && health.cluster.connected && health.cluster.apps == 1)
+            // The simulated runtime reports itself as a problem. Without that the node is healthy.
+            var status = try await server.node.backend.status()
+            #expect(health.status == .degraded && health.problems == status.runtime.conditions)
+            (status.conditions, status.uptimeSeconds) = ([], 1)
+            let healthy = MonitorHealthView(status, [], at: .epoch)
+            #expect(healthy.status == .healthy && healthy.agent.uptime == "1s")
             let features = try await server.request("GET", "/api/status/features").json(MonitorFeaturesView.self)
             #expect(features.features["containers"] == true && features.features["websocket"] == true)
             let ways = try await server.request("GET", "/api/status/connectivity").json(MonitorConnectivityView.self)
             #expect(ways.overallStatus == .healthy && ways.tests["leader"]?.status == true)
             let runtime = try await server.request("GET", "/api/metrics/runtime").json(MonitorRuntimeView.self)
-            #expect(runtime.metrics["hivemind_tasks"] == 1 && runtime.uptimeSeconds == 1)
+            #expect(
+                runtime.metrics["hivemind_raft_is_leader"] == 1 && runtime.uptimeSeconds >= health.agent.uptimeSeconds)
         }
     }
 
     @Test func `lines of logs come as events`() async throws {
-        let backend = FakeBackend()
-        try await withServer(backend) { server async throws in
+        try await withServer { server async throws in
+            let task = try await server.node.deployWeb()
+            for number in 1...12 { server.node.runtime.write("line \(number)", by: task) }
             let answer = try await server.request("GET", "/api/realtime/logs?follow=false&target=web")
             #expect(answer.headers["content-type"] == "text/event-stream")
             let events = answer.text.components(separatedBy: "\n\n").filter { !$0.isEmpty }
-            #expect(events.count == 3 && events.allSatisfy { $0.hasPrefix("data: {") && !$0.contains("\n") })
-            #expect(backend.state.withLock { $0.selections.last?.tail } == 10)
+            #expect(events.count == 10 && events.allSatisfy { $0.hasPrefix("data: {") && !$0.contains("\n") })
+            #expect(events.first?.contains("line 3") == true, "the last ten lines")
         }
     }
 
-    @Test func `they take the rights of what they repeat`() {
+    @Test func `they take the rights of what they repeat`() async throws {
         let kinds: [String: Authorization.Kind] = [
             "/api/health/detailed": .status, "/api/status/features": .status, "/api/status/connectivity": .status,
             "/api/metrics/runtime": .metrics, "/api/realtime/events": .event, "/api/realtime/logs": .task,
             "/ws": .event,
-            "/api/other": .other,
         ]
+        let table = try await allRoutes()
         for (path, kind) in kinds {
-            let subject = Authorization.subject(of: Route(.get, path) { _ in APIReply(.ok) })
-            #expect(subject.kind == kind && subject.verb == .read, "\(path)")
+            let (route, _) = try table.find(.get, path: path)
+            #expect(route.kind == kind && route.verb == .read, "\(path)")
         }
+        #expect(throws: RouteFault.self) { try table.find(.get, path: "/api/other") }
     }
 
     @Test func `of the numbers those of the whole node stay`() throws {

@@ -2,7 +2,6 @@
 import Dispatch
 import Foundation
 import Model
-import Orchestrator
 import Synchronization
 import Testing
 
@@ -10,18 +9,27 @@ import Testing
 
 /// Served models behind the one address of OpenAI's API.
 @Suite struct OpenAIRouteTests {
-    private static func model(
-        _ name: String, namespace: String = "default", port: UInt16 = 1, called: String? = nil, isReady: Bool = true
-    ) -> ServedModel {
-        ServedModel(
-            key: ObjectKey(namespace: namespace, name: name), address: IPv4Address("127.0.0.1"), port: port,
-            called: called, isReady: isReady, createdAt: Timestamp(milliseconds: 5_000))
+    /// Deploys an app that serves a model. The first one of a node has the address 127.0.0.1, where `ModelSocket` listens.
+    private static func serve(
+        _ name: String, namespace: String = "default", port: UInt16 = 1, called: String? = nil, on api: TestServer
+    ) async throws {
+        try await api.node.deploy(name, [try service(name, port: port, called: called)], namespace: namespace)
     }
 
-    private static func backend(_ models: ServedModel...) -> FakeBackend {
-        let backend = FakeBackend()
-        backend.state.withLock { $0.models = models }
-        return backend
+    private static func service(_ name: String, port: UInt16, called: String? = nil) throws -> ServiceSpec {
+        let label = try JSON.encode(ServedModelLabel(runtime: "vllm", port: port, called: called))
+        return ServiceSpec(
+            name: name, image: "vllm", labels: [ServedModelLabel.key: String(decoding: label, as: UTF8.self)])
+    }
+
+    /// `chat` and `blue/code` are ready; `web` never starts.
+    private static func serveThreeModels(on api: TestServer) async throws {
+        try await serve("chat", on: api)
+        try await serve("code", namespace: "blue", on: api)
+        var broken = try service("web", port: 1)
+        broken.command = ["missing"]
+        _ = try await api.node.backend.putApp(
+            AppSpec(key: ObjectKey(name: "web"), services: [broken]), .none, canary: nil, pull: [:])
     }
 
     @Test func `a request goes to the model it names, in the words of its runtime, and the answer comes back`()
@@ -31,7 +39,8 @@ import Testing
             _ = write("HTTP/1.1 422 No\r\nContent-Type: application/json\r\nContent-Length: 9\r\n\r\n{\"a\":\"b\"}")
         }
         defer { server.stop() }
-        try await withServer(Self.backend(Self.model("chat", port: server.port, called: "tgi"))) { api async throws in
+        try await withServer { api async throws in
+            try await Self.serve("chat", port: server.port, called: "tgi", on: api)
             let answer = try await api.request(
                 "POST", "/openai/v1/chat/completions", headers: ["Authorization": "Bearer hidden"],
                 body: #"{"model": "chat", "messages": []}"#)
@@ -53,7 +62,8 @@ import Testing
             hasEnded.withLock { $0 = true }
         }
         defer { server.stop() }
-        try await withServer(Self.backend(Self.model("chat", port: server.port))) { api async throws in
+        try await withServer { api async throws in
+            try await Self.serve("chat", port: server.port, on: api)
             let path = api.socket
             let connection = try await onThread {
                 let connection = try RawConnection(path)
@@ -74,18 +84,18 @@ import Testing
     }
 
     @Test func `models that answer are listed, and others say why not`() async throws {
-        let backend = Self.backend(
-            Self.model("chat"), Self.model("code", namespace: "blue"), Self.model("web", isReady: false))
-        try await withServer(backend) { server async throws in
+        try await withServer { server async throws in
+            try await Self.serveThreeModels(on: server)
             let list = try await server.request("GET", "/openai/v1/models").json(OpenAIModelList.self)
-            #expect(list.data.map(\.id) == ["chat", "blue/code"] && list.data.first?.created == 5)
+            let created = try await server.node.backend.app(ObjectKey(name: "chat")).createdAt.milliseconds / 1000
+            #expect(list.data.map(\.id) == ["blue/code", "chat"] && list.data.last?.created == created)
             func ask(_ body: String) async throws -> (Int, OpenAIFailure.Details) {
                 let answer = try await server.request("POST", "/openai/v1/embeddings", body: body)
                 return (answer.status, try answer.json(OpenAIFailure.self).error)
             }
             let (unknown, what) = try await ask(#"{"model":"chatt"}"#)
             #expect(unknown == 404 && what.code == "model_not_found" && what.param == "model")
-            #expect(what.message.contains("chat, blue/code"), "\(what)")
+            #expect(what.message.contains("blue/code, chat"), "\(what)")
             let (silent, why) = try await ask(#"{"model":"web"}"#)
             #expect(silent == 503 && why.code == "model_not_ready" && why.type == "server_error", "\(why)")
             let (bad, fault) = try await ask("[]")
@@ -98,7 +108,8 @@ import Testing
         // Nobody listens where somebody did.
         let server = try ModelSocket { _ in }
         server.stop()
-        try await withServer(Self.backend(Self.model("chat", port: server.port))) { api async throws in
+        try await withServer { api async throws in
+            try await Self.serve("chat", port: server.port, on: api)
             let answer = try await api.request("POST", "/openai/v1/completions", body: #"{"model":"chat"}"#)
             #expect(answer.status == 503, "\(answer.text)")
             #expect(try answer.json(OpenAIFailure.self).error.message.contains("chat"))
@@ -106,9 +117,8 @@ import Testing
     }
 
     @Test func `a model is shown by the id that the list gives it`() async throws {
-        let backend = Self.backend(
-            Self.model("chat"), Self.model("code", namespace: "blue"), Self.model("web", isReady: false))
-        try await withServer(backend) { server async throws in
+        try await withServer { server async throws in
+            try await Self.serveThreeModels(on: server)
             for (path, id) in [("chat", "chat"), ("blue/code", "blue/code"), ("blue%2Fcode", "blue/code")] {
                 let found = try await server.request("GET", "/openai/v1/models/\(path)").json(OpenAIModel.self)
                 #expect(found.id == id && found.object == "model")
@@ -129,7 +139,8 @@ import Testing
             _ = gate.wait(timeout: .now() + 20)
         }
         defer { server.stop() }
-        try await withServer(Self.backend(Self.model("chat", port: server.port))) { api async throws in
+        try await withServer { api async throws in
+            try await Self.serve("chat", port: server.port, on: api)
             let path = api.socket
             let event: String = try await onThread { () throws -> String in
                 let connection = try RawConnection(path)

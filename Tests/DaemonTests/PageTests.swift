@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 import Foundation
 import HummingbirdCore
-import Logging
 import Model
 import Testing
-
-import struct Store.APITokenRow
 
 @testable import Daemon
 
@@ -45,12 +42,11 @@ import struct Store.APITokenRow
         return headers
     }
 
-    private static let quiet = RateLimitedLogger(Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
+    private static let quiet = RateLimitedLogger(SimulatedNode.quiet)
 
     @Test func `an app on another port, which is sent the cookie, can do nothing with it`() async throws {
-        let backend = FakeBackend()
-        try await withServer(backend, authentication: .browser(Self.quiet)) { server async throws in
-            let code = backend.page.invite(.root, now: Clock.now()).code
+        try await withServer(authentication: .browser(Self.quiet)) { server async throws in
+            let code = server.node.backend.page.invite(.root, now: Clock.now()).code
             let entered = try await server.request("GET", "/page/enter/\(code)")
             let place = try #require(entered.headers["location"])
             #expect(entered.status == 303 && place.hasPrefix("/#login="))
@@ -63,14 +59,10 @@ import struct Store.APITokenRow
     }
 
     @Test func `a login by token does not show the token, and ends with it`() async throws {
-        let backend = FakeBackend()
         let token = try #require(APIToken(identity: [1, 2, 3, 4, 5], secret: [UInt8](0..<20)))
         let now = Clock.now()
-        let row = APITokenRow(
-            id: token.id, name: "ana", hash: Hexadecimal.text(Authentication.digest(of: token)), role: .viewer,
-            namespace: nil, createdAt: now, expiresAt: now + 3_600_000)
-        backend.state.withLock { $0.tokens = [row] }
-        try await withServer(backend, authentication: .browser(Self.quiet)) { server async throws in
+        try await withServer(authentication: .browser(Self.quiet)) { server async throws in
+            try await server.node.putToken(token, name: "ana", role: .viewer)
             let body = #"{"token":"\#(token.text)"}"#
             // As a form of another site would be sent.
             #expect(try await server.request("POST", "/page/login", body: body).status == 403)
@@ -81,13 +73,14 @@ import struct Store.APITokenRow
             let proof = try #require(login.headers["x-hivemind-page"])
             let said = Self.said(login, proof: proof)
             let ana = Caller(kind: .token, name: "ana", token: token.id, role: .admin)
-            let linked = try await server.request("GET", "/page/enter/\(backend.page.invite(ana, now: now).code)")
+            let linked = try await server.request(
+                "GET", "/page/enter/\(server.node.backend.page.invite(ana, now: now).code)")
             let other = Self.said(linked, proof: String(linked.headers["location"]?.dropFirst(8) ?? ""))
             for headers in [said, other] {
                 let who = try await server.request("GET", "/v1/whoami", headers: headers)
                 #expect(try who.json(IdentityView.self).role == "viewer", "as the token is now")
             }
-            backend.state.withLock { $0.tokens = [] }
+            _ = try await server.node.backend.revokeAPIToken(token.id)
             for headers in [said, other] {
                 #expect(try await server.request("GET", "/v1/whoami", headers: headers).status == 401)
             }

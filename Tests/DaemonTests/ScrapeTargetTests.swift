@@ -14,7 +14,7 @@ import Testing
         return TaskRow(
             id: TaskID(id), app: ObjectKey(name: "shop"), service: "api", generation: 1, release: 1, node: "n1",
             goal: .run, address: IPv4Address(value: 0x0AD2_0005), image: "nginx", status: TaskStatus(state: state),
-            createdAt: FakeBackend.epoch, endedAt: nil, sequence: 1, version: 1, replica: 2, spec: spec)
+            createdAt: .epoch, endedAt: nil, sequence: 1, version: 1, replica: 2, spec: spec)
     }
 
     @Test func `containers that run are found by the labels of their service`() throws {
@@ -23,7 +23,7 @@ import Testing
         let port = ["prometheus.io/port": "9100"]
         let node = NodeRow(
             id: "n1", name: "alpha", address: "192.0.2.1", subnet: try #require(IPv4Subnet("10.210.0.0/24")),
-            cpuMillis: 1000, memoryBytes: 1 << 30, version: "0.2.0", joinedAt: FakeBackend.epoch)
+            cpuMillis: 1000, memoryBytes: 1 << 30, version: "0.2.0", joinedAt: .epoch)
         let found = ScrapeTarget.all(
             [
                 Self.task("a", labels: ["prometheus.io/port": "9100", "prometheus.io/path": "/stats"]),

@@ -113,6 +113,7 @@ import Testing
         let log = RateLimitedLogger(Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
         let headers = ["Authorization": header(identities.token(for: "t1", now: Clock.now()))]
         try await withServer(authentication: .container(identities, log)) { server async throws in
+            try await server.node.putVolumeWithBackup(ObjectKey(namespace: "shop", name: "data"))
             func status(_ endpoint: String) async throws -> Int {
                 try await server.request(
                     "POST", "/v1/volumes/data/restore?namespace=shop", headers: headers,

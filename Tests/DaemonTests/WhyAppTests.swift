@@ -78,7 +78,7 @@ import Testing
     }
 
     @Test func `a port that another program has is told of the app that publishes it alone`() {
-        var app = FakeBackend.view("shop")
+        var app = AppView.sample("shop")
         let refused = [PublishedPort(hostPort: 8080, containerPort: 80, protocol: .tcp)]
         #expect(WhyApp.taken(refused, of: app, on: "alpha").isEmpty)
         app.ports = [PortView(hostPort: 8080, containerPort: 80, protocol: .tcp, service: "web")]

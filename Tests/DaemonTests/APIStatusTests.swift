@@ -1,0 +1,270 @@
+// SPDX-License-Identifier: Apache-2.0
+import Model
+import Store
+import TestSupport
+import Testing
+
+@testable import Daemon
+
+/// Each operation answers with its status. The requests of a test run in order on one node.
+@Suite struct APIStatusTests {
+    private static func spec(_ image: String, _ more: String = "") -> String {
+        #"{\#(more)"services":[{"name":"web","image":"\#(image)","replicas":2}]}"#
+    }
+
+    @Test func `apps are scaled, restarted, stopped and deleted`() async throws {
+        try await withServer { server async throws in
+            try await server.node.deploy(
+                "web", [ServiceSpec(name: "web", image: "nginx"), ServiceSpec(name: "db", image: "redis")])
+            try await server.expect([
+                ("GET", "/v1/services", "", 200), ("GET", "/v1/services/web", "", 200),
+                ("GET", "/v1/why/app/web", "", 200),
+                ("HEAD", "/v1/apps", "", 200), ("GET", "/v1/logs?target=web", "", 200),
+                ("POST", "/v1/apps/web/scale", #"{"replicas":3}"#, 202), ("POST", "/v1/apps/web/restart", "", 202),
+                ("POST", "/v1/apps/web/stop?service=db", "", 202), ("POST", "/v1/apps/web/stop?service=D%20B", "", 400),
+                ("POST", "/v1/apps/web/stop", "", 202), ("POST", "/v1/apps/web/start", "", 202),
+                ("GET", "/v1/apps/web/releases", "", 200), ("DELETE", "/v1/apps/web", "", 202),
+            ])
+        }
+    }
+
+    @Test func `releases are planned, rolled back and promoted`() async throws {
+        try await withServer { server async throws in
+            func rollOut(_ rows: (method: String, target: String, body: String, status: Int)...) async throws {
+                try await server.expect(rows)
+                try await server.node.waitForRollout(of: "web")
+            }
+            try await rollOut(("PUT", "/v1/apps/web", Self.spec("nginx:1"), 202))
+            let plan = try await server.request("POST", "/v1/apps/web/plan", body: Self.spec("nginx:2"))
+            #expect(plan.status == 200)
+            let id = try plan.json(AppPlanView.self).id
+            try await rollOut(
+                ("PUT", "/v1/apps/web?plan=\(id)", Self.spec("nginx:2"), 202),
+                ("POST", "/v1/apps/web/plan?plan=\(id)", Self.spec("nginx:3"), 412),
+                ("PUT", "/v1/apps/web?plan=\(id)", Self.spec("nginx:3"), 412),
+                ("POST", "/v1/apps/web/plan", #"{"services":[]}"#, 422))
+            try await rollOut(("POST", "/v1/apps/web/rollback", "", 202))
+            try await rollOut(("POST", "/v1/apps/web/rollback", #"{"to":2}"#, 202))
+            try await rollOut(
+                ("PUT", "/v1/apps/web", Self.spec("nginx:3", #""canary":"1","#), 202),
+                ("POST", "/v1/apps/web/rollout", #"{"step":"hurry"}"#, 400),
+                ("POST", "/v1/apps/web/rollout", #"{"step":"promote"}"#, 202))
+            try await server.expect([
+                ("POST", "/v1/apps/web/rename", #"{"name":"-"}"#, 400),
+                ("POST", "/v1/apps/web/rename", #"{"name":"shop"}"#, 200),
+            ])
+        }
+    }
+
+    @Test func `tasks are listed, measured, paused and signalled`() async throws {
+        try await withServer { server async throws in
+            let task = try await server.node.deployWeb().raw
+            let range = "/v1/metrics/range?name=cpu_percent"
+            try await server.expect([
+                ("GET", "/v1/tasks?app=web&all=true", "", 200),
+                ("GET", "/v1/tasks/\(task)/processes", "", 200), ("GET", "/v1/tasks/absent0/processes", "", 404),
+                ("GET", "/v1/stats?app=web&task=\(task),t2", "", 200), ("GET", "/v1/stats?app=no/name", "", 400),
+                ("GET", "\(range)&target=web&from=2026-03-01T12:30:05Z&to=2026-03-01T13:30:05Z&step=600", "", 200),
+                ("GET", "/v1/metrics/range", "", 400), ("GET", "\(range)&step=fast", "", 400),
+                ("GET", "\(range)&from=yesterday", "", 400), ("GET", "/v1/metrics/targets", "", 200),
+                ("POST", "/v1/tasks/\(task)/pause", "", 200), ("POST", "/v1/tasks/\(task)/unpause", "", 200),
+                ("POST", "/v1/tasks/\(task)/kill", #"{"signal":"SIGNAL"}"#, 400),
+                ("POST", "/v1/tasks/\(task)/kill", "", 204),
+                ("GET", "/v1/sessions/none/output", "", 404), ("POST", "/v1/sessions/none/input", "x", 404),
+                ("PUT", "/v1/sessions/none/input", "x", 404),
+                ("POST", "/v1/sessions/none/resize", #"{"columns":1,"rows":1}"#, 404),
+                ("POST", "/v1/sessions/none/signal", #"{"signal":"SIGINT"}"#, 404),
+            ])
+        }
+    }
+
+    @Test func `the node, the cluster and quotas are read and changed`() async throws {
+        try await withServer { server async throws in
+            let labels = #"{"labels": {"zone": "eu", "old": null}}"#
+            try await server.expect([
+                ("GET", "/version", "", 200), ("GET", "/health", "", 200), ("GET", "/ready", "", 200),
+                ("GET", "/metrics", "", 200), ("GET", "/v1/schema/app", "", 200), ("GET", "/v1/status", "", 200),
+                ("GET", "/v1/cluster", "", 200), ("GET", "/v1/nodes", "", 200),
+                ("PATCH", "/v1/nodes/n9", labels, 404), ("PATCH", "/v1/nodes/n1", labels, 200),
+                ("GET", "/v1/system/df", "", 200), ("GET", "/v1/system/prune?volumes=true", "", 200),
+                ("GET", "/v1/system/prune?volumes=all", "", 400), ("POST", "/v1/system/prune", #"{"items":[]}"#, 200),
+                ("POST", "/v1/system/prune", "{}", 400),
+                ("GET", "/v1/snapshots", "", 200), ("POST", "/v1/snapshots", "", 201), ("POST", "/v1/backup", "", 200),
+                ("POST", "/v1/query", #"{"sql":"select 1"}"#, 200),
+                // A single node issues no certificates and has no other voter.
+                ("POST", "/v1/renew", #"{"certificate":"","request":"","signature":""}"#, 409),
+                ("POST", "/v1/cluster/transfer-leader", "", 409),
+                ("GET", "/v1/quotas", "", 200), ("GET", "/v1/quotas/team", "", 200),
+                ("GET", "/v1/quotas/T%20", "", 400),
+                ("PUT", "/v1/quotas/team", #"{"tasks":5}"#, 201), ("PUT", "/v1/quotas/team", "{}", 422),
+                ("PUT", "/v1/quotas/team", #"{"memory_bytes":-1}"#, 422), ("DELETE", "/v1/quotas/team", "", 204),
+            ])
+        }
+    }
+
+    @Test func `volumes are created, listed, cloned, renamed and deleted`() async throws {
+        try await withServer { server async throws in
+            try await server.node.deployWeb(volume: "data")
+            _ = try server.node.directory.subdirectory("data/volumes/default/data/a")
+            try await server.expect([
+                ("GET", "/v1/volumes", "", 200), ("GET", "/v1/volumes/data", "", 200),
+                ("POST", "/v1/volumes/data/files?to=here", "", 400),
+                ("POST", "/v1/volumes/none/files?to=write", "", 404),
+                ("GET", "/v1/volumes/data/files?path=a", "", 200), ("GET", "/v1/volumes/data/files?path=%00", "", 400),
+                ("POST", "/v1/volumes/data/clone", #"{"name":"copy"}"#, 201),
+                ("POST", "/v1/volumes/data/clone", #"{"name":"A copy"}"#, 400),
+                ("PUT", "/v1/volumes/new", "", 201), ("PUT", "/v1/volumes/new", "", 200),
+                ("POST", "/v1/volumes/new/rename", #"{"name":"My notes"}"#, 400),
+                ("POST", "/v1/volumes/new/rename", #"{"name":"notes"}"#, 200), ("DELETE", "/v1/volumes/notes", "", 204),
+            ])
+            // The request reaches the runtime, and only a real one copies files.
+            let files = try await server.request("POST", "/v1/volumes/data/files?to=read")
+            #expect(files.status == 409 && files.problem?.detail == "a simulated node does not copy files")
+        }
+    }
+
+    @Test func `a move of a volume is started, shown and cancelled`() async throws {
+        // Without the mover, the move stays in its first phase.
+        try await withServer(SimulatedNode.Options(omitted: [VolumeMover.self])) { server async throws in
+            try await server.node.deployWeb(volume: "data")
+            let other = NodeRow(
+                id: "other", name: "n2", member: 2, address: "127.0.0.2",
+                subnet: try #require(IPv4Subnet("127.1.1.0/24")),
+                cpuMillis: 1000, memoryBytes: 1 << 30, version: BuildInfo.version)
+            try await server.node.write(.putNode(other))
+            try await server.expect([
+                ("POST", "/v1/volumes/data/move", "{}", 400), ("POST", "/v1/volumes/data/move", #"{"to":"none"}"#, 404),
+                ("POST", "/v1/volumes/data/move", #"{"to":"n2"}"#, 202), ("GET", "/v1/volumes/data/move", "", 200),
+                ("DELETE", "/v1/volumes/data/move", "", 200),
+            ])
+        }
+    }
+
+    @Test func `backups of volumes are scheduled, started and restored`() async throws {
+        let bucket = try TestHub { _ in TestHub.Reply(status: 403) }
+        defer { bucket.stop() }
+        try await withServer { server async throws in
+            let place = try await server.node.putVolumeWithBackup(ObjectKey(name: "data"))
+            let (backups, restore) = ("/v1/volumes/data/backups", "/v1/volumes/data/restore")
+            let keys = #""bucket":{"credentials":"keys","endpoint":"\#(bucket.url)"}"#
+            try await server.expect([
+                (
+                    "PUT", "/v1/secrets/keys", #"{"data":"[default]\naws_access_key_id=a\naws_secret_access_key=b"}"#,
+                    201
+                ),
+                ("DELETE", backups, "", 204),
+                ("PUT", backups, #"{"schedule":"@daily","directory":"\#(place.path)"}"#, 201),
+                ("PUT", backups, #"{"schedule":"@daily","directory":"mnt"}"#, 400),
+                ("PUT", backups, #"{"schedule":"@daily","directory":"/mnt","keep":0}"#, 400),
+                ("GET", backups, "", 200), ("GET", "\(backups)?look=true", "", 200),
+                ("POST", restore, #"{"from":"latest"}"#, 201),
+                ("POST", restore, #"{"from":"s3://b/p/f.tar","test":true,\#(keys)}"#, 201),
+                ("POST", restore, #"{"from":"f.tar"}"#, 400),
+                (
+                    "POST", backups,
+                    #"{"directory":"restic:\#(place.path)/r","creates":true,"bucket":{"credentials":"keys"}}"#, 201
+                ),
+                ("POST", backups, #"{"directory":"/r","creates":true}"#, 400),
+                ("POST", backups, #"{"directory":"s3://b/p",\#(keys)}"#, 201),
+                ("POST", backups, #"{"directory":"/mnt","bucket":{"credentials":"keys"}}"#, 400),
+                ("POST", backups, #"{"directory":"s3://b/../p"}"#, 400),
+            ])
+        }
+    }
+
+    @Test func `models are searched, installed, verified and removed`() async throws {
+        try await withModelHub { hub in
+            try await withServer { server async throws in
+                try await server.node.installCompleteModel(from: hub)
+                let endpoint = #""endpoint":"\#(hub)""#
+                try await server.expect([
+                    ("POST", "/v1/hub/search", #"{"query":"qwen",\#(endpoint)}"#, 200),
+                    ("POST", "/v1/hub/search", "{}", 400),
+                    ("POST", "/v1/hub/model", #"{"model":"a/m",\#(endpoint)}"#, 200),
+                    ("POST", "/v1/hub/refresh", "{\(endpoint)}", 200),
+                    ("POST", "/v1/weights", #"{"model":"a/m",\#(endpoint)}"#, 202),
+                    ("POST", "/v1/weights", #"{"model":"a/there",\#(endpoint)}"#, 200),
+                    ("GET", "/v1/weights", "", 200), ("GET", "/v1/weights/m", "", 200),
+                    ("POST", "/v1/weights/there/verify", "", 202), ("DELETE", "/v1/weights/m", "", 204),
+                    ("DELETE", "/v1/weights/there?unfinished=true", "", 409), ("GET", "/v1/weights-rooms", "", 200),
+                    ("GET", "/openai/v1/models", "", 200), ("GET", "/openai/v1/models/none", "", 404),
+                    ("POST", "/openai/v1/chat/completions", #"{"model":"none"}"#, 404),
+                    ("POST", "/openai/v1/completions", "", 400),
+                    ("POST", "/openai/v1/embeddings", #"{"input":"a"}"#, 400),
+                ])
+            }
+        }
+    }
+
+    @Test func `images are pulled, tagged, pushed and removed, and registries take logins`() async throws {
+        try await withServer { server async throws in
+            try await server.expect([
+                ("POST", "/v1/images/pull", #"{"image":"nginx"}"#, 200),
+                ("POST", "/v1/images/pull", #"{"image":"redis"}"#, 200),
+                ("GET", "/v1/images", "", 200), ("GET", "/v1/images/pulls", "", 200),
+                ("GET", "/v1/images/pulls?all=true", "", 200),
+                ("GET", "/v1/images/blobs", "", 400), ("GET", "/v1/images/blobs?digest=sha256:0a", "", 400),
+                ("GET", "/v1/images/pushes", "", 200), ("GET", "/v1/images/details?name=nginx", "", 200),
+                ("GET", "/v1/images/details", "", 400), ("GET", "/v1/images/archive?name=nginx,redis", "", 200),
+                ("POST", "/v1/images/tag", #"{"image":"nginx","target":"web:1"}"#, 200),
+                ("POST", "/v1/images/tag", #"{"image":"nginx","target":"web 1"}"#, 400),
+                ("POST", "/v1/images/push", #"{"image":"nginx"}"#, 200), ("DELETE", "/v1/images?name=nginx", "", 204),
+                ("GET", "/v1/registries", "", 200), ("DELETE", "/v1/registries/absent.example", "", 404),
+                ("PUT", "/v1/registries/reg.example:5000", #"{"username":"ada","password":"right"}"#, 200),
+                ("PUT", "/v1/registries/reg.example", #"{"username":"ada","password":"wrong"}"#, 422),
+                ("PUT", "/v1/registries/no_host", #"{"username":"ada","password":"right"}"#, 400),
+            ])
+        }
+    }
+
+    @Test func `the timeline, alerts, and targets of notifications and logs are read and removed`() async throws {
+        let receiver = try await LoopbackServer.start { bytes, _ in
+            LoopbackServer.request(&bytes) == nil ? [] : [.say("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")]
+        }
+        defer { receiver.close() }
+        let url = "http://127.0.0.1:\(receiver.port)"
+        try await withServer { server async throws in
+            try await server.expect([
+                ("GET", "/v1/timeline?app=web", "", 200), ("GET", "/v1/timeline?limit=0", "", 400),
+                ("GET", "/v1/audit?since=yesterday", "", 400), ("GET", "/v1/audit", "", 200),
+                ("GET", "/v1/alerts", "", 200),
+                ("PUT", "/v1/notify/team", #"{"kind":"webhook","url":"\#(url)/hook"}"#, 201),
+                ("GET", "/v1/notify", "", 200), ("DELETE", "/v1/notify/team", "", 204),
+                ("PUT", "/v1/log-targets/loki", #"{"url":"loki+\#(url)"}"#, 201), ("GET", "/v1/log-targets", "", 200),
+                ("POST", "/v1/log-targets/loki/test", "", 200), ("DELETE", "/v1/log-targets/loki", "", 204),
+            ])
+        }
+    }
+
+    @Test func `web routes, policies and external services are read and removed`() async throws {
+        // A route check sends a request to the node's web port.
+        let proxy = try TestHub { _ in TestHub.Reply() }
+        defer { proxy.stop() }
+        let port = try #require(proxy.url.split(separator: ":").last.flatMap { UInt16($0) })
+        try await withServer(SimulatedNode.Options(configure: { $0.webPorts.http = port })) { server async throws in
+            try await server.node.deployWeb()
+            let route = #"{"app":"web","port":80,"https":"off"}"#
+            let names = ["a.example", "a.example/b", "*.a.example", "a.example%23x-canary=always"]
+            try await server.expect(names.map { ("PUT", "/v1/routes/\($0)", route, 201) })
+            try await server.expect([
+                ("GET", "/v1/routes", "", 200), ("GET", "/v1/routes/a.example/b", "", 200),
+                ("GET", "/v1/routes/a..b", "", 400),
+                ("GET", "/v1/routes/a.example%23x-canary=always", "", 200),
+                ("GET", "/v1/routes/a.example%23x%20y", "", 400),
+                ("GET", "/v1/route-logs?route=a.example&tail=5", "", 200),
+                ("GET", "/v1/route-logs?route=a..b", "", 400),
+                ("GET", "/v1/route-logs?target=web", "", 400),
+                // The check of a wildcard makes no DNS query.
+                ("GET", "/v1/route-checks/*.a.example", "", 200), ("DELETE", "/v1/routes/a.example", "", 204),
+                ("GET", "/v1/certificate-authority", "", 200), ("DELETE", "/v1/certificate-authority", "", 204),
+                ("GET", "/v1/route-fronts", "", 200), ("DELETE", "/v1/route-fronts", "", 204),
+                ("PUT", "/v1/network-policies/guard", #"{"to":"shop","from":["web"]}"#, 201),
+                ("GET", "/v1/network-policies", "", 200), ("GET", "/v1/network-matrix?namespace=team", "", 200),
+                ("DELETE", "/v1/network-policies/guard", "", 204), ("DELETE", "/v1/network-policies/No", "", 400),
+                ("GET", "/v1/egress-policies", "", 200),
+                ("PUT", "/v1/external-services/pay", #"{"external":"pay.example.org:443"}"#, 201),
+                ("GET", "/v1/external-services", "", 200), ("DELETE", "/v1/external-services/pay", "", 204),
+            ])
+        }
+    }
+}

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+import Model
+import Synchronization
+
+import struct Store.APITokenRow
+import struct Store.Act
+
+@testable import Daemon
+
+/// Stands between the API server and a real node, and notes the read barriers and audit records that pass.
+final class ObservedNode: APINode {
+    private let backend: NodeBackend
+    private let beforeBarrier: @Sendable () async throws -> Void
+    private let noted = Mutex<(barriers: [ReadConsistency], acts: [Act])>(([], []))
+
+    var barriers: [ReadConsistency] { noted.withLock { $0.barriers } }
+    var acts: [Act] { noted.withLock { $0.acts } }
+
+    init(_ backend: NodeBackend, beforeBarrier: @escaping @Sendable () async throws -> Void) {
+        self.backend = backend
+        self.beforeBarrier = beforeBarrier
+    }
+
+    func readBarrier(_ consistency: ReadConsistency) async throws -> UInt64 {
+        noted.withLock { $0.barriers.append(consistency) }
+        try await beforeBarrier()
+        return try await backend.readBarrier(consistency)
+    }
+
+    func record(_ act: Act) {
+        noted.withLock { $0.acts.append(act) }
+        backend.record(act)
+    }
+
+    var appliedIndex: UInt64 { backend.appliedIndex }
+    var leaderlessMilliseconds: Int64? { backend.leaderlessMilliseconds }
+    var page: PageSessions { backend.page }
+    func apiToken(_ id: String) async throws -> APITokenRow? { try await backend.apiToken(id) }
+    func node(named names: [String]) async throws -> String? { try await backend.node(named: names) }
+    func hasNode(named name: String) async throws -> Bool { try await backend.hasNode(named: name) }
+}
