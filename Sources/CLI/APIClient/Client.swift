@@ -210,7 +210,6 @@ public struct Client: Sendable {
             method: method, path: pairs.isEmpty ? path : "\(path)?\(pairs.joined(separator: "&"))",
             headers: headers, body: body, timeout: timeout)
     }
-
 }
 
 extension APIReply {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
+internal import JSONTree
 internal import Model
 
 /// The JSON Schema (2020-12) of what `PUT /v1/apps/{name}` takes. Pure; made of one table, which has the limits of `Validation`.
@@ -297,92 +298,74 @@ enum AppSchema {
 // MARK: - As a document
 
 extension AppSchema {
-    /// A JSON value.
-    indirect enum Node: Encodable, Sendable, ExpressibleByStringLiteral {
-        case text(String), number(Int64), flag(Bool), list([Node]), object([String: Node])
-
-        init(stringLiteral value: String) { self = .text(value) }
-
-        func encode(to encoder: any Encoder) throws {
-            var container = encoder.singleValueContainer()
-            switch self {
-            case .text(let value): try container.encode(value)
-            case .number(let value): try container.encode(value)
-            case .flag(let value): try container.encode(value)
-            case .list(let value): try container.encode(value)
-            case .object(let value): try container.encode(value)
-            }
-        }
-    }
-
     /// Keys as they are: the schema's own are in camel case.
     static func document() throws -> String { String(decoding: try JSON.encodeExact(root), as: UTF8.self) }
 
-    private static let root: Node = {
-        let services: [String: Node] = [
-            "type": "array", "minItems": .number(1), "maxItems": .number(Int64(Validation.servicesMax)),
+    private static let root: JSONValue = {
+        let services: [String: JSONValue] = [
+            "type": "array", "minItems": .integer(1), "maxItems": .integer(Int64(Validation.servicesMax)),
             "items": node(.object(.service)), "description": "Its services, each with a name of its own.",
         ]
-        let canary: [String: Node] = [
+        let canary: [String: JSONValue] = [
             "type": "string", "pattern": "^[1-9][0-9]*%?$",
             "description": "Only so many replicas get the release until somebody promotes it: 10% or 2.",
         ]
-        var definitions: [String: Node] = [:]
+        var definitions: [String: JSONValue] = [:]
         for object in Object.allCases { definitions[object.rawValue] = definition(of: object) }
         return .object([
             "$schema": "https://json-schema.org/draft/2020-12/schema", "title": "App", "type": "object",
             "description": "What PUT /v1/apps/{name} takes. Where a field is left out, the usual holds.",
-            "required": .list(["services"]),
+            "required": .array(["services"]),
             "properties": .object(["services": .object(services), "canary": .object(canary)]),
             "$defs": .object(definitions),
         ])
     }()
 
-    private static func definition(of object: Object) -> Node {
-        var properties: [String: Node] = [:]
+    private static func definition(of object: Object) -> JSONValue {
+        var properties: [String: JSONValue] = [:]
         let fields = fields(of: object)
         for field in fields {
             guard case .object(var entry) = node(field.shape) else { continue }
             entry["description"] = .text(field.about)
             properties[field.name] = .object(entry)
         }
-        var result: [String: Node] = [
-            "type": "object", "properties": .object(properties), "additionalProperties": .flag(false),
+        var result: [String: JSONValue] = [
+            "type": "object", "properties": .object(properties), "additionalProperties": .bool(false),
         ]
-        let required = fields.filter(\.isRequired).map { Node.text($0.name) }
-        if !required.isEmpty { result["required"] = .list(required) }
+        let required = fields.filter(\.isRequired).map { JSONValue.text($0.name) }
+        if !required.isEmpty { result["required"] = .array(required) }
         switch object {
         case .health:
-            result["oneOf"] = .list(
-                ["command", "http", "tcp", "disabled"].map { .object(["required": .list([.text($0)])]) })
+            result["oneOf"] = .array(
+                ["command", "http", "tcp", "disabled"].map { .object(["required": .array([.text($0)])]) })
         case .mount:
             result["if"] = .object(["properties": .object(["type": .object(["const": "tmpfs"])])])
-            result["else"] = .object(["required": .list(["source"])])
+            result["else"] = .object(["required": .array(["source"])])
         default: break
         }
         return .object(result)
     }
 
-    private static func node(_ shape: Shape) -> Node {
-        var entry: [String: Node]
+    private static func node(_ shape: Shape) -> JSONValue {
+        var entry: [String: JSONValue]
         switch shape {
         case .text(let pattern, let most):
             entry = ["type": "string"]
             if let pattern { entry["pattern"] = .text(pattern) }
-            if let most { entry["maxLength"] = .number(Int64(most)) }
+            if let most { entry["maxLength"] = .integer(Int64(most)) }
         case .number(let range):
-            entry = ["type": "integer", "minimum": .number(range.lowerBound)]
-            if range.upperBound < .max { entry["maximum"] = .number(range.upperBound) }
+            entry = ["type": "integer", "minimum": .integer(range.lowerBound)]
+            if range.upperBound < .max { entry["maximum"] = .integer(range.upperBound) }
         case .flag: entry = ["type": "boolean"]
-        case .words(let words): entry = ["type": "string", "enum": .list(words.map { .text($0) })]
+        case .words(let words): entry = ["type": "string", "enum": .array(words.map { .text($0) })]
         case .list(let item, let most):
             entry = ["type": "array", "items": node(item)]
-            if let most { entry["maxItems"] = .number(Int64(most)) }
+            if let most { entry["maxItems"] = .integer(Int64(most)) }
         case .map(let value, let most):
             entry = ["type": "object", "additionalProperties": node(value)]
-            if let most { entry["maxProperties"] = .number(Int64(most)) }
+            if let most { entry["maxProperties"] = .integer(Int64(most)) }
         case .object(let object): entry = ["$ref": .text("#/$defs/\(object.rawValue)")]
-        case .either(let one, let other): entry = ["anyOf": .list([node(one), node(other)])]
+        case .either(let one, let other): entry = ["anyOf": .array([node(one), node(other)])]
         }
         return .object(entry)
     }

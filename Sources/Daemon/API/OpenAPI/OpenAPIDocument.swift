@@ -1,17 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
 internal import HTTPTypes
+internal import JSONTree
 internal import Model
 
 /// The whole API as an OpenAPI 3.1 document, made of the server's own routes and types.
 enum OpenAPIDocument {
-    typealias Node = AppSchema.Node
-
     /// - Returns: JSON, and what could not be described: a test wants nothing.
     static func make(_ table: RouteTable, version: VersionView) throws -> (text: String, faults: [String]) {
         let book = SchemaBook()
         let problem = book.schema(of: Problem.self)
-        var paths: [String: [String: Node]] = [:]
+        var paths: [String: [String: JSONValue]] = [:]
         for route in table.routes {
             guard let group = route.endpoint.group else { continue }
             paths[path(of: route), default: [:]][route.method.rawValue.lowercased()] = describe(
@@ -21,9 +20,9 @@ enum OpenAPIDocument {
         var schemas = book.definitions
         schemas["ServiceSpec"] = .object([
             "type": "object", "description": "See /v1/schema/app, which has all of it.",
-            "required": .list(["name", "image"]),
+            "required": .array(["name", "image"]),
         ])
-        let document = Node.object([
+        let document = JSONValue.object([
             "openapi": "3.1.0",
             "info": .object([
                 "title": "Hivemind", "version": .text(version.version),
@@ -31,9 +30,9 @@ enum OpenAPIDocument {
                     "Times are RFC 3339 in UTC, sizes are bytes. Errors are application/problem+json, those of /openai as OpenAI's.",
                 "license": .object(["name": "Apache-2.0", "identifier": "Apache-2.0"]),
             ]),
-            "servers": .list([.object(["url": "/"])]),
-            "security": .list([.object(["token": .list([])])]),
-            "tags": .list(EndpointDescription.Group.allCases.map { .object(["name": .text($0.rawValue)]) }),
+            "servers": .array([.object(["url": "/"])]),
+            "security": .array([.object(["token": .array([])])]),
+            "tags": .array(EndpointDescription.Group.allCases.map { .object(["name": .text($0.rawValue)]) }),
             "paths": .object(paths.mapValues { .object($0) }),
             "components": .object([
                 "schemas": .object(schemas),
@@ -58,11 +57,11 @@ enum OpenAPIDocument {
     }
 
     private static func describe(
-        _ route: Route, group: String, errors: RouteTable.ErrorFormat?, problem: Node, _ book: SchemaBook
-    ) -> Node {
+        _ route: Route, group: String, errors: RouteTable.ErrorFormat?, problem: JSONValue, _ book: SchemaBook
+    ) -> JSONValue {
         let operation = route.endpoint
         let need = Authorization.need(route.verb, route.kind)
-        var parameters: [Node] = route.parts.compactMap { part in
+        var parameters: [JSONValue] = route.parts.compactMap { part in
             switch part {
             case .text: nil
             case .name(let name), .rest(let name): parameter(name, in: "path", isNeeded: true)
@@ -77,11 +76,11 @@ enum OpenAPIDocument {
         if route.takesCondition {
             parameters += ["If-Match", "If-None-Match"].map { parameter($0, in: "header", isNeeded: false) }
         }
-        let refusal: Node? =
+        let refusal: JSONValue? =
             if let errors { content(.json(errors.body), book) } else {
                 .object(["application/problem+json": .object(["schema": problem])])
             }
-        var responses: [String: Node] = [
+        var responses: [String: JSONValue] = [
             "default": .object([
                 "description": "What is wrong, and what to do about it.", "content": refusal ?? .object([:]),
             ])
@@ -92,47 +91,47 @@ enum OpenAPIDocument {
                     content(operation.reply, book).map { ["content": $0] } ?? [:]
                 ) { $1 })
         }
-        var result: [String: Node] = [
+        var result: [String: JSONValue] = [
             "summary": .text(operation.summary), "operationId": .text(operation.id ?? name(of: operation)),
-            "tags": .list([.text(group)]),
+            "tags": .array([.text(group)]),
             "responses": .object(responses),
         ]
-        if !parameters.isEmpty { result["parameters"] = .list(parameters) }
+        if !parameters.isEmpty { result["parameters"] = .array(parameters) }
         if let body = content(operation.body, book) {
-            result["requestBody"] = .object(["required": .flag(!operation.isBodyOptional), "content": body])
+            result["requestBody"] = .object(["required": .bool(!operation.isBodyOptional), "content": body])
         }
         if route.isPublic {
-            result["security"] = .list([])
+            result["security"] = .array([])
         } else {
             result["description"] = .text("For the role \(need.role.rawValue) and those above it.")
         }
         return .object(result)
     }
 
-    private static func parameter(_ name: String, in place: String, isNeeded: Bool) -> Node {
+    private static func parameter(_ name: String, in place: String, isNeeded: Bool) -> JSONValue {
         .object([
-            "name": .text(name), "in": .text(place), "required": .flag(isNeeded), "schema": .object(schema(of: name)),
+            "name": .text(name), "in": .text(place), "required": .bool(isNeeded), "schema": .object(schema(of: name)),
         ])
     }
 
     /// Each means the same wherever it is read.
-    private static func schema(of parameter: String) -> [String: Node] {
+    private static func schema(of parameter: String) -> [String: JSONValue] {
         switch parameter {
         case "consistency":
-            ["type": "string", "enum": .list(ReadConsistency.allCases.map { .text($0.rawValue) })]
+            ["type": "string", "enum": .array(ReadConsistency.allCases.map { .text($0.rawValue) })]
         case "all", "end", "follow", "installations", "look", "now", "overview", "previous", "remove", "specs",
             "unfinished", "volumes":
             ["type": "boolean"]
-        case "tail": ["type": "integer", "minimum": .number(0), "maximum": .number(1_000_000)]
-        case "limit", "step": ["type": "integer", "minimum": .number(1)]
+        case "tail": ["type": "integer", "minimum": .integer(0), "maximum": .integer(1_000_000)]
+        case "limit", "step": ["type": "integer", "minimum": .integer(1)]
         case "since", "until": ["type": "string", "format": "date-time"]
         case "If-Match": ["type": "string", "description": "The `ETag` that the object has to have."]
-        case "If-None-Match": ["type": "string", "enum": .list(["*"]), "description": "There has to be none yet."]
+        case "If-None-Match": ["type": "string", "enum": .array(["*"]), "description": "There has to be none yet."]
         default: ["type": "string"]
         }
     }
 
-    private static func content(_ content: EndpointDescription.Content, _ book: SchemaBook) -> Node? {
+    private static func content(_ content: EndpointDescription.Content, _ book: SchemaBook) -> JSONValue? {
         switch content {
         case .nothing: nil
         case .json(let type): .object(["application/json": .object(["schema": book.schema(of: type)])])

@@ -1,19 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
+internal import JSONTree
 internal import Model
 
 /// JSON Schemas of types, found by reading one value of each that is made up: so the document says what the program does.
 final class SchemaBook {
-    typealias Node = AppSchema.Node
-
     /// Schemas of objects, by the names of their types.
-    private(set) var definitions: [String: Node] = [:]
+    private(set) var definitions: [String: JSONValue] = [:]
     /// Types that could not be read; a test wants none.
     private(set) var faults: [String] = []
     private var underWay: Set<String> = []
 
     /// Types that take no made-up text, with one that is right, and what they look like.
-    private static let known: [(value: any Sendable, schema: [String: Node])] = [
+    private static let known: [(value: any Sendable, schema: [String: JSONValue])] = [
         (Timestamp(milliseconds: 0), ["type": "string", "format": "date-time"]),
         (IPv4Address(value: 0), ["type": "string", "format": "ipv4"]),
         (IPAddress.v4(IPv4Address(value: 0)), ["type": "string"]),
@@ -27,17 +26,17 @@ final class SchemaBook {
     ]
 
     /// - Returns: a reference for an object, else its schema.
-    func schema<Value: Decodable>(of type: Value.Type) -> Node {
+    func schema<Value: Decodable>(of type: Value.Type) -> JSONValue {
         do { return try look(type).schema } catch {
             faults.append("\(type): \(error)")
             return .object([:])
         }
     }
 
-    fileprivate func look<Value: Decodable>(_ type: Value.Type) throws -> (schema: Node, value: Value) {
+    fileprivate func look<Value: Decodable>(_ type: Value.Type) throws -> (schema: JSONValue, value: Value) {
         for known in Self.known { if let value = known.value as? Value { return (.object(known.schema), value) } }
         if let all = type as? any CaseIterable.Type, let (words, first) = Self.words(all), let value = first as? Value {
-            return (.object(["type": "string", "enum": .list(words.map { .text($0) })]), value)
+            return (.object(["type": "string", "enum": .array(words.map { .text($0) })]), value)
         }
         let name = Self.name(of: type)
         // One that holds itself ends here: lists and what is optional do without.
@@ -68,12 +67,12 @@ final class SchemaBook {
 /// What one type reads while it is made.
 private final class SchemaPage: Decoder {
     let book: SchemaBook
-    private var properties: [String: SchemaBook.Node] = [:]
+    private var properties: [String: JSONValue] = [:]
     private var required: [String] = []
     /// Keys that were asked after before they were read.
     private var optional: Set<String> = []
-    private var single: SchemaBook.Node?
-    private var item: SchemaBook.Node?
+    private var single: JSONValue?
+    private var item: JSONValue?
     private var isMap = false
     private var hasKeys = false
     /// It was looked whether the value is null.
@@ -88,7 +87,7 @@ private final class SchemaPage: Decoder {
 
     var isObject: Bool { hasKeys && !isMap }
 
-    var schema: SchemaBook.Node {
+    var schema: JSONValue {
         if let item { return .object(["type": "array", "items": item]) }
         if isMap { return .object(["type": "object", "additionalProperties": properties[Self.any] ?? .object([:])]) }
         guard hasKeys else {
@@ -98,10 +97,10 @@ private final class SchemaPage: Decoder {
         let needed = Set(required).subtracting(optional)
         // What is absent may be written as null.
         let properties = properties.map { ($0, needed.contains($0) ? $1 : Self.orNull($1)) }
-        var schema: [String: SchemaBook.Node] = [
+        var schema: [String: JSONValue] = [
             "type": "object", "properties": .object(Dictionary(uniqueKeysWithValues: properties)),
         ]
-        if !needed.isEmpty { schema["required"] = .list(needed.sorted().map { .text($0) }) }
+        if !needed.isEmpty { schema["required"] = .array(needed.sorted().map { .text($0) }) }
         return .object(schema)
     }
 
@@ -113,19 +112,19 @@ private final class SchemaPage: Decoder {
     func unkeyedContainer() -> any UnkeyedDecodingContainer { Items(page: self) }
     func singleValueContainer() -> any SingleValueDecodingContainer { One(page: self) }
 
-    private func add(_ key: any CodingKey, _ schema: SchemaBook.Node, isRequired: Bool) {
+    private func add(_ key: any CodingKey, _ schema: JSONValue, isRequired: Bool) {
         let name = isMap ? Self.any : Self.snakeCase(key.stringValue)
         properties[name] = schema
         if isRequired { required.append(name) }
     }
 
-    private static func orNull(_ schema: SchemaBook.Node) -> SchemaBook.Node {
+    private static func orNull(_ schema: JSONValue) -> JSONValue {
         // One that says nothing takes anything.
         guard case .object(var parts) = schema, !parts.isEmpty else { return schema }
         guard case .text(let type)? = parts["type"], parts["enum"] == nil else {
-            return .object(["anyOf": .list([schema, .object(["type": "null"])])])
+            return .object(["anyOf": .array([schema, .object(["type": "null"])])])
         }
-        parts["type"] = .list([.text(type), "null"])
+        parts["type"] = .array([.text(type), "null"])
         return .object(parts)
     }
 
