@@ -55,21 +55,6 @@ public struct VolumeView: Hashable, Codable, Sendable {
     }
 }
 
-public struct ConfigView: Hashable, Codable, Sendable {
-    public var name: String
-    public var namespace: String
-    public var data: String
-    /// The unique commit index of the write, also its ETag.
-    public var version: UInt64
-
-    public init(name: String, namespace: String, data: String, version: UInt64) {
-        self.name = name
-        self.namespace = namespace
-        self.data = data
-        self.version = version
-    }
-}
-
 /// A list with the applied index it was read at.
 public struct ItemList<Item: Codable & Hashable & Sendable>: Hashable, Codable, Sendable {
     public var items: [Item]
@@ -78,50 +63,5 @@ public struct ItemList<Item: Codable & Hashable & Sendable>: Hashable, Codable, 
     public init(items: [Item], index: UInt64) {
         self.items = items
         self.index = index
-    }
-}
-
-/// The answer of `POST /v1/query`: at most 10,000 rows, cells as text, numbers and null.
-public struct QueryView: Hashable, Codable, Sendable {
-    public var columns: [String]
-    public var rows: [[QueryCell]]
-    public var truncated: Bool
-
-    public init(columns: [String], rows: [[QueryCell]], truncated: Bool) {
-        self.columns = columns
-        self.rows = rows
-        self.truncated = truncated
-    }
-}
-
-public enum QueryCell: Hashable, Codable, Sendable {
-    case null
-    case integer(Int64)
-    case real(Double)
-    case text(String)
-
-    public init(from decoder: any Decoder) throws {
-        let container = try decoder.singleValueContainer()
-        if container.decodeNil() {
-            self = .null
-        } else if let value = try? container.decode(Int64.self) {
-            self = .integer(value)
-        } else if let value = try? container.decode(Double.self) {
-            self = .real(value)
-        } else {
-            self = .text(try container.decode(String.self))
-        }
-    }
-
-    public func encode(to encoder: any Encoder) throws {
-        var container = encoder.singleValueContainer()
-        switch self {
-        case .null: try container.encodeNil()
-        case .integer(let value): try container.encode(value)
-        // JSON has no infinity; SQLite's own shell writes it so.
-        case .real(let value) where !value.isFinite: try container.encode(value < 0 ? "-Inf" : "Inf")
-        case .real(let value): try container.encode(value)
-        case .text(let value): try container.encode(value)
-        }
     }
 }

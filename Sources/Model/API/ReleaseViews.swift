@@ -52,23 +52,6 @@ public struct RollbackRequest: Hashable, Codable, Sendable {
     public init(to: Int?) { self.to = to }
 }
 
-/// `POST /v1/apps/{name}/rollout`
-public struct RolloutRequest: Hashable, Codable, Sendable {
-    public enum Step: String, Codable, Sendable, CaseIterable {
-        /// Rest where it is.
-        case pause
-        case resume
-        /// A canary goes on with all replicas.
-        case promote
-        /// Back to the release before.
-        case abort
-    }
-
-    public var step: Step
-
-    public init(_ step: Step) { self.step = step }
-}
-
 /// `POST /v1/tasks/{id}/kill`
 public struct SignalRequest: Hashable, Codable, Sendable {
     /// `SIGHUP`, `hup` or `1`; nil for SIGKILL.
@@ -76,6 +59,3 @@ public struct SignalRequest: Hashable, Codable, Sendable {
 
     public init(signal: String?) { self.signal = signal }
 }
-
-/// `POST /v1/apps/{name}/stop?service=NAME` and its like.
-public enum ServiceAction: String, Hashable, Codable, Sendable, CaseIterable { case stop, start, restart }

@@ -119,67 +119,6 @@ public struct WebRouteCheckView: Hashable, Codable, Sendable {
     }
 }
 
-/// Who makes certificates that browsers believe: `PUT /v1/certificate-authority`.
-public struct ACMESettings: Hashable, Codable, Sendable {
-    public static let letsEncrypt = "https://acme-v02.api.letsencrypt.org/directory"
-
-    /// Who is told when something is wrong with them.
-    public var email: String?
-    /// Address of its directory (RFC 8555).
-    public var directory: String
-    /// PEM of the authority of the server's own certificate; nil: the system's.
-    public var authority: String?
-    /// Has the name server show the proof of a domain: `POST …/present` and `…/cleanup` with `{"fqdn": …, "value": …}`. Nil: the proof
-    /// is shown over http, which wildcards cannot.
-    public var dnsHook: String?
-    /// Of the default namespace: `user:password` or a token for the hook.
-    public var dnsSecret: String?
-    /// Between what the hook did and the question of the authority. Default 10 s.
-    public var dnsWaitMilliseconds: Int64?
-
-    public init(email: String? = nil, directory: String = Self.letsEncrypt, authority: String? = nil) {
-        self.email = email
-        self.directory = directory
-        self.authority = authority
-    }
-}
-
-extension ACMESettings {
-    /// - Throws: `badRequest` with what the authority or the hook could not be asked by.
-    public func validate() throws(Problem) {
-        guard directory.hasPrefix("https://"), !directory.contains(where: \.isWhitespace) else {
-            throw Problem(
-                .badRequest,
-                "directory \(Validation.shown(directory)) is no address that begins with https://",
-                hint: "Let's Encrypt has \(Self.letsEncrypt)")
-        }
-        if let email, !email.contains("@") || email.contains(where: \.isWhitespace) {
-            throw Problem(.badRequest, "email \(Validation.shown(email)) is no address")
-        }
-        guard let dnsHook else {
-            guard dnsSecret == nil, dnsWaitMilliseconds == nil else {
-                throw Problem(.badRequest, "dns_secret and dns_wait_milliseconds are for a dns_hook, which is missing")
-            }
-            return
-        }
-        let rest = ["https://", "http://"].first { dnsHook.hasPrefix($0) }.map { dnsHook.dropFirst($0.count) }
-        guard let rest, let host = rest.split(separator: "/", omittingEmptySubsequences: false).first, !host.isEmpty,
-            dnsHook.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f }), !rest.contains("?"), !rest.contains("#")
-        else {
-            // It is not shown: there may be a password in it.
-            throw Problem(.badRequest, "dns_hook is no address like https://dns.example.com/acme")
-        }
-        guard !host.contains("@") else {
-            throw Problem(
-                .badRequest, "dns_hook has a password in it, which everybody could read",
-                hint: "keep it in a secret, as user:password, and name that: --dns-secret NAME")
-        }
-        if let dnsWaitMilliseconds, !(0...600_000).contains(dnsWaitMilliseconds) {
-            throw Problem(.badRequest, "dns_wait_milliseconds \(dnsWaitMilliseconds) is not within 10 minutes")
-        }
-    }
-}
-
 /// The authority of the cluster for names that no public one knows: `GET /v1/certificate-authority`.
 public struct WebAuthorityView: Hashable, Codable, Sendable {
     public var acme: ACMESettings?

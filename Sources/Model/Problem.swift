@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// RFC 9457 `application/problem+json`.
+public struct Problem: Error, Hashable, Codable, Sendable, CustomStringConvertible {
+    public enum Code: String, Codable, Sendable, CaseIterable {
+        case badRequest = "bad_request"
+        case invalidName = "invalid_name"
+        case invalidSpec = "invalid_spec"
+        case notFound = "not_found"
+        case methodNotAllowed = "method_not_allowed"
+        case conflict
+        case compacted
+        case preconditionFailed = "precondition_failed"
+        case portConflict = "port_conflict"
+        case volumeInUse = "volume_in_use"
+        case imageInUse = "image_in_use"
+        case imageNotFound = "image_not_found"
+        case imageInvalid = "image_invalid"
+        case registryUnreachable = "registry_unreachable"
+        case registryDenied = "registry_denied"
+        case payloadTooLarge = "payload_too_large"
+        case unauthenticated
+        case forbidden
+        case busy
+        case noLeader = "no_leader"
+        case noSpace = "no_space"
+        case timeout
+        case runtimeUnavailable = "runtime_unavailable"
+        case `internal` = "internal"
+
+        /// The HTTP status this code is sent with.
+        public var status: Int {
+            switch self {
+            case .badRequest, .invalidName: 400
+            case .invalidSpec, .imageInvalid, .imageNotFound, .registryDenied: 422
+            case .unauthenticated: 401
+            case .forbidden: 403
+            case .notFound: 404
+            case .methodNotAllowed: 405
+            case .conflict, .portConflict, .volumeInUse, .imageInUse: 409
+            case .compacted: 410
+            case .preconditionFailed: 412
+            case .payloadTooLarge: 413
+            case .busy: 429
+            case .internal: 500
+            case .registryUnreachable: 502
+            case .noLeader, .runtimeUnavailable: 503
+            case .timeout: 504
+            case .noSpace: 507
+            }
+        }
+    }
+
+    public var status: Int
+    public var code: Code
+    public var title: String
+    public var detail: String
+    public var hint: String?
+    public var requestId: String?
+    /// Of `compacted`: the oldest index after which events are kept, and the applied index of the node that answers.
+    public var oldestIndex: UInt64?
+    public var currentIndex: UInt64?
+    /// Of `registry_denied`: the registry that would have to be logged in to.
+    public var registry: String?
+
+    public init(_ code: Code, _ detail: String, hint: String? = nil) {
+        self.code = code
+        self.detail = detail
+        self.hint = hint
+        status = code.status
+        title = code.rawValue.split(separator: "_").joined(separator: " ")
+    }
+
+    public var description: String { hint.map { "\(detail)\nhint: \($0)" } ?? detail }
+}

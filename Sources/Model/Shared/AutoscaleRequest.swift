@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// `PUT /v1/apps/{name}/autoscale`: between which numbers the replicas of a service follow what they use.
+public struct AutoscaleRequest: Hashable, Codable, Sendable {
+    /// Nil: the app's own, or its only one.
+    public var service: String?
+    public var min: Int
+    public var max: Int
+    /// Of the processors a replica may use, or of one where it may use all: more replicas come above, fewer are needed below.
+    public var cpuPercent: Int?
+    /// The same of its memory limit.
+    public var memoryPercent: Int?
+    /// That come by domains, for each replica.
+    public var requestsPerSecond: Int?
+    /// Runs every ten seconds in a container of the app. The last line of what it prints is a number, as that of jobs that wait.
+    public var command: [String]?
+    /// So much of that number is for one replica.
+    public var perReplica: Int?
+    /// In whose container the command runs; nil: that of the service that is scaled.
+    public var commandService: String?
+    /// With a `min` of 0: it sleeps when no request came by its domains for so long, and the command said 0. Default 10 min.
+    public var idleMilliseconds: Int64?
+
+    public var idle: Int64 { idleMilliseconds ?? 600_000 }
+
+    /// The command runs on while the service sleeps, and wakes it.
+    public func isWokenByCommand(_ service: String) -> Bool {
+        min == 0 && command != nil && commandService != nil && commandService != service
+    }
+
+    public init(
+        service: String? = nil, min: Int, max: Int, cpuPercent: Int? = nil, memoryPercent: Int? = nil,
+        requestsPerSecond: Int? = nil
+    ) {
+        self.requestsPerSecond = requestsPerSecond
+        self.service = service
+        self.min = min
+        self.max = max
+        self.cpuPercent = cpuPercent
+        self.memoryPercent = memoryPercent
+    }
+
+    /// - Throws: `invalidSpec` with every fault.
+    public func validate() throws(Problem) {
+        var faults = SpecFaults()
+        if let service, let fault = Validation.labelFault(service, max: 40) {
+            faults.add("service", "\(Validation.shown(service)) \(fault)")
+        }
+        if !(0...Validation.replicasMax).contains(min) {
+            faults.add("min", "\(min) is not in 0...\(Validation.replicasMax)")
+        }
+        if let idleMilliseconds {
+            if min > 0 { faults.add("idle_milliseconds", "is of no use while min is \(min): nothing sleeps") }
+            if !(60_000...604_800_000).contains(idleMilliseconds) {
+                faults.add("idle_milliseconds", "\(idleMilliseconds) is not within a minute to a week")
+            }
+        }
+        if !(1...Validation.replicasMax).contains(max) || max < min {
+            faults.add("max", "\(max) is not in \(Swift.max(min, 1))...\(Validation.replicasMax)")
+        }
+        for (name, value) in [("cpu_percent", cpuPercent), ("memory_percent", memoryPercent)] {
+            if let value, !(1...1000).contains(value) { faults.add(name, "\(value) is not in 1...1000") }
+        }
+        if let requestsPerSecond, !(1...1_000_000).contains(requestsPerSecond) {
+            faults.add("requests_per_second", "\(requestsPerSecond) is not in 1...1000000")
+        }
+        checkCommand(&faults)
+        if cpuPercent == nil, memoryPercent == nil, requestsPerSecond == nil, command == nil {
+            faults.add("cpu_percent", "is missing: what is it to follow?")
+        }
+        try faults.throwIfAny(of: "the scaling")
+    }
+
+    private func checkCommand(_ faults: inout SpecFaults) {
+        guard let command else {
+            if perReplica != nil { faults.add("per_replica", "is of no use without a command") }
+            if commandService != nil { faults.add("command_service", "is of no use without a command") }
+            return
+        }
+        if command.first?.isEmpty ?? true { faults.add("command", "is empty") }
+        if command.contains(where: { $0.utf8.contains(0) }) || command.reduce(0, { $0 + $1.utf8.count }) > 4_096 {
+            faults.add("command", "has more than 4096 bytes, or one that no program can have")
+        }
+        if let perReplica {
+            if !(1...1_000_000_000).contains(perReplica) {
+                faults.add("per_replica", "\(perReplica) is not in 1...1000000000")
+            }
+        } else {
+            faults.add("per_replica", "is missing: how much of the command's number is for one replica?")
+        }
+        if let commandService, let fault = Validation.labelFault(commandService, max: 40) {
+            faults.add("command_service", "\(Validation.shown(commandService)) \(fault)")
+        }
+    }
+}

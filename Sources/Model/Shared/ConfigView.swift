@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import JSONTree
+
+public struct ConfigView: Hashable, Codable, Sendable {
+    public var name: String
+    public var namespace: String
+    public var data: String
+    /// The unique commit index of the write, also its ETag.
+    public var version: UInt64
+
+    public init(name: String, namespace: String, data: String, version: UInt64) {
+        self.name = name
+        self.namespace = namespace
+        self.data = data
+        self.version = version
+    }
+}
+
+extension ConfigView {
+    /// What `JSON.encode` gives.
+    public var json: [UInt8] {
+        var json = JSONWriter("{\"data\":", reserving: 80 + data.utf8.count + name.utf8.count + namespace.utf8.count)
+        json.put(quoted: data)
+        json.put(",\"name\":")
+        json.put(quoted: name)
+        json.put(",\"namespace\":")
+        json.put(quoted: namespace)
+        json.put(",\"version\":")
+        json.put(String(version))
+        json.put("}")
+        return json.bytes
+    }
+}

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The last rollout of an app.
+public struct RolloutView: Hashable, Codable, Sendable {
+    public enum State: String, Codable, Sendable, CaseIterable {
+        case running, succeeded
+        /// Failed, the new release stays.
+        case failed
+        /// Failed, the previous release runs again.
+        case rolledBack = "rolled_back"
+        /// A newer deploy took over.
+        case superseded
+    }
+
+    /// `/v1/operations/{id}`
+    public var id: String
+    public var state: State
+    public var release: Int
+    public var updated: Int
+    public var total: Int
+    public var reason: Reason?
+    /// The task that made it fail, for its logs.
+    public var failedTask: TaskID?
+    public var startedAt: Timestamp
+    public var endedAt: Timestamp?
+    /// Only so many replicas get the release for now: `10%` or `2`.
+    public var canary: String?
+    /// Why a running one goes no further until somebody says so.
+    public var rest: Rest?
+    /// What a running one waits for by itself.
+    public var waitsFor: Reason?
+    /// The tasks of the release before run on until then, and can have the traffic back at once.
+    public var keptUntil: Timestamp?
+
+    public enum Rest: String, Codable, Sendable, CaseIterable {
+        /// The canary runs well.
+        case canary
+        case paused
+    }
+
+    public init(
+        id: String, state: State, release: Int, updated: Int, total: Int, reason: Reason?, failedTask: TaskID?,
+        startedAt: Timestamp, endedAt: Timestamp?, canary: String? = nil, rest: Rest? = nil
+    ) {
+        self.canary = canary
+        self.rest = rest
+        self.id = id
+        self.state = state
+        self.release = release
+        self.updated = updated
+        self.total = total
+        self.reason = reason
+        self.failedTask = failedTask
+        self.startedAt = startedAt
+        self.endedAt = endedAt
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case id, state, release, updated, total, reason, failedTask, startedAt, endedAt, canary, rest, waitsFor,
+            keptUntil
+    }
+
+    /// Absent values are written as null: every name is always there.
+    public func encode(to encoder: any Encoder) throws {
+        var container = encoder.container(keyedBy: CodingKeys.self)
+        try container.encode(id, forKey: .id)
+        try container.encode(state, forKey: .state)
+        try container.encode(release, forKey: .release)
+        try container.encode(updated, forKey: .updated)
+        try container.encode(total, forKey: .total)
+        try container.encode(reason, forKey: .reason)
+        try container.encode(failedTask, forKey: .failedTask)
+        try container.encode(startedAt, forKey: .startedAt)
+        try container.encode(endedAt, forKey: .endedAt)
+        // These came later: nobody counts on them being there.
+        try container.encodeIfPresent(canary, forKey: .canary)
+        try container.encodeIfPresent(rest, forKey: .rest)
+        try container.encodeIfPresent(waitsFor, forKey: .waitsFor)
+        try container.encodeIfPresent(keptUntil, forKey: .keptUntil)
+    }
+}
+
+extension RolloutView {
+    /// Somebody had the release go back; nothing of it failed.
+    public var isTakenBack: Bool { reason?.code == .stopped }
+
+    /// Why a release goes no further, or can still go back at once, and which commands do that; nil while it goes on by itself, or
+    /// is over.
+    public func standing(of app: String) -> Reason? {
+        if let keptUntil {
+            return Reason(
+                .waiting, "release \(release) has all traffic; the tasks of the one before run on until \(keptUntil)",
+                hint: "`hivemind app rollback \(app)` gives it back to them at once")
+        }
+        guard state == .running, let rest else { return nil }
+        switch rest {
+        case .canary:
+            return Reason(
+                .waiting,
+                "release \(release) runs well on \(updated) of \(total) replicas and rests there, as a canary",
+                hint: "`hivemind app promote \(app)` brings it to all, `hivemind app abort \(app)` goes back")
+        case .paused:
+            let cause = reason.map { ": \($0.message)" } ?? ""
+            return Reason(
+                reason?.code ?? .waiting, "release \(release) is paused at \(updated) of \(total) replicas\(cause)",
+                hint: "`hivemind rollout resume \(app)` goes on, `hivemind app abort \(app)` goes back")
+        }
+    }
+}

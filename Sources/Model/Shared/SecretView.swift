@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// What there is to know of a secret but its value.
+public struct SecretView: Hashable, Codable, Sendable {
+    public struct Version: Hashable, Codable, Sendable {
+        /// The unique commit index of the write.
+        public var version: UInt64
+        public var createdAt: Timestamp
+        /// Apps whose containers have it, sorted.
+        public var usedBy: [String]
+
+        public init(version: UInt64, createdAt: Timestamp, usedBy: [String]) {
+            self.version = version
+            self.createdAt = createdAt
+            self.usedBy = usedBy
+        }
+    }
+
+    public var name: String
+    public var namespace: String
+    /// The newest.
+    public var version: UInt64
+    /// Of the newest version.
+    public var updatedAt: Timestamp
+    /// Apps that have any version, sorted.
+    public var usedBy: [String]
+    /// Those that are kept, newest first.
+    public var versions: [Version]
+    /// In the answer to a write of what it says already: no version was made. Else nil.
+    public var unchanged: Bool?
+
+    public init(
+        name: String, namespace: String, version: UInt64, updatedAt: Timestamp, usedBy: [String], versions: [Version]
+    ) {
+        self.name = name
+        self.namespace = namespace
+        self.version = version
+        self.updatedAt = updatedAt
+        self.usedBy = usedBy
+        self.versions = versions
+    }
+}
