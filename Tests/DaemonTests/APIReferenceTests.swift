@@ -24,21 +24,20 @@ import Testing
         #expect(missing.isEmpty)
     }
 
-    @Test func `the reference has every route with who may use it, each once, and no others`() throws {
+    @Test func `the reference has every route with who may use it, each once, and no others`() async throws {
         let line = /\| `((?:GET|PUT|POST|PATCH|DELETE) [^`]+)` \| ([a-z]+) \|/
         let documented = try Repository.text("docs/reference/api.md").split(separator: "\n").compactMap { text in
             text.prefixMatch(of: line).map { row in
                 Row(path: String(row.1).replacing(/\{[^}]*\}/, with: "{}"), who: String(row.2))
             }
         }
-        let served = APIServer.routes(version: VersionView(version: "", api: "")).routes.map { route in
+        let served = try await allRoutes().routes.map { route in
             let parts = route.parts.map { part in
                 if case .text(let text) = part { "/\(text)" } else { "/{}" }
             }
-            let (verb, kind) = Authorization.subject(of: route)
             return Row(
                 path: "\(route.method.rawValue) \(parts.isEmpty ? "/" : parts.joined())",
-                who: route.isPublic ? "anybody" : Authorization.need(verb, kind).role.rawValue)
+                who: route.isPublic ? "anybody" : Authorization.need(route.verb, route.kind).role.rawValue)
         }
         #expect(documented.sorted() == served.sorted())
     }

@@ -74,6 +74,25 @@ extension RawConnection {
         }
     }
 
+    @Test(
+        arguments: [
+            // A text frame that announces 1 MiB, and a ping that is not final.
+            ([0x81, 0xff, 0, 0, 0, 0, 0, 0x10, 0, 0], 1009), ([0x09, 0x80, 1, 2, 3, 4], 1002),
+        ] as [([UInt8], Int)])
+    func `an oversized or invalid frame closes the socket with its status`(frame: [UInt8], status: Int) async throws {
+        try await withServer { server async throws in
+            let socket = server.socket
+            let payload = try await onThread {
+                let connection = try RawConnection(socket)
+                #expect(try connection.openWebSocket("/ws").status == 101)
+                try connection.send(frame)
+                return try Self.next(8, connection)
+            }
+            #expect(payload.reduce(0) { $0 << 8 | Int($1) } == status)
+            #expect(try await server.request("GET", "/health").status == 200)
+        }
+    }
+
     /// The next frame of this kind, whatever bookmarks come before.
     private static func next(_ opcode: UInt8, _ connection: RawConnection) throws -> [UInt8] {
         while true {

@@ -9,17 +9,22 @@ import Testing
 @Suite struct OpenAPITests {
     private static let version = VersionView(version: "1", api: "v1")
 
-    private static func document() throws -> [String: Any] {
-        let (text, faults) = try OpenAPIDocument.make(APIServer.routes(version: version).routes, version: version)
+    private static func document() async throws -> [String: Any] {
+        let (text, faults) = try OpenAPIDocument.make(try await allRoutes(), version: version)
         #expect(faults.isEmpty, "\(faults.joined(separator: "\n"))")
         return try #require(try JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any])
     }
 
-    @Test func `every operation is described, each once, and all are there`() throws {
-        let document = try Self.document()
+    @Test func `every operation is described, each once, and all are there`() async throws {
+        let document = try await Self.document()
         let paths = try #require(document["paths"] as? [String: [String: [String: Any]]])
         let described = paths.flatMap { path, methods in methods.keys.map { "\($0.uppercased()) \(path)" } }
-        #expect(Set(described) == Set(APIOperation.all.flatMap(\.operations).map(\.route)))
+        // Only the web UI's own paths are left out.
+        let served = try await allRoutes().routes.map(\.endpoint).filter {
+            $0.path != "/" && !$0.path.hasPrefix("/page/")
+        }
+        let expected = served.map { "\($0.method.rawValue) \($0.path.replacing("...", with: ""))" }
+        #expect(described.sorted() == expected.sorted())
         let ids = paths.values.flatMap { $0.values.compactMap { $0["operationId"] as? String } }
         #expect(ids.count == described.count && Set(ids).count == ids.count)
     }
@@ -29,14 +34,16 @@ import Testing
         ("get", "/v1/quotas", "namespace"), ("get", "/v1/rebalance", "namespace"),
         ("post", "/v1/rebalance", "namespace"), ("post", "/v1/backup", "consistency"),
     ])
-    func `what a route reads behind the question mark is described`(method: String, path: String, name: String) throws {
-        let paths = try #require(try Self.document()["paths"] as? [String: [String: [String: Any]]])
+    func `what a route reads behind the question mark is described`(method: String, path: String, name: String)
+        async throws
+    {
+        let paths = try #require(try await Self.document()["paths"] as? [String: [String: [String: Any]]])
         let parameters = try #require(paths[path]?[method]?["parameters"] as? [[String: Any]])
         #expect(parameters.contains { $0["name"] as? String == name && $0["in"] as? String == "query" })
     }
 
-    @Test func `what is needed, what can be left out and what is no text are told apart`() throws {
-        let paths = try #require(try Self.document()["paths"] as? [String: [String: [String: Any]]])
+    @Test func `what is needed, what can be left out and what is no text are told apart`() async throws {
+        let paths = try #require(try await Self.document()["paths"] as? [String: [String: [String: Any]]])
         func parameter(_ method: String, _ path: String, _ name: String) -> (needed: Bool?, type: String?) {
             let all = paths[path]?[method]?["parameters"] as? [[String: Any]] ?? []
             let found = all.first { $0["name"] as? String == name }
@@ -62,8 +69,21 @@ import Testing
     }
 
     @Test func `real answers have the shape that is promised`() async throws {
-        let document = Document(try Self.document())
+        let document = Document(try await Self.document())
         try await withServer { server async throws in
+            try await server.node.deployWeb(volume: "data")
+            try await server.node.putConfig("a")
+            try await withModelHub { hub in try await server.node.installCompleteModel(from: hub) }
+            try await server.expect([
+                (
+                    "PUT", "/v1/crons/night",
+                    #"{"schedule":"0 3 * * *","spec":{"service":{"name":"","image":"work:1"}}}"#, 201
+                ),
+                ("PUT", "/v1/routes/a.example", #"{"app":"web","port":80,"https":"off"}"#, 201),
+                ("PUT", "/v1/network-policies/guard", #"{"to":"shop","from":["web"]}"#, 201),
+                ("PUT", "/v1/egress-policies/out", #"{"from":"shop","to":["web"]}"#, 201),
+                ("PUT", "/v1/external-services/pay", #"{"external":"192.0.2.1:443"}"#, 201),
+            ])
             for (path, target) in [
                 ("/v1/apps", "/v1/apps"), ("/v1/apps/{name}", "/v1/apps/web"), ("/v1/tasks", "/v1/tasks"),
                 ("/v1/status", "/v1/status"), ("/v1/nodes", "/v1/nodes"), ("/v1/cluster", "/v1/cluster"),
@@ -71,11 +91,12 @@ import Testing
                 ("/v1/networks", "/v1/networks"), ("/v1/whoami", "/v1/whoami"), ("/version", "/version"),
                 ("/v1/network-policies", "/v1/network-policies"), ("/v1/network-matrix", "/v1/network-matrix"),
                 ("/v1/egress-policies", "/v1/egress-policies"), ("/v1/external-services", "/v1/external-services"),
-                ("/v1/weights/{name}", "/v1/weights/m"), ("/v1/weights-rooms", "/v1/weights-rooms"),
+                ("/v1/weights/{name}", "/v1/weights/there"), ("/v1/weights-rooms", "/v1/weights-rooms"),
                 ("/v1/routes/{name}", "/v1/routes/a.example"), ("/v1/apps/{name}", "/v1/apps/none"),
                 ("/v1/timeline", "/v1/timeline"), ("/openai/v1/models", "/openai/v1/models?consistency=none"),
             ] {
                 let answer = try await server.request("GET", target)
+                #expect((answer.status == 200) != target.hasSuffix("none"), "\(target): \(answer.text)")
                 let responses = try #require(document.paths[path]?["get"]?["responses"] as? [String: [String: Any]])
                 let response = try #require(responses["\(answer.status)"] ?? responses["default"])
                 let type = try #require(answer.headers["content-type"])
