@@ -23,6 +23,14 @@ struct Bootstrap: Service {
     let isAlone: Bool
 
     func run() async throws {
+        do {
+            try await updateState()
+        } catch is CancellationError {
+            // The daemon was stopped just after its start, which is not a failure. The next start makes these changes.
+        }
+    }
+
+    private func updateState() async throws {
         try await cancelWhenGracefulShutdown {
             if let cluster { try await propose(.initializeCluster(cluster)) }
             if let succession { try await propose(.succeedCluster(succession)) }
