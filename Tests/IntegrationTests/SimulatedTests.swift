@@ -13,9 +13,10 @@ struct SimulatedRuntime {
             var binary = Repository.binary
             if Host.isRoot {
                 binary = directory.file("hivemind")
-                try await Shell.run(["cp", Repository.binary, binary]).checked()
+                try await Shell.run(["cp", Repository.binary, "\(Repository.programs)/hivemindd", directory.path])
+                    .checked()
                 try await Shell.run(["chown", "-R", "65534:65534", directory.path]).checked()
-                try await Shell.run(["chmod", "755", directory.path, binary]).checked()
+                try await Shell.run(["chmod", "755", directory.path, binary, directory.file("hivemindd")]).checked()
                 prefix = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "--"]
             }
             let socket = directory.file("s")

@@ -104,6 +104,9 @@ public enum Repository {
         return URL(fileURLWithPath: tests).deletingLastPathComponent().appendingPathComponent("hivemind").path
     }()
 
+    /// The directory of `hivemind`, `hivemindd` and `hivemind-log`.
+    public static var programs: String { URL(fileURLWithPath: binary).deletingLastPathComponent().path }
+
     public static func script(_ name: String) -> String { "\(root)/scripts/\(name)" }
 
     /// - Parameter path: relative to the root of the repository.
