@@ -4,8 +4,10 @@ import Testing
 
 /// The promises of the README, kept by the built program: real containerd, registry, namespaces and sockets.
 ///
-/// One test at a time: each starts a daemon with a containerd of its own.
-@Suite(.serialized, .enabled(if: Host.canRunContainers, "\(Host.needsContainers)"), .timeLimit(.minutes(20)))
+/// One test at a time: a test uses the shared nodes, or starts a daemon with a containerd of its own.
+@Suite(
+    .serialized, .enabled(if: Host.canRunContainers, "\(Host.needsContainers)"), .timeLimit(.minutes(20)),
+    SharedNodesTrait())
 enum BlackBox {
     /// The app of the README: three replicas of an HTTP server with a volume and a published port.
     static let helloFlags = ["--replicas", "3", "--volume", "hello-data:/data", "--port", "8080:8080"]

@@ -188,7 +188,7 @@ extension BlackBox {
         }
 
         @Test func `two apps find each other, and the same port is refused to the second`() async throws {
-            try await withNode("two") { daemon, registry in
+            try await withSharedNode("two") { daemon, registry in
                 let image = try await registry.push(.hello)
                 let sleeper = try await registry.push(.sleeper)
                 try await daemon.cli("app", "deploy", "web", "--image", image, "--port", "8080:8080").checked()

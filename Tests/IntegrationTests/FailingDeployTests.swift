@@ -87,7 +87,7 @@ extension BlackBox {
         }
 
         @Test func `nonsense is refused before anything is changed, with the right exit code`() async throws {
-            try await withTestDaemon("refuse") { daemon in
+            try await withSharedNode("refuse") { daemon, _ in
                 let cases: [([String], Int32)] = [
                     (["app", "deploy"], 2),
                     (["app", "deploy", "Bad_Name", "--image", "x"], 2),

@@ -106,7 +106,7 @@ extension BlackBox {
         }
 
         @Test func `a container has the network of its node, or none, and a first process`() async throws {
-            try await withNode("hostnet") { daemon, registry in
+            try await withSharedNode("hostnet") { daemon, registry in
                 let image = try await registry.push(.hello)
                 try await daemon.cli(
                     "app", "deploy", "own", "--image", image, "--network", "host", "--health-tcp", "9090", "--",

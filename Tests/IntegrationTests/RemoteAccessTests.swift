@@ -113,7 +113,7 @@ extension BlackBox {
         }
 
         @Test func `a foreign cluster is told nothing`() async throws {
-            try await withDevCluster("foreign", nodes: 1, runtime: "simulated") { cluster in
+            try await withSharedCluster("foreign") { cluster in
                 let node = cluster.nodes[0]
                 let token = try await token(node, [])
                 let wrong = String(repeating: "0", count: 64)

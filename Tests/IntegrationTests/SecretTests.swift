@@ -115,7 +115,7 @@ extension BlackBox {
         }
 
         @Test func `a container with an identity uses the API as that, until it ends`() async throws {
-            try await withNode("identity") { daemon, registry in
+            try await withSharedNode("identity") { daemon, registry in
                 let image = try await registry.push(.hello)
                 try await daemon.cli("app", "deploy", "web", "--image", image, "--identity", "viewer").checked()
                 let token = try await daemon.cli("exec", "web", "--", "cat", "/run/secrets/hivemind-token").checked()

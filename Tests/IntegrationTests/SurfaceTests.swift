@@ -129,7 +129,7 @@ extension BlackBox {
         }
 
         @Test func `archives of both kinds are imported and run, and logs are followed`() async throws {
-            try await withTestDaemon("import") { daemon in
+            try await withSharedNode("import") { daemon, _ in
                 for format in ["oci", "docker"] {
                     let archive = daemon.directory.file("\(format).tar")
                     try await TestImage.writer.archive(tag: format, format: format, to: archive)

@@ -90,7 +90,7 @@ extension BlackBox {
         }
 
         @Test func `a killed container runs again, and a reason is kept for it`() async throws {
-            try await withNode("again") { daemon, registry in
+            try await withSharedNode("again") { daemon, registry in
                 let image = try await registry.push(.hello)
                 try await daemon.cli("app", "deploy", "hello", "--image", image, "--port", "8080:8080").checked()
                 let before = try await daemon.waitRunning("hello", 1)[0]
@@ -108,7 +108,7 @@ extension BlackBox {
         }
 
         @Test func `a container over its memory limit is killed and the reason says so`() async throws {
-            try await withNode("oom") { daemon, registry in
+            try await withSharedNode("oom") { daemon, registry in
                 let image = try await registry.push(.oom)
                 let flags = ["--memory", "32m", "--restart", "no"]
                 let deploy = try await daemon.cli(["app", "deploy", "oom", "--image", image] + flags)
@@ -121,7 +121,7 @@ extension BlackBox {
         }
 
         @Test func `limits of CPU, memory and processes hold inside the container`() async throws {
-            try await withNode("limits") { daemon, registry in
+            try await withSharedNode("limits") { daemon, registry in
                 let image = try await registry.push(.sleeper)
                 let flags = ["--cpu", "0.5", "--memory", "64m", "--pids", "20"]
                 try await daemon.cli(["app", "deploy", "limits", "--image", image] + flags).checked()

@@ -239,7 +239,7 @@ extension BlackBox {
         }
 
         @Test func `every node says why a replica has no place`() async throws {
-            try await withDevCluster("unplaced", runtime: "simulated") { cluster in
+            try await withSharedCluster("unplaced") { cluster in
                 try await cluster.nodes[0].cli(
                     "app", "deploy", "web", "--image", "example/web:1", "--replicas", "4", "--max-per-node", "1",
                     "--no-wait"

@@ -88,7 +88,7 @@ extension BlackBox {
         }
 
         @Test func `each replica has a volume of its own, and finds it again`() async throws {
-            try await withNode("replica") { daemon, registry in
+            try await withSharedNode("replica") { daemon, registry in
                 let image = try await registry.push(.sleeper)
                 // Writes its number once, as a database its files.
                 let write = "test -e /data/own || echo $HIVEMIND_REPLICA >/data/own; exec /app/start"

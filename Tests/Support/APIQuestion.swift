@@ -5,6 +5,11 @@
 /// `-o json` of the commands prints the same answers. Where the command is not what is tested, this spares starting it:
 /// unoptimized, that computes for half a second and more, again and again where something is waited for.
 enum APIQuestion {
+    /// `path` with the query parameter that selects a Hivemind namespace; unchanged for nil.
+    static func path(_ path: String, in namespace: String?) -> String {
+        namespace.map { "\(path)\(path.contains("?") ? "&" : "?")namespace=\($0)" } ?? path
+    }
+
     /// - Returns: what the body of the answer says; `.null` for one without.
     /// - Throws: `TestFailure` with the answer unless its status is 2xx.
     static func ask(

@@ -17,6 +17,8 @@ public final class TestDaemon: Sendable {
     public let arguments: [String]
     /// The path of the `hivemind` that is its daemon and its command line.
     private let program: String
+    /// The Hivemind namespace of every command and request; nil for the daemon's default.
+    private let namespace: String?
     private let process = Mutex<ChildProcess?>(nil)
 
     public var socket: String { directory.file("hivemind.sock") }
@@ -24,7 +26,11 @@ public final class TestDaemon: Sendable {
     public var logFile: String { directory.file("daemon.log") }
 
     /// One of several in a network made by others, who also remove it.
-    init(directory: TemporaryDirectory, node: TestNamespace, outside: TestNamespace, arguments: [String]) {
+    init(
+        directory: TemporaryDirectory, node: TestNamespace, outside: TestNamespace, arguments: [String],
+        namespace: String? = nil
+    ) {
+        self.namespace = namespace
         self.directory = directory
         self.node = node
         self.outside = outside
@@ -32,7 +38,9 @@ public final class TestDaemon: Sendable {
         program = Repository.binary
     }
 
-    init(name: String, arguments: [String], program: String = Repository.binary) async throws {
+    /// Prepares the network and the directory. The caller starts the daemon and calls `tearDown`.
+    public init(name: String, arguments: [String], program: String = Repository.binary) async throws {
+        namespace = nil
         self.program = program
         directory = try TemporaryDirectory(name)
         self.arguments = arguments
@@ -54,6 +62,15 @@ public final class TestDaemon: Sendable {
         }
     }
 
+    /// A client of this daemon that works in one Hivemind namespace. It cannot start or stop the daemon.
+    public func scoped(to namespace: String) -> TestDaemon {
+        TestDaemon(directory: directory, node: node, outside: outside, arguments: arguments, namespace: namespace)
+    }
+
+    private func requireOwnership() throws {
+        guard namespace == nil else { throw TestFailure("a test cannot start or stop a shared node; use withNode") }
+    }
+
     // MARK: Life
 
     /// Starts it and waits until it takes requests.
@@ -64,8 +81,9 @@ public final class TestDaemon: Sendable {
 
     /// Starts it and does not wait: a member alone is not ready before it has a leader.
     public func launch() throws {
+        try requireOwnership()
         guard access(program, X_OK) == 0 else {
-            throw TestFailure("there is no \(program); build it with: make debug")
+            throw TestFailure("there is no \(program); build it with: scripts/build tests")
         }
         let command =
             node.prefix + [program, "daemon", "--data-dir", dataDirectory, "--socket", socket] + arguments
@@ -97,6 +115,7 @@ public final class TestDaemon: Sendable {
 
     /// SIGKILL, as a crash would: containers and containerd stay.
     public func kill9() async throws {
+        try requireOwnership()
         guard let running = process.withLock({ $0 }) else { return }
         running.signal(SIGKILL)
         guard try await running.wait(within: .seconds(10)) != nil else { throw TestFailure("survived SIGKILL") }
@@ -105,6 +124,7 @@ public final class TestDaemon: Sendable {
     /// SIGTERM. Returns its exit status.
     @discardableResult
     public func stop(within limit: Duration = .seconds(20)) async throws -> Int32 {
+        try requireOwnership()
         guard let running = process.withLock({ $0 }) else { return 0 }
         running.signal(SIGTERM)
         guard let status = try await running.wait(within: limit) else {
@@ -119,7 +139,7 @@ public final class TestDaemon: Sendable {
     }
 
     /// Ends whatever is left of it and removes its namespaces and files.
-    func tearDown() async {
+    public func tearDown() async {
         _ = try? await kill9()
         let scope = ["--data-dir", directory.path, "--netns", node.path, "--delete-data", "--quiet"]
         let output = try? await Shell.run(["python3", Repository.script("sweep")] + scope)
@@ -147,8 +167,10 @@ public final class TestDaemon: Sendable {
     public func cli(
         _ arguments: [String], input: String? = nil, timeout: Duration = .seconds(120)
     ) async throws -> ShellOutput {
-        try await Shell.run(
-            node.prefix + [program] + arguments, environment: ["HIVEMIND_SOCKET": socket, "NO_COLOR": "1"],
+        var environment = ["HIVEMIND_SOCKET": socket, "NO_COLOR": "1"]
+        environment["HIVEMIND_NAMESPACE"] = namespace
+        return try await Shell.run(
+            node.prefix + [program] + arguments, environment: environment,
             input: input, timeout: timeout)
     }
 
@@ -159,7 +181,7 @@ public final class TestDaemon: Sendable {
 
     /// What a GET of the API answers, as `json` would with the command for it; an error when it was refused.
     public func ask(_ path: String) async throws -> JSONValue {
-        try await APIQuestion.ask("GET", path, body: nil, socket: socket)
+        try await APIQuestion.ask("GET", APIQuestion.path(path, in: namespace), body: nil, socket: socket)
     }
 
     public struct Reply: Sendable {
@@ -178,7 +200,8 @@ public final class TestDaemon: Sendable {
         var command = ["curl", "-sS", "-i", "--max-time", "\(timeoutSeconds)", "--unix-socket", socket, "-X", method]
         for (name, value) in headers.sorted(by: { $0.key < $1.key }) { command += ["-H", "\(name): \(value)"] }
         if body != nil { command += ["-H", "Content-Type: application/json", "-H", "Expect:", "--data-binary", "@-"] }
-        let output = try await Shell.run(command + ["http://localhost\(path)"], input: body).checked().stdout
+        command.append("http://localhost\(APIQuestion.path(path, in: namespace))")
+        let output = try await Shell.run(command, input: body).checked().stdout
         let normal = output.split(separator: "\r\n", omittingEmptySubsequences: false)
         guard let end = normal.firstIndex(where: \.isEmpty), let first = normal.first,
             let status = first.split(separator: " ").dropFirst().first.flatMap({ Int($0) })

@@ -9,6 +9,10 @@ public struct TestDevCluster: Sendable {
         public var socket: String
         public var address: String
         public var dataDir: String
+        /// The Hivemind namespace of every command and request; nil for the daemon's default.
+        var namespace: String?
+
+        private var scope: [String: String] { namespace.map { ["HIVEMIND_NAMESPACE": $0] } ?? [:] }
 
         /// Runs the program against this node's socket.
         public func cli(_ arguments: String..., timeout: Duration = .seconds(60)) async throws -> ShellOutput {
@@ -19,24 +23,26 @@ public struct TestDevCluster: Sendable {
             // What follows `--` belongs to the container.
             try await Shell.run(
                 [Repository.binary] + arguments,
-                environment: ["HIVEMIND_COLOR": "never", "HIVEMIND_SOCKET": socket], timeout: timeout)
+                environment: ["HIVEMIND_COLOR": "never", "HIVEMIND_SOCKET": socket].merging(scope) { $1 },
+                timeout: timeout)
         }
 
         public func json(_ arguments: String..., timeout: Duration = .seconds(60)) async throws -> JSONValue {
             let output = try await Shell.run(
-                [Repository.binary] + arguments + ["--socket", socket, "-o", "json"], timeout: timeout)
+                [Repository.binary] + arguments + ["--socket", socket, "-o", "json"], environment: scope,
+                timeout: timeout)
             return try JSONValue(parsing: output.checked().stdout)
         }
 
         /// What a GET of this node's API answers, as `json` would with the command for it.
         public func ask(_ path: String) async throws -> JSONValue {
-            try await APIQuestion.ask("GET", path, body: nil, socket: socket)
+            try await APIQuestion.ask("GET", APIQuestion.path(path, in: namespace), body: nil, socket: socket)
         }
 
         /// - Parameter body: JSON.
         @discardableResult
         public func ask(_ method: String, _ path: String, body: String) async throws -> JSONValue {
-            try await APIQuestion.ask(method, path, body: body, socket: socket)
+            try await APIQuestion.ask(method, APIQuestion.path(path, in: namespace), body: body, socket: socket)
         }
 
         /// Brings the images of an archive to this node, as `image import` does.
@@ -65,7 +71,7 @@ public struct TestDevCluster: Sendable {
     }
 
     public let directory: TemporaryDirectory
-    public let nodes: [Node]
+    public private(set) var nodes: [Node]
     public let runtime: String
     /// Of the one node that was given a small disk of its own.
     public private(set) var disk: TestDisk?
@@ -79,7 +85,7 @@ public struct TestDevCluster: Sendable {
     /// - Parameters:
     ///   - program: whose `dev cluster` makes it, and whose daemons it has.
     ///   - flags: further ones of `dev cluster up`.
-    init(
+    public init(
         _ name: String, nodes count: Int, runtime: String, diskOf limited: Int?, program: String = Repository.binary,
         flags: [String] = []
     ) async throws {
@@ -115,7 +121,14 @@ public struct TestDevCluster: Sendable {
         }
     }
 
-    func down() async throws {
+    /// The same cluster, with every command and request in one Hivemind namespace.
+    public func scoped(to namespace: String) -> TestDevCluster {
+        var cluster = self
+        for index in nodes.indices { cluster.nodes[index].namespace = namespace }
+        return cluster
+    }
+
+    public func down() async throws {
         defer { directory.remove() }
         try await Shell.run(
             [Repository.binary, "dev", "cluster", "down", "--dir", directory.file("dev")], timeout: .seconds(60)
@@ -185,6 +198,12 @@ public struct TestDevCluster: Sendable {
 
     public func log(of node: Node) -> String { (try? directory.read("dev/\(node.name).log")) ?? "" }
 
+    /// The last lines of every node's log, for a failure to show.
+    public var logTails: String {
+        nodes.map { "--- \($0.name)\n" + log(of: $0).split(separator: "\n").suffix(25).joined(separator: "\n") }
+            .joined(separator: "\n")
+    }
+
     // MARK: - What is there
 
     /// Name to state, as `observer` sees them.
@@ -226,11 +245,9 @@ public func withDevCluster<Result>(
     do {
         result = try await body(cluster)
     } catch {
-        let logs = cluster.nodes.map { node in
-            "--- \(node.name)\n" + cluster.log(of: node).split(separator: "\n").suffix(25).joined(separator: "\n")
-        }
+        let logs = cluster.logTails
         try? await cluster.down()
-        throw TestFailure("\(error)\n\(logs.joined(separator: "\n"))")
+        throw TestFailure("\(error)\n\(logs)")
     }
     try await cluster.down()
     return result
