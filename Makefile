@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help setup build debug test unit simulate planted-bugs integration soak bench fmt check docs coverage protos demo \
-	install package vm-test apps-test model-test clean clean-cache
+.PHONY: help setup build debug test test-all unit simulate planted-bugs integration soak bench fmt check docs coverage protos \
+	demo install package vm-test apps-test model-test clean clean-cache
 
 # Generated code is formatted by its generator.
 SWIFT_FILES := git ls-files --cached --others --exclude-standard -z -- '*.swift' ':!Sources/Runtime/ContainerdAPI'
@@ -21,9 +21,13 @@ debug: ## Build programs and tests for debuggers into .build/debug (a separate b
 	@scripts/setup run build
 	@scripts/build debug
 
-test: ## Run every test (as root; what cannot run is named with its reason)
+test: ## Run the unit tests, a share of the simulation and an end-to-end test of every feature (as root)
 	@scripts/setup test
-	@BUILD_ONCE=1 scripts/test unit simulate rooms integration clusters
+	@scripts/test
+
+test-all: ## Run every test, including the slow fault suites and heavy third-party servers (as root)
+	@scripts/setup test
+	@scripts/test --all
 
 unit: ## Run the tests that need neither root nor containerd
 	@scripts/setup build
@@ -31,7 +35,7 @@ unit: ## Run the tests that need neither root nor containerd
 
 simulate: ## Run SEEDS=300 simulated clusters and the simulated nodes (SEED=n replays one with its trace)
 	@scripts/setup build
-	@scripts/test simulate
+	@scripts/test --all simulate
 
 planted-bugs: ## See that the simulation finds every planted bug within SEEDS=10000
 	@scripts/setup build
@@ -39,12 +43,12 @@ planted-bugs: ## See that the simulation finds every planted bug within SEEDS=10
 
 integration: ## Run the tests against real containerd, registry and namespaces (as root)
 	@scripts/setup test
-	@scripts/test rooms integration clusters
+	@scripts/test --all rooms integration clusters
 
 soak: ## Run for hours what `make test` runs a share of: SEEDS=10000 simulated clusters, ROUNDS=50 faults of real ones, JOBS=200 in each, SCHEDULES=1000
 	@scripts/setup test
 	@scripts/simulate soak
-	@ROUNDS=$${ROUNDS:-50} JOBS=$${JOBS:-200} SCHEDULES=$${SCHEDULES:-1000} scripts/test integration clusters
+	@ROUNDS=$${ROUNDS:-50} JOBS=$${JOBS:-200} SCHEDULES=$${SCHEDULES:-1000} scripts/test --all integration clusters
 	@scripts/fuzz-api
 
 bench: ## Measure the promises of docs/explanation/performance.md (as root)
