@@ -2,74 +2,415 @@
 // SPDX-License-Identifier: Apache-2.0
 import PackageDescription
 
-// Defects to be found by the simulation, in builds of their own: `make planted-bugs`.
-let planted: [SwiftSetting] =
-    Context.environment["HIVEMIND_PLANTED_BUGS"] == nil ? [] : [.define("PLANTED_BUGS")]
+// The release configuration is the one build that is tested and packaged: docs/decisions/0020-one-build.md.
+// The job of each module is in docs/explanation/architecture.md.
 
-let strict: [SwiftSetting] =
-    planted + [
-        .enableUpcomingFeature("ExistentialAny"),
-        .enableUpcomingFeature("MemberImportVisibility"),
-        .enableUpcomingFeature("InternalImportsByDefault"),
-        .unsafeFlags(["-warnings-as-errors"]),
-    ]
-
-// The rooms that simulated clusters are made of, and step through by the million, are optimised in debug builds too: one build
-// runs every test.
-let quick: [SwiftSetting] = [
-    .unsafeFlags(
-        ["-O", "-whole-module-optimization", "-num-threads", "2", "-disable-batch-mode"], .when(configuration: .debug))
+/// The products of dependencies, with their packages.
+let libraries = [
+    "ArgumentParser": "swift-argument-parser",
+    "Crypto": "swift-crypto",
+    "GRDB": "GRDB.swift",
+    "GRPCCore": "grpc-swift-2",
+    "GRPCNIOTransportHTTP2": "grpc-swift-nio-transport",
+    "GRPCProtobuf": "grpc-swift-protobuf",
+    "HTTPTypes": "swift-http-types",
+    "Hummingbird": "hummingbird",
+    "HummingbirdCore": "hummingbird",
+    "Logging": "swift-log",
+    "NIOCore": "swift-nio",
+    "NIOHTTP1": "swift-nio",
+    "NIOPosix": "swift-nio",
+    "NIOSSL": "swift-nio-ssl",
+    "NIOTLS": "swift-nio",
+    "NIOWebSocket": "swift-nio",
+    "ServiceLifecycle": "swift-service-lifecycle",
+    "SwiftProtobuf": "swift-protobuf",
+    "UnixSignals": "swift-service-lifecycle",
+    "X509": "swift-certificates",
+    "Yams": "Yams",
 ]
 
-// What runs once for a command, or only carries messages to containerd, is optimised for size.
-let small: [SwiftSetting] = [.unsafeFlags(["-Osize"], .when(configuration: .release))]
+enum Imports {
+    case strict
+    /// Without MemberImportVisibility. With it, the compiler takes `struct stat` for CoreFoundation's whenever a
+    /// dependency loaded that first, so whether a file compiles depends on what was compiled before it.
+    case loose
+    /// Generated code keeps the defaults that its generator expects.
+    case generated
+}
 
-// A type that is found by its name has the runtime search all conformances of the program, hundreds of times in a short command.
-// Not for a module with a `Mutex`: on that the compiler of Swift 6.3 crashes.
-let direct: [SwiftSetting] = [
-    .unsafeFlags(
-        ["-Xfrontend", "-disable-concrete-type-metadata-mangled-name-accessors"], .when(configuration: .release))
+/// - Parameter optimized: for modules that run per byte, per request or per task. Optimizing triples the compile time.
+func settings(optimized: Bool, _ imports: Imports) -> [SwiftSetting] {
+    var features: [String] = imports == .generated ? [] : ["ExistentialAny", "InternalImportsByDefault"]
+    if imports == .strict { features.append("MemberImportVisibility") }
+    let release: [String] = ["-enable-testing"] + (optimized ? [] : ["-Onone"])
+    // Defects that the simulation must find, in a build of their own: `make planted-bugs`.
+    let planted: [SwiftSetting] = Context.environment["HIVEMIND_PLANTED_BUGS"] == nil ? [] : [.define("PLANTED_BUGS")]
+    return features.map { .enableUpcomingFeature($0) } + planted
+        + [.unsafeFlags(release, .when(configuration: .release))]
+}
+
+func dependencies(_ names: [String]) -> [Target.Dependency] {
+    names.map { name in libraries[name].map { .product(name: name, package: $0) } ?? .target(name: name) }
+}
+
+/// The toolchain's own linker is several times as fast as the default one.
+let linker = LinkerSetting.unsafeFlags(["-use-ld=lld"])
+
+/// Programs contain the Swift runtime, so they run on a machine without Swift. SwiftPM's `--static-swift-stdlib` would
+/// apply to the tests too, and Swift Testing has no static library.
+let staticRuntime = LinkerSetting.unsafeFlags(
+    [
+        "-static-stdlib", "-lCoreFoundation", "-l_FoundationICU", "-l_FoundationCShims", "-l_FoundationCollections",
+        "-lswiftSynchronization", "-Xlinker", "--no-export-dynamic",
+    ], .when(configuration: .release))
+
+func module(
+    _ name: String, _ path: String, optimized: Bool = false, imports: Imports = .strict, exclude: [String] = [],
+    uses: [String] = []
+) -> Target {
+    .target(
+        name: name, dependencies: dependencies(uses), path: path, exclude: exclude,
+        swiftSettings: settings(optimized: optimized, imports))
+}
+
+func program(_ name: String, _ path: String, optimized: Bool = false, uses: [String]) -> Target {
+    .executableTarget(
+        name: name, dependencies: dependencies(uses), path: path,
+        swiftSettings: settings(optimized: optimized, .strict), linkerSettings: [linker, staticRuntime])
+}
+
+func tests(_ name: String, imports: Imports = .strict, exclude: [String] = [], uses: [String]) -> Target {
+    .testTarget(
+        name: name, dependencies: dependencies(uses), exclude: exclude,
+        swiftSettings: settings(optimized: false, imports), linkerSettings: [linker])
+}
+
+func systemLibrary(_ name: String, _ path: String, pkgConfig: String, apt: [String]) -> Target {
+    .systemLibrary(name: name, path: path, pkgConfig: pkgConfig, providers: [.apt(apt)])
+}
+
+let targets: [Target] = [
+    // C.
+    .target(name: "CCrashReports", path: "Sources/Model/CCrashReports"),
+    .target(name: "CCurl", path: "Sources/Runtime/CCurl", linkerSettings: [.linkedLibrary("dl")]),
+    .target(name: "CICUData", path: "Sources/CLI/CICUData"),
+    .target(name: "CLinux", path: "Sources/Network/CLinux"),
+    .target(
+        name: "CUnpack", path: "Sources/Runtime/CUnpack", linkerSettings: [.linkedLibrary("z"), .linkedLibrary("dl")]),
+    .target(name: "PageFiles", path: "Sources/Daemon/Page", exclude: ["Assets"]),
+    systemLibrary(
+        "CNetlink", "Sources/Network/CNetlink", pkgConfig: "libnl-route-3.0",
+        apt: ["libnl-3-dev", "libnl-route-3-dev", "libnl-nf-3-dev"]),
+    systemLibrary("CNftables", "Sources/Network/CNftables", pkgConfig: "libnftables", apt: ["libnftables-dev"]),
+    systemLibrary("CSeccomp", "Sources/Runtime/CSeccomp", pkgConfig: "libseccomp", apt: ["libseccomp-dev"]),
+
+    // Shared values and small system wrappers.
+    module("JSONTree", "Sources/Model/JSONTree", optimized: true),
+    module("Spelling", "Sources/Model/Spelling"),
+    module("Threads", "Sources/Model/Threads", optimized: true),
+    module("Programs", "Sources/Model/Programs", optimized: true, uses: ["CLinux"]),
+    module(
+        "Model", "Sources/Model", optimized: true,
+        exclude: ["API", "BackupFormat", "CCrashReports", "JSONTree", "Programs", "Spelling", "Threads"],
+        uses: ["JSONTree"]),
+    module("APIModel", "Sources/Model/API", optimized: true, uses: ["JSONTree", "Model"]),
+    module("BackupFormat", "Sources/Model/BackupFormat", uses: ["Model", "Crypto"]),
+
+    // Pure decisions.
+    module("Raft", "Sources/Raft/Consensus", optimized: true),
+    module("Store", "Sources/Raft/Store", optimized: true, uses: ["Model", "Raft", "Threads", "Crypto", "GRDB"]),
+    module("Orchestrator", "Sources/Daemon/Orchestrator", optimized: true, uses: ["Model", "Raft", "Store"]),
+
+    // Effects.
+    module("HTTPClient", "Sources/Runtime/HTTPClient", optimized: true, uses: ["CCurl", "Threads"]),
+    module("Archive", "Sources/Runtime/Archive", optimized: true, uses: ["CLinux", "CUnpack", "Threads"]),
+    module(
+        "ContainerdAPI", "Sources/Runtime/ContainerdAPI", imports: .generated, exclude: ["protos"],
+        uses: ["GRPCCore", "GRPCProtobuf", "SwiftProtobuf"]),
+    module(
+        "ContainerRuntime", "Sources/Runtime/ContainerRuntime", optimized: true, imports: .loose,
+        uses: [
+            "Archive", "CLinux", "CSeccomp", "CUnpack", "ContainerdAPI", "HTTPClient", "Model", "Programs", "Threads",
+            "Crypto", "GRPCCore", "GRPCNIOTransportHTTP2", "Logging", "NIOCore", "SwiftProtobuf", "Yams",
+        ]),
+    module(
+        "ContainerNetwork", "Sources/Network", optimized: true, exclude: ["CLinux", "CNetlink", "CNftables"],
+        uses: ["CLinux", "CNetlink", "CNftables", "JSONTree", "Model", "Programs", "Threads"]),
+    module("Volumes", "Sources/Volumes", uses: ["CLinux", "Model", "Threads"]),
+    module(
+        "Discovery", "Sources/Discovery", optimized: true, imports: .loose,
+        uses: ["CLinux", "Model", "Threads", "NIOCore", "NIOPosix"]),
+
+    // The daemon.
+    module(
+        "DaemonSupport", "Sources/Daemon/Support", imports: .loose,
+        uses: [
+            "APIModel", "CLinux", "ContainerNetwork", "Model", "Raft", "Store", "Threads", "Logging", "NIOCore",
+            "NIOPosix", "NIOSSL", "NIOTLS", "ServiceLifecycle",
+        ]),
+    module("SimulatedEffects", "Sources/Daemon/Simulated", imports: .loose, uses: ["Model", "NIOPosix"]),
+    module(
+        "NodeMetrics", "Sources/Daemon/Metrics", optimized: true, imports: .loose,
+        uses: ["APIModel", "DaemonSupport", "Model"]),
+    module(
+        "Replication", "Sources/Daemon/Replication", optimized: true, imports: .loose,
+        uses: [
+            "DaemonSupport", "Model", "Orchestrator", "Raft", "Store", "Crypto", "Logging", "NIOCore", "NIOPosix",
+            "NIOSSL", "NIOTLS", "ServiceLifecycle", "UnixSignals", "X509",
+        ]),
+    module(
+        "Secrets", "Sources/Daemon/Secrets", imports: .loose,
+        uses: [
+            "DaemonSupport", "Model", "Orchestrator", "Raft", "Replication", "Store", "Crypto", "Logging",
+            "ServiceLifecycle",
+        ]),
+    module(
+        "Sessions", "Sources/Daemon/Sessions", optimized: true, imports: .loose,
+        uses: ["APIModel", "Model", "Raft", "Replication", "Store", "Logging"]),
+    module(
+        "Images", "Sources/Daemon/Images", imports: .loose,
+        uses: [
+            "APIModel", "ContainerRuntime", "DaemonSupport", "Model", "Raft", "Replication", "Secrets", "Store",
+            "Logging", "ServiceLifecycle",
+        ]),
+    module(
+        "ClusterMembership", "Sources/Daemon/Membership", imports: .loose,
+        uses: [
+            "APIModel", "DaemonSupport", "HTTPClient", "Model", "NodeMetrics", "Orchestrator", "Raft", "Replication",
+            "Store", "Crypto", "Logging", "NIOCore", "NIOPosix", "ServiceLifecycle", "X509",
+        ]),
+    module(
+        "NodeAgent", "Sources/Daemon/Agent", imports: .loose,
+        uses: [
+            "ClusterMembership", "ContainerRuntime", "DaemonSupport", "Model", "Orchestrator", "Raft", "Replication",
+            "Secrets", "Store", "Logging", "ServiceLifecycle",
+        ]),
+    module(
+        "WebRouting", "Sources/Daemon/Web", imports: .loose,
+        uses: [
+            "APIModel", "ContainerRuntime", "DaemonSupport", "HTTPClient", "Model", "NodeMetrics", "Orchestrator",
+            "Raft", "Replication", "Secrets", "Store", "Crypto", "Logging", "ServiceLifecycle", "X509",
+        ]),
+    module(
+        "Logs", "Sources/Daemon/Logs", optimized: true, imports: .loose,
+        uses: [
+            "APIModel", "ContainerRuntime", "DaemonSupport", "Model", "Orchestrator", "Raft", "Replication", "Store",
+            "WebRouting", "Logging", "ServiceLifecycle",
+        ]),
+    module(
+        "LogShipper", "Sources/Daemon/Shipping", optimized: true, imports: .loose,
+        uses: [
+            "APIModel", "CUnpack", "ContainerRuntime", "DaemonSupport", "HTTPClient", "JSONTree", "Logs", "Model",
+            "Raft", "Replication", "Secrets", "Store", "Logging", "NIOCore", "NIOPosix", "NIOSSL", "ServiceLifecycle",
+        ]),
+    module(
+        "VolumeData", "Sources/Daemon/Volumes", imports: .loose,
+        uses: [
+            "APIModel", "Archive", "CLinux", "DaemonSupport", "HTTPClient", "Model", "Orchestrator", "Programs", "Raft",
+            "Replication", "Secrets", "Sessions", "Store", "Threads", "Volumes", "Crypto", "Logging",
+            "ServiceLifecycle",
+        ]),
+    module(
+        "ModelWeights", "Sources/Daemon/Models", imports: .loose,
+        uses: [
+            "APIModel", "ContainerRuntime", "DaemonSupport", "HTTPClient", "Model", "Orchestrator", "Raft",
+            "Replication", "Secrets", "Sessions", "Store", "VolumeData", "Crypto", "Logging", "ServiceLifecycle",
+        ]),
+    module(
+        "Alerts", "Sources/Daemon/Alerts", imports: .loose,
+        uses: [
+            "APIModel", "ClusterMembership", "DaemonSupport", "HTTPClient", "Images", "Model", "Orchestrator",
+            "Replication", "Secrets", "Store", "Logging", "NIOSSL", "ServiceLifecycle",
+        ]),
+    module(
+        "OfflineTools", "Sources/Daemon/Offline", imports: .loose,
+        uses: [
+            "BackupFormat", "CLinux", "ContainerNetwork", "ContainerRuntime", "DaemonSupport", "Discovery", "Model",
+            "Orchestrator", "Raft", "Replication", "Store", "Threads", "Logging", "NIOPosix",
+        ]),
+    module(
+        "HTTPAPI", "Sources/Daemon/API", optimized: true, imports: .loose,
+        uses: [
+            "APIModel", "DaemonSupport", "JSONTree", "Model", "Raft", "Replication", "Store", "Crypto", "HTTPTypes",
+            "HummingbirdCore", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL", "NIOWebSocket",
+            "ServiceLifecycle",
+        ]),
+    module(
+        "Backend", "Sources/Daemon/Backend", imports: .loose,
+        uses: [
+            "APIModel", "Alerts", "ClusterMembership", "ContainerRuntime", "DaemonSupport", "HTTPAPI", "HTTPClient",
+            "Images", "LogShipper", "Logs", "Model", "ModelWeights", "NodeAgent", "NodeMetrics", "Orchestrator", "Raft",
+            "Replication", "Secrets", "Sessions", "Spelling", "Store", "VolumeData", "WebRouting", "Crypto", "Logging",
+            "ServiceLifecycle", "X509",
+        ]),
+    module(
+        "Controllers", "Sources/Daemon/Controllers", imports: .loose,
+        uses: [
+            "APIModel", "Backend", "DaemonSupport", "Logs", "Model", "NodeAgent", "NodeMetrics", "Orchestrator",
+            "Replication", "Store", "WebRouting", "Logging", "ServiceLifecycle",
+        ]),
+    module(
+        "Routes", "Sources/Daemon/Routes", imports: .loose,
+        uses: [
+            "APIModel", "Backend", "BackupFormat", "CUnpack", "ClusterMembership", "DaemonSupport", "HTTPAPI",
+            "HTTPClient", "Logs", "Model", "NodeMetrics", "OfflineTools", "Orchestrator", "PageFiles", "Sessions",
+            "Store", "Crypto", "HTTPTypes", "NIOCore", "ServiceLifecycle",
+        ]),
+    module(
+        "Daemon", "Sources/Daemon/Wiring", imports: .loose,
+        uses: [
+            "APIModel", "Alerts", "Backend", "CLinux", "ClusterMembership", "ContainerNetwork", "ContainerRuntime",
+            "Controllers", "DaemonSupport", "Discovery", "HTTPAPI", "Images", "LogShipper", "Logs", "Model",
+            "ModelWeights", "NodeAgent", "NodeMetrics", "OfflineTools", "Orchestrator", "Programs", "Raft",
+            "Replication", "Routes", "Secrets", "Sessions", "SimulatedEffects", "Store", "Threads", "VolumeData",
+            "Volumes", "WebRouting", "Logging", "NIOPosix", "ServiceLifecycle",
+        ]),
+
+    // The command line.
+    module("ClientPlatform", "Sources/CLI/ClientPlatform"),
+    module("APIClient", "Sources/CLI/APIClient", optimized: true, uses: ["APIModel", "HTTPClient", "Model", "Crypto"]),
+    module("Compose", "Sources/CLI/Compose", uses: ["JSONTree", "Spelling", "Yams"]),
+    module(
+        "Console", "Sources/CLI/Console", optimized: true,
+        uses: [
+            "APIClient", "APIModel", "BackupFormat", "ClientPlatform", "JSONTree", "Model", "Programs", "Threads",
+            "ArgumentParser", "Yams",
+        ]),
+    module(
+        "Parse", "Sources/CLI/Parse", uses: ["APIClient", "APIModel", "Compose", "Console", "Model", "ArgumentParser"]),
+    module(
+        "Projects", "Sources/CLI/Projects",
+        uses: ["APIClient", "APIModel", "Compose", "Console", "JSONTree", "Model", "Parse"]),
+    module(
+        "ModelFiles", "Sources/CLI/ModelFiles",
+        uses: ["APIClient", "APIModel", "Compose", "Model", "Parse", "Projects", "Spelling"]),
+    module("DaemonVerbs", "Sources/CLI/DaemonVerbs", uses: ["APIClient", "Console", "ArgumentParser"]),
+    module(
+        "DaemonTools", "Sources/CLI/DaemonTools",
+        uses: [
+            "APIClient", "APIModel", "BackupFormat", "Console", "Daemon", "DaemonSupport", "DaemonVerbs", "Model",
+            "ModelFiles", "OfflineTools", "Parse", "Projects", "ArgumentParser", "Yams",
+        ]),
+    module(
+        "Kubernetes", "Sources/CLI/Kubernetes",
+        uses: ["APIClient", "APIModel", "Compose", "Console", "JSONTree", "Model", "Parse", "Projects"]),
+    module(
+        "CommandSupport", "Sources/CLI/CommandSupport",
+        uses: [
+            "APIClient", "APIModel", "Compose", "Console", "JSONTree", "Model", "Parse", "Projects", "ArgumentParser",
+        ]),
+    module(
+        "Transfers", "Sources/CLI/Transfers",
+        uses: [
+            "APIClient", "APIModel", "Archive", "ClientPlatform", "CommandSupport", "Compose", "Console", "Model",
+            "Projects", "Threads", "ArgumentParser", "Crypto",
+        ]),
+    module(
+        "StorageCommands", "Sources/CLI/StorageCommands",
+        uses: [
+            "APIClient", "APIModel", "CommandSupport", "Compose", "Console", "Model", "ModelFiles", "Parse", "Programs",
+            "Projects", "Transfers", "ArgumentParser",
+        ]),
+    module(
+        "NetworkCommands", "Sources/CLI/NetworkCommands",
+        uses: [
+            "APIClient", "APIModel", "CommandSupport", "Console", "DaemonVerbs", "Model", "Parse", "Projects",
+            "ArgumentParser",
+        ]),
+    module(
+        "MonitoringCommands", "Sources/CLI/MonitoringCommands",
+        uses: [
+            "APIClient", "APIModel", "CommandSupport", "Console", "Model", "Parse", "Spelling", "ArgumentParser",
+        ]),
+    module(
+        "ClusterCommands", "Sources/CLI/ClusterCommands",
+        uses: [
+            "APIClient", "APIModel", "Archive", "BackupFormat", "CUnpack", "ClientPlatform", "CommandSupport",
+            "Console", "DaemonVerbs", "Model", "MonitoringCommands", "Parse", "StorageCommands", "ArgumentParser",
+        ]),
+    module(
+        "AppCommands", "Sources/CLI/AppCommands",
+        uses: [
+            "APIClient", "APIModel", "CommandSupport", "Compose", "Console", "JSONTree", "Kubernetes", "Model",
+            "MonitoringCommands", "NetworkCommands", "Parse", "Projects", "StorageCommands", "Transfers",
+            "ArgumentParser",
+        ]),
+    module(
+        "ContainerCommands", "Sources/CLI/ContainerCommands",
+        uses: [
+            "APIClient", "APIModel", "Archive", "CommandSupport", "Console", "Model", "Parse", "Transfers",
+            "ArgumentParser",
+        ]),
+    module(
+        "RootCommand", "Sources/CLI/RootCommand",
+        uses: [
+            "APIClient", "APIModel", "AppCommands", "ClusterCommands", "CommandSupport", "Console", "ContainerCommands",
+            "DaemonVerbs", "HTTPClient", "Model", "MonitoringCommands", "NetworkCommands", "Parse", "StorageCommands",
+            "ArgumentParser",
+        ]),
+
+    // Programs.
+    program(
+        "ClientExecutable", "Sources/CLI/Executables/hivemind", uses: ["CCrashReports", "CICUData", "RootCommand"]),
+    program(
+        "DaemonExecutable", "Sources/CLI/Executables/hivemindd", uses: ["CCrashReports", "CICUData", "DaemonTools"]),
+    program("LogCapture", "Sources/Runtime/LogCapture", optimized: true, uses: ["CCrashReports"]),
+
+    // Tests.
+    module("TestSupport", "Tests/Support", optimized: true, uses: ["Model", "Raft"]),
+    module("DiskSimulation", "Tests/DiskSimulation", optimized: true, uses: ["Store", "TestSupport"]),
+    program(
+        "simulate", "Tests/Simulation", optimized: true,
+        uses: ["DiskSimulation", "Model", "Orchestrator", "Raft", "Store", "TestSupport"]),
+    tests(
+        "CLITests", exclude: ["Golden"],
+        uses: [
+            "APIClient", "APIModel", "AppCommands", "ClientPlatform", "ClusterCommands", "CommandSupport", "Compose",
+            "Console", "ContainerCommands", "DaemonSupport", "DaemonTools", "DaemonVerbs", "Kubernetes", "Model",
+            "ModelFiles", "MonitoringCommands", "NetworkCommands", "Parse", "Projects", "Raft", "Replication",
+            "RootCommand", "StorageCommands", "Store", "TestSupport", "Transfers", "ArgumentParser",
+        ]),
+    tests("ComposeTests", uses: ["Compose"]),
+    tests(
+        "DaemonTests", imports: .loose,
+        uses: [
+            "APIModel", "Alerts", "Backend", "BackupFormat", "ClusterMembership", "ContainerRuntime", "Controllers",
+            "Daemon", "DaemonSupport", "HTTPAPI", "HTTPClient", "Images", "LogShipper", "Logs", "Model", "ModelWeights",
+            "NodeAgent", "NodeMetrics", "OfflineTools", "Orchestrator", "Raft", "Replication", "Routes", "Secrets",
+            "Sessions", "SimulatedEffects", "Store", "TestSupport", "VolumeData", "WebRouting", "Crypto", "HTTPTypes",
+            "HummingbirdCore", "Logging", "NIOCore", "NIOPosix", "NIOSSL", "ServiceLifecycle", "X509",
+        ]),
+    tests("DiscoveryTests", uses: ["Discovery", "Model", "TestSupport", "NIOCore", "NIOPosix"]),
+    tests("IntegrationTests", uses: ["Model", "TestSupport"]),
+    tests("ModelTests", uses: ["APIModel", "JSONTree", "Model", "Programs"]),
+    tests("NetworkTests", uses: ["CLinux", "ContainerNetwork", "Model", "TestSupport"]),
+    tests("OrchestratorTests", uses: ["Model", "Orchestrator", "Raft", "Store", "TestSupport"]),
+    tests("RaftTests", exclude: ["Scenarios"], uses: ["Raft", "TestSupport"]),
+    tests(
+        "RuntimeTests",
+        uses: [
+            "Archive", "CLinux", "ContainerRuntime", "ContainerdAPI", "HTTPClient", "Model", "TestSupport", "Threads",
+            "GRPCCore", "Logging", "SwiftProtobuf",
+        ]),
+    tests("SimulationTests", uses: ["Model", "Orchestrator", "Raft", "Store"]),
+    tests("StoreTests", uses: ["DiskSimulation", "Model", "Raft", "Store", "TestSupport", "GRDB"]),
+    tests("VolumesTests", uses: ["Model", "TestSupport", "Volumes"]),
 ]
 
-// The toolchain's own linker, so that equal functions are folded alike on every system.
-let linked: [LinkerSetting] = [
-    .unsafeFlags(
-        ["-use-ld=lld", "-Xlinker", "--script=\(Context.packageDirectory)/packaging/release.ld"],
-        .when(configuration: .release))
-]
-
-// With MemberImportVisibility the compiler takes `struct stat` for CoreFoundation's whenever a dependency loaded that first:
-// whether a file compiles then depends on what was compiled before it. Modules that meet both do without.
-let strictButMembers: [SwiftSetting] = [
-    .enableUpcomingFeature("ExistentialAny"),
-    .enableUpcomingFeature("InternalImportsByDefault"),
-    .unsafeFlags(["-warnings-as-errors"]),
-]
-
-// Generated code is not ours to restyle: it keeps the language mode, not the strict features.
-let generated: [SwiftSetting] = small
-
-let argumentParser = Target.Dependency.product(name: "ArgumentParser", package: "swift-argument-parser")
-let certificates = Target.Dependency.product(name: "X509", package: "swift-certificates")
-let crypto = Target.Dependency.product(name: "Crypto", package: "swift-crypto")
-let grdb = Target.Dependency.product(name: "GRDB", package: "GRDB.swift")
-let grpcCore = Target.Dependency.product(name: "GRPCCore", package: "grpc-swift-2")
-let grpcProtobuf = Target.Dependency.product(name: "GRPCProtobuf", package: "grpc-swift-protobuf")
-let grpcTransport = Target.Dependency.product(name: "GRPCNIOTransportHTTP2", package: "grpc-swift-nio-transport")
-let hummingbird = Target.Dependency.product(name: "Hummingbird", package: "hummingbird")
-let hummingbirdCore = Target.Dependency.product(name: "HummingbirdCore", package: "hummingbird")
-let httpTypes = Target.Dependency.product(name: "HTTPTypes", package: "swift-http-types")
-let lifecycle = Target.Dependency.product(name: "ServiceLifecycle", package: "swift-service-lifecycle")
-let signals = Target.Dependency.product(name: "UnixSignals", package: "swift-service-lifecycle")
-let logging = Target.Dependency.product(name: "Logging", package: "swift-log")
-let nioCore = Target.Dependency.product(name: "NIOCore", package: "swift-nio")
-let nioHTTP1 = Target.Dependency.product(name: "NIOHTTP1", package: "swift-nio")
-let nioPosix = Target.Dependency.product(name: "NIOPosix", package: "swift-nio")
-let nioSSL = Target.Dependency.product(name: "NIOSSL", package: "swift-nio-ssl")
-let nioTLS = Target.Dependency.product(name: "NIOTLS", package: "swift-nio")
-let nioWebSocket = Target.Dependency.product(name: "NIOWebSocket", package: "swift-nio")
-let protobuf = Target.Dependency.product(name: "SwiftProtobuf", package: "swift-protobuf")
-let yams = Target.Dependency.product(name: "Yams", package: "Yams")
+// SwiftPM compiles a module again only when a direct dependency changes, but its code also depends on the layout of
+// types further down. In the cache of scripts/build, indirect dependencies therefore count as direct ones.
+if Context.environment["HIVEMIND_CACHED_BUILD"] != nil {
+    var below: [String: Set<String>] = [:]
+    // Each target is listed after the ones it uses.
+    for target in targets {
+        var direct: Set<String> = []
+        for case .targetItem(let name, _) in target.dependencies { direct.insert(name) }
+        let all: Set<String> = direct.reduce(direct) { $0.union(below[$1] ?? []) }
+        below[target.name] = all
+        target.dependencies += dependencies(all.subtracting(direct).sorted())
+    }
+}
 
 let package = Package(
     name: "hivemind",
@@ -78,7 +419,7 @@ let package = Package(
         .executable(name: "hivemind", targets: ["ClientExecutable"]),
         .executable(name: "hivemindd", targets: ["DaemonExecutable"]),
         .executable(name: "hivemind-log", targets: ["LogCapture"]),
-        .library(name: "APIClient", targets: ["APIClient"]),
+        .library(name: "APIClient", targets: ["APIClient", "APIModel", "Model"]),
     ],
     dependencies: [
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
@@ -97,213 +438,6 @@ let package = Package(
         .package(url: "https://github.com/jpsim/Yams", from: "6.2.2"),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
     ],
-    targets: [
-        // Values and pure rooms.
-        .target(
-            name: "Model", dependencies: ["JSONTree"],
-            exclude: ["BackupFormat", "CCrashReports", "JSONTree", "Programs", "Spelling", "Threads"],
-            swiftSettings: strict + quick + direct),
-        .target(
-            name: "BackupFormat", dependencies: ["Model", crypto], path: "Sources/Model/BackupFormat",
-            swiftSettings: strict),
-        .target(name: "JSONTree", path: "Sources/Model/JSONTree", swiftSettings: strict + quick),
-        .target(name: "Spelling", path: "Sources/Model/Spelling", swiftSettings: strict),
-        .target(name: "CCrashReports", path: "Sources/Model/CCrashReports"),
-        .target(name: "Threads", path: "Sources/Model/Threads", swiftSettings: strict),
-        .target(
-            name: "Programs", dependencies: ["CLinux"], path: "Sources/Model/Programs", swiftSettings: strict),
-        .target(name: "Raft", path: "Sources/Raft/Consensus", swiftSettings: strict + quick),
-        .target(
-            name: "Store",
-            dependencies: ["Model", "Raft", "Threads", crypto, grdb],
-            path: "Sources/Raft/Store",
-            swiftSettings: strict + quick
-        ),
-        .target(
-            name: "Orchestrator",
-            dependencies: ["Model", "Raft", "Store"],
-            path: "Sources/Daemon/Orchestrator",
-            swiftSettings: strict + quick
-        ),
-
-        // Effect rooms.
-        .target(name: "CCurl", path: "Sources/Runtime/CCurl", linkerSettings: [.linkedLibrary("dl")]),
-        .target(
-            name: "HTTPClient", dependencies: ["CCurl", "Threads"], path: "Sources/Runtime/HTTPClient",
-            swiftSettings: strict),
-        .systemLibrary(
-            name: "CSeccomp",
-            path: "Sources/Runtime/CSeccomp",
-            pkgConfig: "libseccomp",
-            providers: [.apt(["libseccomp-dev"])]
-        ),
-        .target(
-            name: "ContainerdAPI",
-            dependencies: [protobuf, grpcCore, grpcProtobuf],
-            path: "Sources/Runtime/ContainerdAPI",
-            exclude: ["protos"],
-            swiftSettings: generated
-        ),
-        .target(
-            name: "Archive", dependencies: ["CLinux", "CUnpack", "Threads"], path: "Sources/Runtime/Archive",
-            swiftSettings: strict),
-        .target(
-            name: "CUnpack", path: "Sources/Runtime/CUnpack",
-            linkerSettings: [.linkedLibrary("z"), .linkedLibrary("dl")]),
-        .target(
-            name: "ContainerRuntime",
-            dependencies: [
-                "Model", "ContainerdAPI", "CSeccomp", "CUnpack", "HTTPClient", "CLinux", "Programs", "Threads",
-                "Archive", crypto,
-                grpcCore,
-                grpcProtobuf,
-                grpcTransport,
-                logging, nioCore, protobuf, yams,
-            ],
-            path: "Sources/Runtime/ContainerRuntime",
-            swiftSettings: strictButMembers + small
-        ),
-        .executableTarget(
-            name: "LogCapture", dependencies: ["CCrashReports"], path: "Sources/Runtime/LogCapture",
-            swiftSettings: strict, linkerSettings: linked),
-        .target(name: "CLinux", path: "Sources/Network/CLinux"),
-        .systemLibrary(
-            name: "CNetlink",
-            path: "Sources/Network/CNetlink",
-            pkgConfig: "libnl-route-3.0",
-            providers: [.apt(["libnl-3-dev", "libnl-route-3-dev", "libnl-nf-3-dev"])]
-        ),
-        .systemLibrary(
-            name: "CNftables",
-            path: "Sources/Network/CNftables",
-            pkgConfig: "libnftables",
-            providers: [.apt(["libnftables-dev"])]
-        ),
-        .target(
-            name: "ContainerNetwork",
-            dependencies: ["Model", "JSONTree", "Programs", "Threads", "CLinux", "CNetlink", "CNftables"],
-            path: "Sources/Network",
-            exclude: ["CLinux", "CNetlink", "CNftables"],
-            swiftSettings: strict
-        ),
-        .target(name: "Volumes", dependencies: ["Model", "Threads", "CLinux"], swiftSettings: strict),
-        .target(
-            name: "Discovery", dependencies: ["Model", "CLinux", "Threads", nioCore, nioPosix],
-            swiftSettings: strictButMembers),
-
-        // Wiring and surfaces.
-        .target(
-            name: "Daemon",
-            dependencies: [
-                "Model", "Raft", "Store", "Orchestrator", "ContainerRuntime", "ContainerNetwork", "Volumes",
-                "Discovery", "Archive", "BackupFormat", "CLinux", "CUnpack", "HTTPClient", "JSONTree", "PageFiles", "Programs",
-                "Spelling",
-                "Threads",
-                certificates, crypto, hummingbird, hummingbirdCore, httpTypes, lifecycle, logging, nioCore, nioPosix,
-                nioHTTP1, nioSSL, nioTLS, nioWebSocket, signals,
-            ],
-            path: "Sources/Daemon",
-            exclude: ["Orchestrator", "Page"],
-            swiftSettings: strictButMembers
-        ),
-        // The web page, as it stands in the program.
-        .target(name: "PageFiles", path: "Sources/Daemon/Page", exclude: ["Assets"]),
-        .target(name: "CICUData", path: "Sources/CLI/CICUData"),
-        .target(
-            name: "APIClient", dependencies: ["Model", "HTTPClient", crypto], path: "Sources/CLI/APIClient",
-            swiftSettings: strict + small),
-        .target(
-            name: "Compose", dependencies: ["JSONTree", "Spelling", yams], path: "Sources/CLI/Compose",
-            swiftSettings: strict + quick),
-        .target(
-            name: "CLI",
-            dependencies: [
-                "APIClient", "Model", "HTTPClient", "Archive", "Compose", "Spelling", "Threads", "Daemon",
-                "BackupFormat", "CUnpack",
-                "JSONTree", "Programs", argumentParser, crypto, yams,
-            ],
-            exclude: ["APIClient", "CICUData", "Compose", "Executables"],
-            swiftSettings: strict + small
-        ),
-        .executableTarget(
-            name: "ClientExecutable", dependencies: ["CCrashReports", "CLI", "CICUData"],
-            path: "Sources/CLI/Executables/hivemind",
-            swiftSettings: strict, linkerSettings: linked),
-        .executableTarget(
-            name: "DaemonExecutable", dependencies: ["CCrashReports", "CLI", "CICUData"],
-            path: "Sources/CLI/Executables/hivemindd",
-            swiftSettings: strict, linkerSettings: linked),
-
-        // Tests.
-        .target(
-            name: "TestSupport", dependencies: ["Model", "Raft"], path: "Tests/Support", swiftSettings: strict + quick),
-        .target(
-            name: "DiskSimulation", dependencies: ["Store", "TestSupport"], path: "Tests/DiskSimulation",
-            swiftSettings: strict + quick),
-        .executableTarget(
-            name: "simulate",
-            dependencies: ["DiskSimulation", "Orchestrator", "Store", "Raft", "Model", "TestSupport"],
-            path: "Tests/Simulation",
-            swiftSettings: strict + quick
-        ),
-        .testTarget(name: "ModelTests", dependencies: ["JSONTree", "Model", "Programs"], swiftSettings: strict),
-        .testTarget(
-            name: "RaftTests",
-            dependencies: ["Raft", "TestSupport"],
-            exclude: ["Scenarios"],
-            swiftSettings: strict
-        ),
-        .testTarget(
-            name: "StoreTests", dependencies: ["DiskSimulation", "Store", "Raft", "Model", "TestSupport", grdb],
-            swiftSettings: strict),
-        .testTarget(
-            name: "OrchestratorTests",
-            dependencies: ["Orchestrator", "Store", "Raft", "Model", "TestSupport"],
-            swiftSettings: strict
-        ),
-        .testTarget(
-            name: "RuntimeTests",
-            dependencies: [
-                "Archive", "CLinux", "ContainerRuntime", "ContainerdAPI", "HTTPClient", "Model", "Threads",
-                "TestSupport", grpcCore, logging,
-                protobuf,
-            ],
-            swiftSettings: strict
-        ),
-        .testTarget(
-            name: "NetworkTests", dependencies: ["ContainerNetwork", "CLinux", "Model", "TestSupport"],
-            swiftSettings: strict),
-        .testTarget(
-            name: "VolumesTests", dependencies: ["Volumes", "Model", "TestSupport"], swiftSettings: strict),
-        .testTarget(
-            name: "DiscoveryTests",
-            dependencies: ["Discovery", "Model", "TestSupport", nioCore, nioPosix],
-            swiftSettings: strict
-        ),
-        .testTarget(
-            name: "DaemonTests",
-            dependencies: [
-                "Daemon", "BackupFormat", "Store", "Orchestrator", "Model", "Raft", "TestSupport", lifecycle, logging,
-                nioCore,
-                nioPosix, nioSSL,
-            ],
-            swiftSettings: strictButMembers
-        ),
-        .testTarget(
-            name: "CLITests",
-            dependencies: [
-                "APIClient", "CLI", "Compose", "Daemon", "Store", "Raft", "Model", "TestSupport", argumentParser,
-            ],
-            exclude: ["Golden"],
-            swiftSettings: strict
-        ),
-        .testTarget(name: "ComposeTests", dependencies: ["Compose"], swiftSettings: strict),
-        .testTarget(
-            name: "SimulationTests",
-            dependencies: ["Orchestrator", "Store", "Raft", "Model", "TestSupport"],
-            swiftSettings: strict
-        ),
-        .testTarget(name: "IntegrationTests", dependencies: ["Model", "TestSupport"], swiftSettings: strict),
-    ],
+    targets: targets,
     swiftLanguageModes: [.v6]
 )

@@ -123,7 +123,7 @@ public enum Validation {
         return "`\(clean)\(text.unicodeScalars.count > 60 ? "…" : "")`"
     }
 
-    static func isControl(_ scalar: Unicode.Scalar) -> Bool { scalar.value < 0x20 || scalar.value == 0x7f }
+    package static func isControl(_ scalar: Unicode.Scalar) -> Bool { scalar.value < 0x20 || scalar.value == 0x7f }
 
     /// Why `text` is not a DNS label, or nil.
     static func labelFault(_ text: String, max: Int) -> String? {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
+import APIModel
 import Model
 import TestSupport
 import Testing

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import Foundation
 import Model
 import TestSupport
 import Testing
-
-@testable import CLI
 
 struct AdminBundleTests {
     private static let daemon = FakeDaemon().on("GET /v1/status", .ok(Sample.status))

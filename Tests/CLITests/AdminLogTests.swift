@@ -6,7 +6,7 @@ import Store
 import TestSupport
 import Testing
 
-@testable import CLI
+@testable import ClusterCommands
 
 struct AdminLogTests {
     /// Runs the words on a data directory with a small log; its path reads `DIR` in the transcript.

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import ArgumentParser
 import FoundationEssentials
 import Model
 import Testing
 
-@testable import CLI
+@testable import AppCommands
+@testable import RootCommand
 
 /// Verbs of the life of an app, and their short forms.
 struct AppLifeTests {

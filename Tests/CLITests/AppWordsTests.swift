@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import Model
 import Testing
 
-@testable import CLI
+@testable import CommandSupport
 
 /// What verbs about apps are given besides names: `hivemind stop $(hivemind ps -q)`.
 struct AppWordsTests {

@@ -4,7 +4,7 @@ import Model
 import Testing
 
 @testable import APIClient
-@testable import Daemon
+@testable import Replication
 
 struct AuthorityPinTests {
     private let authority: CertificateAuthority

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import FoundationEssentials
 import Model
 import Testing
-
-@testable import CLI
 
 struct AutoscaleTests {
     @Test func `a command that says nothing is told when it is set`() async throws {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import FoundationEssentials
 import Model
 import Testing
 
 @testable import APIClient
-@testable import CLI
 
 struct ClusterTests {
     @Test func `the status of a cluster without a leader is told as it is`() async throws {

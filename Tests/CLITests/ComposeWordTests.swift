@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import ArgumentParser
 import Model
 import TestSupport
 import Testing
 
-@testable import CLI
+@testable import AppCommands
+@testable import NetworkCommands
+@testable import RootCommand
 
 /// `hivemind compose VERB` with the flags that `docker compose` has, about the project here alone.
 struct ComposeWordTests {

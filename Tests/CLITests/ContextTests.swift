@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import Foundation
 import Model
 import TestSupport
 import Testing
 
-@testable import CLI
-@testable import Daemon
+@testable import Replication
 
 struct ContextTests {
     private let token = "hm_\(Base32.text([1, 2, 3, 4, 5]))_\(Base32.text([UInt8](0..<20)))"

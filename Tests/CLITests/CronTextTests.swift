@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Model
 import Testing
 
-@testable import CLI
+@testable import CommandSupport
+@testable import Console
+@testable import ContainerCommands
 
 /// What `cron info` says of a schedule.
 @Suite struct CronTextTests {

@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
 import ArgumentParser
-import Daemon
 import Model
 import Synchronization
 import Testing
 
-@testable import CLI
+@testable import Console
+@testable import DaemonSupport
+@testable import DaemonTools
+@testable import DaemonVerbs
+@testable import RootCommand
 
 struct DaemonProgramTests {
     /// The verbs below a command, by their words.

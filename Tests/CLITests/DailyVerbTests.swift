@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import ArgumentParser
 import FoundationEssentials
 import Model
 import TestSupport
 import Testing
 
-@testable import CLI
+@testable import CommandSupport
+@testable import Console
+@testable import Transfers
 
 /// Verbs people have in their fingers: pausing, attaching, images that go out, one service of several.
 struct DailyVerbTests {

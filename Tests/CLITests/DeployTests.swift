@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import FoundationEssentials
 import Model
 import Testing
 
-@testable import CLI
+@testable import Console
 
 struct DeployTests {
     static let put = "PUT /v1/apps/web"

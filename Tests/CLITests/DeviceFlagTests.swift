@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Compose
 import FoundationEssentials
 import Model
 import TestSupport
 import Testing
 
-@testable import CLI
+@testable import Kubernetes
+@testable import Parse
+@testable import Projects
 
 /// Devices that are reserved: by flags, by Compose files and manifests, and as people see them.
 @Suite struct DeviceFlagTests {

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
 import Model
 import Testing
 
-@testable import CLI
+@testable import CommandSupport
+@testable import Console
 
 /// Docker's file as people have it.
 @Suite struct DockerConfigTests {

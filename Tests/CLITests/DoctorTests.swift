@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import FoundationEssentials
 import Model
 import Testing
-
-@testable import CLI
 
 @Suite struct DoctorTests {
     private func daemon(

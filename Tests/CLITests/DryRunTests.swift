@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
 import ArgumentParser
 import Model
 import Testing
 
-@testable import CLI
+@testable import RootCommand
 
 struct DryRunTests {
     /// They only read, or do what cannot be tried on the state.

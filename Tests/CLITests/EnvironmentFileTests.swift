@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
 import Testing
 
-@testable import CLI
+@testable import Parse
 
 struct EnvironmentFileTests {
     private func read(_ text: String, _ own: [String: String] = [:]) throws -> [String] {

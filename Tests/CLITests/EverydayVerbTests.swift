@@ -1,8 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import Model
 import Testing
 
-@testable import CLI
+@testable import ClusterCommands
+@testable import CommandSupport
+@testable import Console
+@testable import MonitoringCommands
+@testable import Projects
+@testable import RootCommand
+@testable import Transfers
 
 /// What people expect of verbs that they know from elsewhere.
 struct EverydayVerbTests {

@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import Compose
 import FoundationEssentials
 import Model
 import TestSupport
 import Testing
 
-@testable import CLI
+@testable import AppCommands
+@testable import Console
+@testable import Projects
 
 /// Ways out: an app as a Compose file, and what the world can reach.
 @Suite struct ExportTests {

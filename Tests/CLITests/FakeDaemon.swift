@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import ArgumentParser
 import FoundationEssentials
 import Model
 import Synchronization
 
-@testable import CLI
+@testable import Console
+@testable import DaemonTools
+@testable import RootCommand
 
 /// A daemon that answers from a script and keeps what it was asked.
 final class FakeDaemon: Transport {

@@ -1,10 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import ArgumentParser
 import FoundationEssentials
 import Model
 import Testing
 
-@testable import CLI
+@testable import CommandSupport
+@testable import Console
+@testable import Parse
+@testable import RootCommand
 
 /// What people of Docker and kubectl type without a thought.
 struct FamiliarWordTests {

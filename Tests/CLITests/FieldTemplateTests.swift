@@ -2,7 +2,7 @@
 import Model
 import Testing
 
-@testable import CLI
+@testable import Console
 
 /// `-o jsonpath=…`.
 @Suite struct FieldTemplateTests {

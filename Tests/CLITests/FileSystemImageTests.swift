@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
 import Foundation
 import Model
 import TestSupport
 import Testing
 
-@testable import CLI
+@testable import Projects
+@testable import Transfers
 
 /// `hivemind image import rootfs.tar NAME`: an image of a root file system.
 struct FileSystemImageTests {

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Model
 import Testing
-
-@testable import CLI
 
 struct FinishedServiceTests {
     @Test func `a service that has run to its end is not waited for when another one starts`() async {

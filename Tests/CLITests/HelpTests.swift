@@ -3,7 +3,7 @@ import ArgumentParser
 import Model
 import Testing
 
-@testable import CLI
+@testable import RootCommand
 
 struct HelpTests {
     /// Every command of the tree with the words that reach it.

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import Foundation
 import Model
 import Synchronization
 import TestSupport
 import Testing
 
-@testable import CLI
+@testable import Transfers
 
 /// What of an archive of images goes to a node that has some of its layers.
 struct ImageUploadTests {

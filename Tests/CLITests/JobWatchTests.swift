@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import FoundationEssentials
 import Model
 import Synchronization
 import Testing
 
-@testable import CLI
+@testable import CommandSupport
+@testable import Console
+@testable import ContainerCommands
 
 /// Following a job while its daemon comes and goes.
 @Suite struct JobWatchTests {

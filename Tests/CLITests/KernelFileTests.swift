@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Testing
 
-@testable import CLI
+@testable import ClientPlatform
 
 @Suite struct KernelFileTests {
     @Test func `a file the kernel makes up is read beyond its first page`() throws {

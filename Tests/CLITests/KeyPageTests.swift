@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
 import Compose
 import FoundationEssentials
 import TestSupport
 import Testing
 
-@testable import CLI
+@testable import Projects
 
 /// Pages of the reference say what the program does: every key of Compose files, every exit code.
 @Suite struct KeyPageTests {

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import FoundationEssentials
 import Model
 import TestSupport
 import Testing
 
-@testable import CLI
+@testable import Projects
 
 /// `import kube` and the ways to `app export`, without a daemon.
 @Suite struct KubernetesCommandTests {

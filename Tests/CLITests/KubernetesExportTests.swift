@@ -3,7 +3,9 @@ import Compose
 import Model
 import Testing
 
-@testable import CLI
+@testable import Console
+@testable import Kubernetes
+@testable import Projects
 
 /// Apps as manifests, and back again.
 @Suite struct KubernetesExportTests {

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Compose
 import Model
 import Testing
 
-@testable import CLI
+@testable import Kubernetes
+@testable import Projects
 
 /// Manifests as apps, jobs and schedules.
 @Suite struct KubernetesPlanTests {

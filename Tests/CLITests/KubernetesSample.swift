@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Compose
 
-@testable import CLI
+@testable import Kubernetes
 
 /// Manifests of a small shop, as people have them.
 enum KubernetesSample {

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Model
 import Testing
 
-@testable import CLI
+@testable import Kubernetes
+@testable import Projects
 
 /// Ingresses, autoscalers and network policies as routes, autoscalers and policies.
 @Suite struct KubernetesWayTests {

@@ -2,7 +2,7 @@
 import TestSupport
 import Testing
 
-@testable import CLI
+@testable import RootCommand
 
 /// `hivemind --socket PATH ps`, as `docker -H … ps`.
 struct LeadingOptionsTests {

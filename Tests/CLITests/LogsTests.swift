@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import FoundationEssentials
 import Model
 import Testing
 
-@testable import CLI
+@testable import Console
 
 @Suite struct LogsTests {
     private static func task(_ id: String, _ replica: Int) -> TaskView {

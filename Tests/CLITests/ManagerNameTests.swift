@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import ArgumentParser
 import FoundationEssentials
 import Model
 import TestSupport
 import Testing
 
-@testable import CLI
+@testable import Console
+@testable import ModelFiles
+@testable import RootCommand
 
 /// The program as `mllm`.
 @Suite struct ManagerNameTests {

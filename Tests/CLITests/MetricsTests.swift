@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import FoundationEssentials
 import Model
 import Testing
-
-@testable import CLI
 
 struct MetricsTests {
     private static func series(_ name: String, _ labels: [String: String], _ values: [Double])

@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import ArgumentParser
 import Compose
 import Model
 import Testing
 
-@testable import CLI
+@testable import Console
+@testable import ModelFiles
+@testable import StorageCommands
 
 /// Verbs about served models.
 @Suite struct ModelServeTests {
@@ -269,7 +273,6 @@ import Testing
             data: {"choices":[{"delta":{"content":"lo"}}]}
 
             data: [DONE]
-
 
             """
         let path = "POST /openai/v1/chat/completions"

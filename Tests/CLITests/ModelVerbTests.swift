@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import FoundationEssentials
 import Model
 import Testing
 
-@testable import CLI
+@testable import CommandSupport
 
 struct ModelVerbTests {
     private static let hub = ["HF_ENDPOINT": "http://127.0.0.1:1/", "HF_TOKEN": "hf_secret\n"]

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
 import Model
 import Testing
 
-@testable import CLI
+@testable import Parse
 
 @Suite struct NFSVolumeTests {
     private static let export = NFSExport(server: "nas", path: "/x", options: ["soft", "nfsvers=4"])

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import FoundationEssentials
 import Model
 import Testing
-
-@testable import CLI
 
 @Suite struct NetworkPolicyVerbTests {
     @Test func `a policy whose callers there are not says so`() async {

@@ -4,7 +4,8 @@ import Model
 import Synchronization
 import Testing
 
-@testable import CLI
+@testable import Console
+@testable import RootCommand
 
 struct PagerTests {
     private struct Shown: Sendable {

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
 import Model
 import Testing
 
-@testable import CLI
+@testable import Parse
 
 struct ParserTests {
     @Test(

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import FoundationEssentials
 import Model
 import TestSupport
 import Testing
 
-@testable import CLI
+@testable import CommandSupport
+@testable import Console
 
 /// What a deploy would do, on the command line.
 @Suite struct PlanTests {

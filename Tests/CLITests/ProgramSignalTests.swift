@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import FoundationEssentials
 import Model
 import TestSupport
 import Testing
 
-@testable import CLI
+@testable import Transfers
 
 /// Ctrl-C and its like while a program runs in a container.
 @Suite struct ProgramSignalTests {

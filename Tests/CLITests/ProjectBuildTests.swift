@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import Foundation
 import Glibc
 import Model
 import TestSupport
 import Testing
 
-@testable import CLI
+@testable import Projects
+@testable import Transfers
 
 /// `hivemind app build`, or `compose build`, with a builder that writes down what it is asked for.
 struct ProjectBuildTests {

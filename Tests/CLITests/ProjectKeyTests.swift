@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Compose
 import Model
 import TestSupport
 import Testing
 
-@testable import CLI
+@testable import Projects
 
 /// What is said of keys of Compose files that are not done as they say.
 @Suite struct ProjectKeyTests {

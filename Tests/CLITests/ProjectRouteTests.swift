@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import Compose
 import FoundationEssentials
 import Glibc
@@ -6,7 +8,9 @@ import Model
 import TestSupport
 import Testing
 
-@testable import CLI
+@testable import Console
+@testable import NetworkCommands
+@testable import Projects
 
 /// Domains in Compose files.
 @Suite struct ProjectRouteTests {

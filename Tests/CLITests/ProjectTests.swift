@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import Compose
 import FoundationEssentials
 import Glibc
@@ -6,7 +8,8 @@ import Model
 import TestSupport
 import Testing
 
-@testable import CLI
+@testable import AppCommands
+@testable import Projects
 
 /// Compose files as apps.
 @Suite struct ProjectTests {

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Compose
 import FoundationEssentials
 import Model
 import TestSupport
 import Testing
 
-@testable import CLI
+@testable import Projects
 
 /// What mounts of Compose files become.
 @Suite struct ProjectVolumeTests {

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import FoundationEssentials
 import Model
 import Testing
-
-@testable import CLI
 
 struct PruneTests {
     private static func list(_ items: LeftoverView...) -> NodesList<LeftoverView> { NodesList(items: items, index: 7) }

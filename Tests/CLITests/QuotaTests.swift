@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import FoundationEssentials
 import Model
 import Testing
 
-@testable import CLI
+@testable import NetworkCommands
 
 @Suite struct QuotaTests {
     private static func view(_ limits: NamespaceQuota?, memory: Int64? = 1 << 30) -> QuotaView {

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import ArgumentParser
-import Daemon
 import FoundationEssentials
 import Model
 import Testing
 
-@testable import CLI
+@testable import DaemonSupport
+@testable import DaemonTools
+@testable import DaemonVerbs
 
 @Suite struct RegistryLoginTests {
     private static let put = "PUT /v1/registries/reg.example%3A5000"

@@ -5,7 +5,7 @@ import Model
 import TestSupport
 import Testing
 
-@testable import CLI
+@testable import RootCommand
 
 /// What scripts and people use of released programs is still there.
 @Suite struct ReleasedCommandTests {

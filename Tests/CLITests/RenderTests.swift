@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Model
 import Testing
 
-@testable import CLI
+@testable import ClusterCommands
+@testable import Console
+@testable import MonitoringCommands
 
 struct RenderTests {
     static let daemon = FakeDaemon()

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import FoundationEssentials
 import Glibc
 import Model
@@ -6,7 +7,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import CLI
+@testable import Console
 
 /// `--watch` for files and programs.
 @Suite struct ResultSeriesTests {

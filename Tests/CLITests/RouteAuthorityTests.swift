@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import FoundationEssentials
 import Model
 import Testing
-
-@testable import CLI
 
 struct RouteAuthorityTests {
     private let path = "/v1/certificate-authority"

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import FoundationEssentials
 import Model
 import Testing
 
-@testable import CLI
+@testable import NetworkCommands
+@testable import Projects
 
 struct RouteListTests {
     @Test func `a list of domains says until when their certificates are good, and why none is better`() async {

@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import ArgumentParser
 import FoundationEssentials
 import Model
 import Testing
 
-@testable import CLI
+@testable import CommandSupport
+@testable import Parse
+@testable import StorageCommands
 
 @Suite struct SecretTests {
     private static let put = "PUT /v1/secrets/db"

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Model
 import Testing
 
-@testable import CLI
+@testable import Projects
 
 /// Compose files that came without what lies beside them.
 @Suite struct SentProjectTests {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import Model
 import TestSupport
 import Testing
-
-@testable import CLI
 
 /// `hivemind app run`, or `compose run`: a command beside a service of the Compose file here.
 struct ServiceRunTests {

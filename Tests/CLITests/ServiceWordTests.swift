@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import FoundationEssentials
 import Model
 import TestSupport
 import Testing
-
-@testable import CLI
 
 /// Services of a Compose file by their names, as `docker compose` takes them.
 struct ServiceWordTests {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import ArgumentParser
 import FoundationEssentials
 import Model
 import TestSupport
 import Testing
-
-@testable import CLI
 
 /// Verbs that connect to a running container.
 @Suite struct SessionTests {

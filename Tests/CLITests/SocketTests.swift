@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import Foundation
 import Glibc
 import Model
 import Synchronization
 import TestSupport
 import Testing
-
-@testable import CLI
 
 /// The real transport against real sockets.
 struct SocketTests {

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import FoundationEssentials
 import Model
 import Testing
 
-@testable import CLI
+@testable import Console
 
 struct StatsTests {
     private static func task(

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Model
 import Testing
 
-@testable import CLI
+@testable import CommandSupport
 
 struct TaskTargetTests {
     @Test func `the task that was chosen is named with its service, where that is not the app's name`() {

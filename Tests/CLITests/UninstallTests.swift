@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
 import Testing
 
-@testable import CLI
+@testable import DaemonTools
+@testable import DaemonVerbs
 
 @Suite struct UninstallTests {
     private func directory(_ environment: [String: String]) throws -> String {

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import FoundationEssentials
 import Model
 import Testing
 
-@testable import CLI
+@testable import AppCommands
+@testable import CommandSupport
 
 /// Nothing of an app is taken away by surprise.
 struct UpdateTests {

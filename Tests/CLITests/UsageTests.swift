@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
 import ArgumentParser
-import Daemon
 import Model
 import Testing
 
-@testable import CLI
+@testable import DaemonSupport
+@testable import DaemonTools
+@testable import DaemonVerbs
+@testable import RootCommand
 
 struct UsageTests {
     @Test func `usage errors say what is wrong, hint at the way out, and end with 2`() async throws {

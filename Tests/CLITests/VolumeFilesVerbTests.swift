@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Model
 import Testing
-
-@testable import CLI
 
 @Suite struct VolumeFilesVerbTests {
     @Test func `files of a volume are listed, and those that are cut off counted`() async throws {

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
+import APIModel
 import Model
 import Testing
 
-@testable import CLI
+@testable import CommandSupport
+@testable import StorageCommands
 
 struct VolumeVerbTests {
     private static func move(_ phase: VolumeMoveView.Phase, _ reason: Reason? = nil) -> VolumeMoveView {

@@ -2,8 +2,6 @@
 import Model
 import Testing
 
-@testable import CLI
-
 @Suite struct WaitingReleaseTests {
     @Test func `a list of apps says which canary waits for a decision`() async {
         let rollout = RolloutView(

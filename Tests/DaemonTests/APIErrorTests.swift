@@ -3,7 +3,8 @@ import Foundation
 import Model
 import Testing
 
-@testable import Daemon
+@testable import HTTPAPI
+@testable import SimulatedEffects
 
 @Suite struct APIErrorTests {
     private static let refusals:

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Foundation
 import Model
 import Synchronization
@@ -8,7 +9,10 @@ import Testing
 import struct Store.PutApp
 import struct Store.PutVolume
 
-@testable import Daemon
+@testable import Backend
+@testable import HTTPAPI
+@testable import Routes
+@testable import SimulatedEffects
 
 /// One frame of an event stream, as a client reads it.
 struct EventFrame: Sendable, Hashable {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Foundation
 import HTTPTypes
 import Logging
@@ -11,7 +12,9 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import DaemonSupport
+@testable import HTTPAPI
+@testable import Replication
 
 /// The API on TCP, with real TLS on loopback and `curl` as the client.
 @Suite(.enabled(if: Host.program("curl") != nil, "needs curl")) struct APIIdentityTests {

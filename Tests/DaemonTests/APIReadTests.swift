@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Foundation
 import Model
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import HTTPAPI
 
 /// How current reads are, and what is said when nobody leads.
 @Suite struct APIReadTests {

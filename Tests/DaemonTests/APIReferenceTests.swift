@@ -3,7 +3,8 @@ import Model
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import HTTPAPI
+@testable import NodeMetrics
 
 /// The tables of `docs/reference/api.md` and the server's own list say the same.
 @Suite struct APIReferenceTests {

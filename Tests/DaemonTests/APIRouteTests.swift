@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Foundation
 import Model
 import TestSupport
 import Testing
-
-@testable import Daemon
 
 @Suite struct APIRouteTests {
     private let spec = #"{"services":[{"name":"web","image":"nginx"}]}"#

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Foundation
 import Model
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import Backend
+@testable import HTTPAPI
+@testable import SimulatedEffects
 
 /// Programs in containers as clients of the API use them; `SimulatedProgram` says what it is told.
 @Suite struct APISessionTests {

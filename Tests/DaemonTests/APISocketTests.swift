@@ -4,7 +4,8 @@ import Glibc
 import Model
 import Testing
 
-@testable import Daemon
+@testable import DaemonSupport
+@testable import HTTPAPI
 
 @Suite struct APISocketTests {
     private func server(_ socket: String, _ directory: String, of node: SimulatedNode) throws -> APIServer {

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Model
 import Store
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import VolumeData
 
 /// Each operation answers with its status. The requests of a test run in order on one node.
 @Suite struct APIStatusTests {

@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Foundation
 import Model
 import Synchronization
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import HTTPAPI
+@testable import Logs
+@testable import Routes
+@testable import SimulatedEffects
 
 extension RawConnection {
     /// Reads chunks until they contain `word` or the body ends.

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Foundation
 import HTTPTypes
 import Model
@@ -8,6 +9,7 @@ import TestSupport
 import Testing
 
 @testable import Daemon
+@testable import HTTPAPI
 
 /// An API server of a `SimulatedNode`, on a socket in a directory of its own.
 struct TestServer: Sendable {

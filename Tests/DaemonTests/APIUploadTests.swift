@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Foundation
 import Model
 import Testing
 
-@testable import Daemon
+@testable import HTTPAPI
+@testable import SimulatedEffects
 
 /// Notes the file of each upload that reaches the handler of imports.
 struct ImportedFiles: Sendable {

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Foundation
 import Model
 import Testing
-
-@testable import Daemon
 
 extension RawConnection {
     /// The handshake of RFC 6455, 1.3.

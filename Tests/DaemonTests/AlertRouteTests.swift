@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Model
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import Alerts
+@testable import ClusterMembership
+@testable import DaemonSupport
 
 @Suite struct AlertRouteTests {
     @Test func `a cluster that takes long to read is looked at less often`() {

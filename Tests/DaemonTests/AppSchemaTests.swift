@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Foundation
 import Model
 import Testing
 
-@testable import Daemon
+@testable import HTTPAPI
 
 /// The published schema says what the encoder writes and the rules allow.
 @Suite struct AppSchemaTests {

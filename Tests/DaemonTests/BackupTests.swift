@@ -8,7 +8,8 @@ import Store
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import OfflineTools
+@testable import Replication
 
 @Suite struct BackupTests {
     /// A backup of a few bytes that are no database: what is around them is the same.

@@ -5,7 +5,8 @@ import Model
 import Synchronization
 import TestSupport
 
-@testable import Daemon
+@testable import DaemonSupport
+@testable import VolumeData
 
 /// A small service that speaks as S3 does, on loopback: it checks signatures, keeps objects in memory, and fails when it is told to.
 final class BucketServer: Sendable {

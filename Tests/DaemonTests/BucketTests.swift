@@ -4,7 +4,8 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import DaemonSupport
+@testable import VolumeData
 
 @Suite struct BucketTests {
     private static let start = "default.data."

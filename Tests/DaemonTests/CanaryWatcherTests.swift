@@ -4,7 +4,8 @@ import Orchestrator
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import Controllers
+@testable import WebRouting
 
 @Suite struct CanaryWatcherTests {
     private static func record(

@@ -4,7 +4,8 @@ import TestSupport
 import Testing
 import X509
 
-@testable import Daemon
+@testable import DaemonSupport
+@testable import Replication
 
 @Suite struct `Certificate authority` {
     private let now = Date()

@@ -2,7 +2,7 @@
 import Model
 import Testing
 
-@testable import Daemon
+@testable import ClusterMembership
 
 @Suite struct ClockDifferencesTests {
     private static let now = Timestamp(milliseconds: 1_700_000_000_000)

@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Model
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import Backend
+@testable import ClusterMembership
+@testable import DaemonSupport
+@testable import Logs
 @testable import Store
 
 @Suite struct ClusterLogTests {

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Dispatch
 import Model
 import Synchronization
 import Testing
 
-@testable import Daemon
+@testable import Backend
 
 @Suite struct ComposeRouteTests {
     @Test func `a Compose file is judged without a trace, and what cannot be one is refused`() async throws {

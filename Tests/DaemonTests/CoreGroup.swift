@@ -6,7 +6,7 @@ import Store
 import Synchronization
 import TestSupport
 
-@testable import Daemon
+@testable import Replication
 
 /// Real cores, each with its threads, log and state, that reach one another without a network.
 final class CoreGroup: Sendable {

@@ -7,7 +7,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import Replication
 
 @Suite struct CoreOwnerTests {
     /// As when the network cannot be prepared: what went wrong is said when the core has stopped.

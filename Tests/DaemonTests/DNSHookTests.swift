@@ -6,7 +6,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import WebRouting
 
 @Suite struct DNSHookTests {
     @Test func `what a name server shows is the digest of the token and who has the account`() {

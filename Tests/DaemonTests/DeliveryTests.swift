@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Logging
 import Model
 import Store
 import Synchronization
 import Testing
 
-@testable import Daemon
+@testable import Alerts
 
 /// Who is told what, while some take nothing.
 @Suite struct DeliveryTests {

@@ -2,7 +2,7 @@
 import Model
 import Testing
 
-@testable import Daemon
+@testable import DaemonSupport
 @testable import Store
 
 @Suite struct DeployTraceTests {

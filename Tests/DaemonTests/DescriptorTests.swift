@@ -4,7 +4,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import Replication
 
 /// A refusal closes what it opened once. A second close hits whatever got the number in between: a log, a database.
 @Suite struct DescriptorTests {

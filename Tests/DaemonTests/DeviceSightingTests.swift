@@ -2,7 +2,7 @@
 import Model
 import Testing
 
-@testable import Daemon
+@testable import NodeAgent
 
 /// What a node tells of its devices, from one look to the next.
 @Suite struct DeviceSightingTests {

@@ -3,7 +3,8 @@ import Model
 import Store
 import Testing
 
-@testable import Daemon
+@testable import Alerts
+@testable import DaemonSupport
 
 @Suite struct DiskFillingTests {
     /// A disk of 1000 GiB that is looked at once a minute, and the state that takes what is said of it.

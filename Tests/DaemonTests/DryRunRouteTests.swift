@@ -3,7 +3,7 @@ import HTTPTypes
 import Model
 import Testing
 
-@testable import Daemon
+@testable import HTTPAPI
 
 struct DryRunRouteTests {
     /// They do something beside the state, or make more than one change.

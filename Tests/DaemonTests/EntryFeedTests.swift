@@ -7,7 +7,8 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import DaemonSupport
+@testable import Replication
 
 /// What a member tells those who follow its log from outside.
 @Suite struct EntryFeedTests {

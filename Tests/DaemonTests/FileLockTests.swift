@@ -3,7 +3,7 @@ import Glibc
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import DaemonSupport
 
 @Suite struct FileLockTests {
     private static func isTaken(_ path: String, isShared: Bool = false) -> Bool {

@@ -3,7 +3,8 @@ import Model
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import HTTPAPI
+@testable import NodeMetrics
 
 /// The dashboard that the documents offer asks for what a node has.
 @Suite struct GrafanaTests {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Testing
 
-@testable import Daemon
+@testable import DaemonSupport
 
 @Suite struct HostAddressesTests {
     @Test func `the default route's link goes before others, and one with a carrier before one without`() {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Testing
 
-@testable import Daemon
+@testable import NodeAgent
 
 @Suite struct HostResolversTests {
     @Test func `a change of the host's name servers or search domains is told once`() {

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Foundation
 import Model
 import Synchronization
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import HTTPAPI
+@testable import ModelWeights
+@testable import Routes
 
 /// What a hub on loopback is asked about its models, and what is made of its answers.
 @Suite struct HubQuestionTests {

@@ -6,7 +6,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import ModelWeights
 
 /// What is known of a hub that is silent.
 @Suite struct HubReaderTests {

@@ -4,7 +4,8 @@ import Model
 import Testing
 import X509
 
-@testable import Daemon
+@testable import ClusterMembership
+@testable import Replication
 
 @Suite struct IdentityProofTests {
     private let authority: CertificateAuthority

@@ -4,7 +4,9 @@ import Model
 import Store
 import Testing
 
-@testable import Daemon
+@testable import DaemonSupport
+@testable import Images
+@testable import SimulatedEffects
 
 @Suite struct ImageCleanupTests {
     private static let hour: Int64 = 3_600_000

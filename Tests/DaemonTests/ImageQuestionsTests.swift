@@ -2,7 +2,7 @@
 import Synchronization
 import Testing
 
-@testable import Daemon
+@testable import Backend
 
 struct ImageQuestionsTests {
     private struct Refusal: Error {}

@@ -1,11 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import ContainerRuntime
 import Model
 import Store
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import Alerts
+@testable import Backend
+@testable import DaemonSupport
+@testable import Logs
+@testable import SimulatedEffects
+@testable import WebRouting
 
 /// What people hear of jobs: how far they are, and how they ended.
 @Suite struct JobNewsTests {

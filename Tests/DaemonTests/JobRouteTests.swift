@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Model
 import TestSupport
 import Testing
 
 import struct Store.Act
 
-@testable import Daemon
+@testable import Backend
+@testable import Logs
 
 /// Jobs, schedules and the record of who did what, as the API takes them.
 @Suite struct JobRouteTests {

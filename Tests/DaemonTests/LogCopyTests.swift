@@ -5,7 +5,7 @@ import Store
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import Logs
 
 /// The last words of nodes that are away.
 @Suite struct LogCopyTests {

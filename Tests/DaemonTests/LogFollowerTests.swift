@@ -5,7 +5,7 @@ import Store
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import Replication
 
 /// A node outside of the log, beside real members.
 @Suite struct LogFollowerTests {

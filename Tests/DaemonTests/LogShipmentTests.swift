@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import ContainerRuntime
 import Foundation
 import HTTPClient
@@ -9,7 +10,8 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import DaemonSupport
+@testable import LogShipper
 
 /// Lines on their way from files to a target that breaks, refuses and comes back.
 @Suite struct LogShipmentTests {

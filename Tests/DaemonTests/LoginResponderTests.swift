@@ -6,7 +6,8 @@ import Store
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import Replication
+@testable import Secrets
 
 /// Who opens logins of registries, and for whom.
 @Suite struct LoginResponderTests {

@@ -5,8 +5,6 @@ import NIOSSL
 import Synchronization
 import TestSupport
 
-@testable import Daemon
-
 /// A server of a test on loopback that speaks whatever the test has it say.
 final class LoopbackServer: Sendable {
     enum Step: Sendable {

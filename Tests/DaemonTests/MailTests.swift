@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Foundation
 import Model
 import Synchronization
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import Alerts
 
 /// Mail for alerts, against a server that keeps to the dialogue of RFC 5321.
 @Suite struct MailTests {

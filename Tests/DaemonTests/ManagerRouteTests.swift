@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Model
 import Testing
 
-@testable import Daemon
+@testable import HTTPAPI
 
 /// Served models by our paths, and by those of model managers.
 @Suite struct ManagerRouteTests {

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Foundation
 import Model
 import Testing
 
-@testable import Daemon
+@testable import Routes
 
 /// What clients of a model manager send, and the names they read.
 @Suite struct ManagerShapeTests {

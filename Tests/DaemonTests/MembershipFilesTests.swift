@@ -4,7 +4,9 @@ import Model
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import ClusterMembership
+@testable import DaemonSupport
+@testable import Replication
 
 @Suite struct MembershipFilesTests {
     @Test func `what is sealed opens with the same key alone, and the recovery code is the key`() throws {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Testing
 
-@testable import Daemon
+@testable import DaemonSupport
 
 @Suite struct MemoryTrimmerTests {
     private static let mebibyte = 1 << 20

@@ -5,7 +5,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import NodeMetrics
 
 /// Ticks as a node with tasks that come and go would measure them.
 struct MetricLoad {

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Model
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import HTTPAPI
+@testable import NodeMetrics
 
 @Suite struct MetricsQueryTests {
     private static let now: Int64 = 1_700_000_007

@@ -6,7 +6,9 @@ import Raft
 import Store
 import Testing
 
-@testable import Daemon
+@testable import DaemonSupport
+@testable import OfflineTools
+@testable import Replication
 
 /// Data directories of which a part is gone: a node never goes on as if it had promised nothing.
 @Suite struct MissingFilesTests {

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Dispatch
 import Model
 import TestSupport
-
-@testable import Daemon
 
 /// Runs a hub on which every model has the one file `a`. The download of `a/m` never ends; all others complete.
 /// - Parameter body: gets the hub's URL.

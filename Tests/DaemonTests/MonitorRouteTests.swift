@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Foundation
 import Model
 import Testing
 
-@testable import Daemon
+@testable import HTTPAPI
+@testable import SimulatedEffects
 
 /// Paths of monitors that were written for other agents.
 @Suite struct MonitorRouteTests {

@@ -3,7 +3,7 @@ import FoundationEssentials
 import Model
 import Testing
 
-@testable import Daemon
+@testable import Images
 
 @Suite struct NeedsTests {
     private static func spec(_ image: String, digest: String? = nil, volume: String? = nil) -> ServiceSpec {

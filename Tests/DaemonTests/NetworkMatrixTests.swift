@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Model
 import Orchestrator
 import Store
 import Testing
 
-@testable import Daemon
+@testable import Backend
+@testable import Routes
 
 @Suite struct NetworkMatrixTests {
     @Test func `whoever is bound to a namespace sees that others may call, and not what runs there`() {

@@ -6,7 +6,18 @@ import Raft
 import Store
 import Testing
 
-@testable import Daemon
+@testable import Backend
+@testable import ClusterMembership
+@testable import Images
+@testable import LogShipper
+@testable import Logs
+@testable import ModelWeights
+@testable import NodeAgent
+@testable import Replication
+@testable import Secrets
+@testable import Sessions
+@testable import VolumeData
+@testable import WebRouting
 
 @Suite struct NodeCallTests {
     /// The calls of release 0.2.0, which had them in one enum. Its nodes send and expect these names.

@@ -5,7 +5,8 @@ import Synchronization
 import struct Store.APITokenRow
 import struct Store.Act
 
-@testable import Daemon
+@testable import Backend
+@testable import HTTPAPI
 
 /// Stands between the API server and a real node, and notes the read barriers and audit records that pass.
 final class ObservedNode: APINode {

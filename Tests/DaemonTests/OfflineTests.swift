@@ -5,7 +5,9 @@ import Raft
 import Store
 import Testing
 
-@testable import Daemon
+@testable import DaemonSupport
+@testable import OfflineTools
+@testable import Replication
 
 /// Data directories of stopped nodes, as daemons leave them: a real log and a real state.
 @Suite struct OfflineTests {

@@ -5,7 +5,7 @@ import Model
 import Synchronization
 import Testing
 
-@testable import Daemon
+@testable import Routes
 
 /// Served models behind the one address of OpenAI's API.
 @Suite struct OpenAIRouteTests {

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Foundation
 import Model
 import Testing
 
-@testable import Daemon
+@testable import HTTPAPI
 
 /// The document says what the server does: its routes, and the shapes of real answers.
 @Suite struct OpenAPITests {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Testing
 
-@testable import Daemon
+@testable import Backend
 
 @Suite struct OtherTagsTests {
     @Test func `other tags of an image are named, as people wrote them`() {

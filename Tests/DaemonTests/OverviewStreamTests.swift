@@ -4,7 +4,10 @@ import Model
 import NIOCore
 import Testing
 
-@testable import Daemon
+@testable import Backend
+@testable import HTTPAPI
+@testable import Routes
+@testable import SimulatedEffects
 
 @Suite struct OverviewStreamTests {
     private func opened(_ server: TestServer) async throws -> RawConnection {

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Foundation
 import HummingbirdCore
 import Model
 import Testing
 
-@testable import Daemon
+@testable import DaemonSupport
+@testable import HTTPAPI
+@testable import Routes
 
 /// Who gets into the web page, and what a browser may do with it.
 @Suite struct PageTests {

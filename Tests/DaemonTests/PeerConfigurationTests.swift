@@ -6,7 +6,8 @@ import Store
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import DaemonSupport
+@testable import Replication
 
 @Suite struct PeerConfigurationTests {
     private static func list(

@@ -6,7 +6,8 @@ import Raft
 import Synchronization
 import TestSupport
 
-@testable import Daemon
+@testable import DaemonSupport
+@testable import Replication
 
 /// What one member was told, in order.
 final class PeerRecorder: Sendable {

@@ -6,7 +6,8 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import DaemonSupport
+@testable import Replication
 
 /// What no honest member does must not cost this one more than a connection.
 @Suite(.serialized, .enabled(if: TestAuthority.isAvailable, "needs openssl"))

@@ -6,7 +6,7 @@ import Raft
 import Synchronization
 import TestSupport
 
-@testable import Daemon
+@testable import Replication
 
 /// A connection to a member, or from one, that keeps to no protocol but what the test writes.
 final class RawPeer: ChannelInboundHandler, Sendable {

@@ -5,7 +5,8 @@ import Raft
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import DaemonSupport
+@testable import Replication
 
 /// Whoever does not belong here is told so, and is said once in the log.
 @Suite(.serialized, .enabled(if: TestAuthority.isAvailable, "needs openssl"))

@@ -7,7 +7,8 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import DaemonSupport
+@testable import Replication
 
 @Suite(.serialized, .enabled(if: TestAuthority.isAvailable, "needs openssl"))
 struct PeerTransportTests {

@@ -3,7 +3,7 @@ import Model
 import Store
 import Testing
 
-@testable import Daemon
+@testable import Backend
 
 /// The id of a plan.
 @Suite struct PlanFactsTests {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Testing
 
-@testable import Daemon
+@testable import DaemonSupport
 
 @Suite struct `Pages of the program` {
     @Test func `a program goes on after letting its pages go, and after letting them go again`() {

@@ -2,7 +2,7 @@
 import Logging
 import Testing
 
-@testable import Daemon
+@testable import Logs
 
 /// What is told of work between two looks at it.
 @Suite struct ProgressBoardTests {

@@ -4,7 +4,7 @@ import Raft
 import Store
 import Testing
 
-@testable import Daemon
+@testable import Replication
 
 @Suite struct ProposalsTests {
     private func applied(_ index: UInt64, term: UInt64) -> NodeCore.AppliedEntry {

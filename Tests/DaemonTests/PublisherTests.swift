@@ -3,7 +3,8 @@ import Logging
 import Model
 import Testing
 
-@testable import Daemon
+@testable import NodeAgent
+@testable import SimulatedEffects
 
 @Suite struct PublisherTests {
     @Test func `a port that another program had is published once it is free`() async throws {

@@ -5,7 +5,9 @@ import Store
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import NodeMetrics
+@testable import OfflineTools
+@testable import Replication
 
 /// Files a released program left beside its state.
 @Suite struct ReleasedFilesTests {

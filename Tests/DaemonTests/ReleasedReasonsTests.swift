@@ -4,7 +4,7 @@ import Model
 import NIOCore
 import Testing
 
-@testable import Daemon
+@testable import HTTPAPI
 
 @Suite struct ReleasedReasonsTests {
     @Test func `later codes become waiting for the first command line, and nothing else changes`() throws {

@@ -5,7 +5,8 @@ import Store
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import SimulatedEffects
+@testable import VolumeData
 
 /// Directories that follow the names volumes have in the state.
 @Suite struct RenamedVolumesTests {

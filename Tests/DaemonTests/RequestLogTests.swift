@@ -3,7 +3,7 @@ import Model
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import WebRouting
 
 @Suite struct RequestLogTests {
     private static func record(

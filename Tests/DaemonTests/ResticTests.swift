@@ -4,7 +4,7 @@ import Model
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import VolumeData
 
 @Suite struct ResticTests {
     private static let key = ObjectKey(name: "word")

@@ -3,7 +3,7 @@ import Model
 import Store
 import Testing
 
-@testable import Daemon
+@testable import Backend
 
 /// Which release people mean when they name none.
 @Suite struct RollbackChoiceTests {

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Model
 import Testing
 
-@testable import Daemon
+@testable import Backend
 
 @Suite struct RouteCheckTests {
     @Test func `a refused certificate is told, also while the route waits for something else`() {

@@ -2,7 +2,7 @@
 import Model
 import Testing
 
-@testable import Daemon
+@testable import NodeMetrics
 
 /// What comes by web routes and published ports, as numbers.
 @Suite struct RouteMetricTests {

@@ -2,7 +2,7 @@
 import Model
 import Testing
 
-@testable import Daemon
+@testable import Backend
 @testable import Store
 
 @Suite struct ScrapeTargetTests {

@@ -2,7 +2,7 @@
 import Model
 import Testing
 
-@testable import Daemon
+@testable import NodeAgent
 
 @Suite struct SearchDomainTests {
     private let app = ObjectKey(namespace: "prod", name: "shop")

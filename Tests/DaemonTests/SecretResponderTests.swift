@@ -5,7 +5,8 @@ import Store
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import Replication
+@testable import Secrets
 
 /// Who opens secrets of apps, and for whom.
 @Suite struct SecretResponderTests {

@@ -3,7 +3,8 @@ import Model
 import Raft
 import Testing
 
-@testable import Daemon
+@testable import Images
+@testable import Replication
 
 @Suite struct ServedBlobsTests {
     private static func digest(_ number: Int) -> String {

@@ -3,7 +3,8 @@ import Logging
 import Model
 import Testing
 
-@testable import Daemon
+@testable import DaemonSupport
+@testable import Replication
 
 /// The daemon as a service of systemd.
 struct ServiceTests {

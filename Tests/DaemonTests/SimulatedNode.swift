@@ -1,11 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Logging
 import Model
 import ServiceLifecycle
 import Store
 import TestSupport
 
+@testable import Alerts
+@testable import Backend
 @testable import Daemon
+@testable import DaemonSupport
+@testable import HTTPAPI
+@testable import NodeAgent
+@testable import Replication
+@testable import SimulatedEffects
 
 /// A real node inside the test process: its log, state, core and backend, with the simulated runtime, network and volumes.
 struct SimulatedNode: Sendable {

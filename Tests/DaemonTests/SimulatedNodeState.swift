@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Model
 import TestSupport
 
-@testable import Daemon
+@testable import DaemonSupport
+@testable import HTTPAPI
+@testable import SimulatedEffects
 @testable import Store
 
 /// Prepares the state of a node with real commands. They bypass the API, so they leave no audit record.

@@ -4,7 +4,7 @@ import Model
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import SimulatedEffects
 
 @Suite struct SimulatedTests {
     private let runtime = SimulatedRuntime(now: { Timestamp(milliseconds: 1000) })

@@ -4,7 +4,9 @@ import Raft
 import Store
 import Testing
 
-@testable import Daemon
+@testable import ClusterMembership
+@testable import DaemonSupport
+@testable import Replication
 
 /// Whom a node without a leader asks what became of its cluster, and what of the old cluster counts in the new one.
 @Suite struct SuccessionTests {

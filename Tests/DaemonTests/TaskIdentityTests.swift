@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Foundation
 import Logging
 import Model
@@ -6,7 +7,9 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import DaemonSupport
+@testable import HTTPAPI
+@testable import Secrets
 
 /// Containers that use the API as what their service says they are.
 @Suite struct TaskIdentityTests {

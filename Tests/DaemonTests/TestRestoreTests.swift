@@ -2,7 +2,7 @@
 import Model
 import Testing
 
-@testable import Daemon
+@testable import VolumeData
 
 @Suite struct TestRestoreTests {
     private static func member(

@@ -4,7 +4,7 @@ import Model
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import VolumeData
 
 @Suite struct VolumeFileTests {
     private static let name = "default.data.20260102T030000Z.tar"

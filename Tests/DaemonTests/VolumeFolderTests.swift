@@ -4,7 +4,7 @@ import Model
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import VolumeData
 
 @Suite struct VolumeFolderTests {
     private func makeVolume(_ body: (VolumeFolder, TemporaryDirectory) async throws -> Void) async throws {

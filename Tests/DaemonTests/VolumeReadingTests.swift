@@ -3,7 +3,7 @@ import Model
 import Store
 import Testing
 
-@testable import Daemon
+@testable import VolumeData
 
 @Suite struct VolumeReadingTests {
     /// Elsewhere its directory would be made anew, and pass for a volume without files.

@@ -5,7 +5,7 @@ import Model
 import Store
 import Testing
 
-@testable import Daemon
+@testable import WebRouting
 
 @Suite struct WebCertificateTests {
     private let now = Date(timeIntervalSince1970: 1_800_000_000)

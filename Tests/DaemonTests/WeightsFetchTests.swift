@@ -7,7 +7,8 @@ import Testing
 
 import struct Store.WeightsSource
 
-@testable import Daemon
+@testable import DaemonSupport
+@testable import ModelWeights
 
 /// Files of a model from a hub on loopback into a directory.
 @Suite struct WeightsFetchTests {

@@ -5,7 +5,8 @@ import Store
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import ModelWeights
+@testable import SimulatedEffects
 
 /// Files of models for other volumes.
 @Suite struct WeightsReadingTests {

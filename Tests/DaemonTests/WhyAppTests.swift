@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Model
 import Orchestrator
 import Store
 import Testing
 
-@testable import Daemon
+@testable import Backend
 
 /// What `hivemind why` says of an app besides its tasks and nodes.
 @Suite struct WhyAppTests {

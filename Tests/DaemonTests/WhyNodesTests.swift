@@ -3,7 +3,8 @@ import Model
 import Store
 import Testing
 
-@testable import Daemon
+@testable import Backend
+@testable import ClusterMembership
 
 @Suite struct WhyNodesTests {
     @Test func `a name that is asked for in vain is told when a service may be meant`() {

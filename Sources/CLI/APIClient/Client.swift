@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import APIModel
 internal import FoundationEssentials
 public import Model
 internal import Synchronization

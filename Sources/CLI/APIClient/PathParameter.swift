@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
 public import Model
 
 /// A value for a `{name}` in the path of an endpoint.

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
-internal import Glibc
+package import Glibc
 
 /// What a node leaves on a machine.
-enum DevSweep {
+package enum DevSweep {
     /// Processes in these network namespaces and everything they began, containers too.
-    static func processes(of namespaces: [String]) throws -> Set<pid_t> {
+    package static func processes(of namespaces: [String]) throws -> Set<pid_t> {
         var inodes: Set<UInt64> = []
         for name in namespaces {
             if let inode = inode("/run/netns/\(name)") { inodes.insert(inode) }
@@ -34,7 +34,7 @@ enum DevSweep {
     }
 
     /// Control groups of ours a process is in.
-    static func groups(of process: pid_t) -> [String] {
+    package static func groups(of process: pid_t) -> [String] {
         (KernelFile.text("/proc/\(process)/cgroup") ?? "").split(separator: "\n").compactMap { line in
             let parts = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
             return parts.count == 3 && parts[2].contains("/hivemind") ? String(parts[2]) : nil
@@ -51,7 +51,7 @@ enum DevSweep {
     }
 
     /// Where containers were that had ended before: no process leads there. The kernel keeps those of others that run.
-    static func removeEmptyGroups(of node: String) {
+    package static func removeEmptyGroups(of node: String) {
         for root in hierarchies {
             let own = "\(root)/hivemind/\(node)"
             for name in names(in: own) where name.hasPrefix("data-") { rmdir("\(own)/\(name)") }
@@ -60,7 +60,7 @@ enum DevSweep {
         }
     }
 
-    static func remove(_ groups: Set<String>) {
+    package static func remove(_ groups: Set<String>) {
         var left = Set(groups.flatMap { group in hierarchies.map { $0 + group } })
         // Parents go too, as long as they bear our name. A killed process stays in its group until it is reaped.
         for _ in 0..<150 where !left.isEmpty {
@@ -75,7 +75,7 @@ enum DevSweep {
         }
     }
 
-    static func unmount(below directory: String) {
+    package static func unmount(below directory: String) {
         let points = KernelFile.mountPoints(KernelFile.text("/proc/self/mounts") ?? "", below: directory)
         for point in points.reversed() { umount2(point, Int32(MNT_DETACH)) }
     }

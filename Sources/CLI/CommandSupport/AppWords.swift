@@ -1,30 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
+package import APIModel
+package import Console
 internal import Model
 
 /// What verbs about whole apps take besides their names: ids of tasks as `hivemind ps -q` prints them, or the beginnings of such,
 /// `APP.N`, and services of the Compose file here. Pure but for `resolve`.
-struct AppWords: Sendable {
-    enum Verb: String, Sendable { case stop, start, restart, rm }
+package struct AppWords: Sendable {
+    package enum Verb: String, Sendable { case stop, start, restart, rm }
 
-    let verb: Verb
+    package let verb: Verb
     /// Jobs are not among them.
-    let apps: [AppView]
+    package let apps: [AppView]
     /// Also those that have ended.
-    let tasks: [TaskView]
+    package let tasks: [TaskView]
     /// `shop/db` by the name `db` of the Compose file here.
-    let services: [String: String]
+    package let services: [String: String]
     /// Where names without one are looked for.
-    let namespace: String
+    package let namespace: String
 
-    struct Found: Hashable, Sendable {
+    package struct Found: Hashable, Sendable {
         /// Names of apps and `APP/SERVICE`, each once.
-        var parts: [String]
+        package var parts: [String]
         /// What was named and is left as it is.
-        var notes: [String] = []
+        package var notes: [String] = []
     }
 
     /// - Returns: names of apps and `APP/SERVICE`, each once. What is found nowhere stays as it is: the verb says so.
-    static func resolve(
+    package static func resolve(
         _ words: [String], _ verb: Verb, _ client: Client, _ terminal: Terminal
     ) async throws -> [String] {
         let words = try await KindName.meant(words, client)
@@ -44,7 +47,7 @@ struct AppWords: Sendable {
     }
 
     /// For verbs that are about one app as a whole, and mean it also by the only service's task.
-    static func app(_ word: String, _ client: Client) async throws -> String {
+    package static func app(_ word: String, _ client: Client) async throws -> String {
         let word = try await KindName.meant([word], client).first ?? word
         guard IdentifierMaker.mayMean(word) else { return word }
         do {
@@ -64,7 +67,7 @@ struct AppWords: Sendable {
     }
 
     /// - Throws: for one of several replicas, what would happen instead and which command does it.
-    func find(_ words: [String]) throws(CLIError) -> Found {
+    package func find(_ words: [String]) throws(CLIError) -> Found {
         var found = Found(parts: []), named: [TaskView] = []
         for word in words {
             if apps.contains(where: { $0.name == word && $0.namespace == namespace }) {

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
 internal import ArgumentParser
+package import Console
 
 /// The same done to several things. As with docker, what one of them meets does not keep the others waiting.
-enum EachOf {
+package enum EachOf {
     /// These are about all of them.
     private static let common: Set<CLIExitStatus> = [.connection, .authentication, .interrupted]
 
     /// - Throws: what they met, after all others are done, with the exit code of the first.
-    static func run(_ names: [String], _ work: (String) async throws -> Void) async throws {
+    package static func run(_ names: [String], _ work: (String) async throws -> Void) async throws {
         var failed: [CLIError] = []
         var isTried = false
         for name in names {
@@ -29,7 +31,7 @@ enum EachOf {
     }
 
     /// Shows each, for people with an empty line between.
-    static func show(_ names: [String], _ output: Output, _ work: (String) async throws -> Void) async throws {
+    package static func show(_ names: [String], _ output: Output, _ work: (String) async throws -> Void) async throws {
         var isFirst = true
         try await run(names) { name in
             if !isFirst, !output.format.isForPrograms { output.terminal.print("") }
@@ -39,7 +41,7 @@ enum EachOf {
     }
 
     /// For work that says itself why it failed, and throws an exit code alone: the first one counts.
-    static func judge(_ names: [String], _ work: (String) async throws -> Void) async throws {
+    package static func judge(_ names: [String], _ work: (String) async throws -> Void) async throws {
         var first: ExitCode?
         try await run(names) { name in
             do { try await work(name) } catch let code as ExitCode { first = first ?? code }
@@ -48,7 +50,7 @@ enum EachOf {
     }
 
     /// A step that all take before the first goes on; what each met is kept for its turn.
-    static func tried<Value>(
+    package static func tried<Value>(
         _ names: [String], _ work: (String) async throws -> Value
     ) async throws -> [String: Result<Value, CLIError>] {
         var results: [String: Result<Value, CLIError>] = [:]
@@ -63,5 +65,5 @@ enum EachOf {
     }
 
     /// `a`, `b`
-    static func list(_ names: [String]) -> String { names.map { "`\($0)`" }.joined(separator: ", ") }
+    package static func list(_ names: [String]) -> String { names.map { "`\($0)`" }.joined(separator: ", ") }
 }

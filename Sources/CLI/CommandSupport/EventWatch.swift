@@ -1,12 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
+package import APIModel
+package import Console
 internal import FoundationEssentials
 internal import Model
 
 /// Follows `GET /v1/events` and takes up a broken connection where it ended.
-struct EventWatch: Sendable {
-    let client: Client
-    let query: [(String, String?)]
-    let terminal: Terminal
+package struct EventWatch: Sendable {
+    package let client: Client
+    package let query: [(String, String?)]
+    package let terminal: Terminal
+
+    package init(client: Client, query: [(String, String?)], terminal: Terminal) {
+        self.client = client
+        self.query = query
+        self.terminal = terminal
+    }
 
     /// Between attempts to reach the daemon again.
     private static let pauses: [Duration] = [.milliseconds(100), .milliseconds(250), .milliseconds(500), .seconds(1)]
@@ -14,7 +23,8 @@ struct EventWatch: Sendable {
     /// Ends only by cancellation.
     /// - Parameter live: called once, when all that was has been handed over.
     /// - Throws: `CLIError` when the daemon refuses, or cannot be reached at first.
-    func follow(after start: String?, live: () -> Void, each: (EventView, [UInt8]) throws -> Void) async throws {
+    package func follow(after start: String?, live: () -> Void, each: (EventView, [UInt8]) throws -> Void) async throws
+    {
         var position = start
         var isFirst = true
         var isLive = false
@@ -47,7 +57,7 @@ struct EventWatch: Sendable {
     }
 
     /// Whether it is worth trying again.
-    static func mayPass(_ error: CLIError) -> Bool {
+    package static func mayPass(_ error: CLIError) -> Bool {
         switch error.code.flatMap({ Problem.Code(rawValue: $0) }) {
         case .noLeader, .busy, .timeout, .runtimeUnavailable: true
         case nil: error.exit == .connection || error.exit == .timeout

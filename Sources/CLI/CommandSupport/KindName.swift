@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
+internal import APIModel
 internal import Model
 
 /// `deployment/web`, `deployment.apps/web`, `svc/web` and `pod/web.1`, as users of kubectl write names. Here they mean `web` and `web.1`.
-enum KindName {
+package enum KindName {
     /// Of what is an app, its service or a task here.
     private static let kinds: Set = [
         "deployment", "deployments", "deploy", "statefulset", "statefulsets", "sts", "daemonset", "daemonsets", "ds",
@@ -10,7 +12,7 @@ enum KindName {
     ]
 
     /// - Returns: the words without their kinds, but for `svc/web` where an app is called `svc`: that is its service.
-    static func meant(_ words: [String], _ client: Client) async throws -> [String] {
+    package static func meant(_ words: [String], _ client: Client) async throws -> [String] {
         var meant: [String] = []
         for word in words {
             let parts = word.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
@@ -26,7 +28,7 @@ enum KindName {
     }
 
     /// `kubectl get -o name` prints the API group behind the kind.
-    static func withoutGroup(_ kind: String) -> String {
+    package static func withoutGroup(_ kind: String) -> String {
         kind.hasSuffix(".apps") ? String(kind.dropLast(".apps".count)) : kind
     }
 

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
+internal import APIModel
 internal import Model
 
 /// The apps a verb was given, of which some may not be there. As with docker, the others are not kept waiting for that.
-struct KnownApps: Sendable {
-    private(set) var names: [String] = []
+package struct KnownApps: Sendable {
+    package private(set) var names: [String] = []
     private var missing: [CLIError] = []
 
     /// - Throws: what one name alone meets, and what has nothing to do with a name.
-    init(_ given: [String], _ client: Client) async throws {
+    package init(_ given: [String], _ client: Client) async throws {
         for name in given {
             do {
                 _ = try await client.call(AppAPI.get, name)
@@ -24,7 +26,7 @@ struct KnownApps: Sendable {
 
     /// After the others are done.
     /// - Throws: `notFound` when one was not there.
-    func end() throws {
+    package func end() throws {
         guard let first = missing.first else { return }
         throw CLIError(
             .notFound, missing.map(\.message).joined(separator: "; "),

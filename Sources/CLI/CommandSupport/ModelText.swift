@@ -1,21 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+package import Console
+package import Model
 
 /// Installed models as people read them.
-enum ModelText {
-    static func state(_ view: WeightsView) -> Cell {
+package enum ModelText {
+    package static func state(_ view: WeightsView) -> Cell {
         if view.isReady { return Cell("ready", .good) }
         if !view.isUnderWay { return Cell("failed", .bad) }
         return Cell("under way", .busy)
     }
 
     /// - Parameter time: of an answer that a silent hub gave before.
-    static func note(_ time: Timestamp?, _ output: Output) {
+    package static func note(_ time: Timestamp?, _ output: Output) {
         guard let age = Format.age(time, now: output.terminal.now()) else { return }
         output.note("note: the hub is silent, this is what it said \(age) ago")
     }
 
-    static func volumes(_ view: WeightsView) -> Table {
+    package static func volumes(_ view: WeightsView) -> Table {
         Table(
             ["VOLUME", "NODE", "STATE", "USED BY", "NOTE"],
             view.volumes.map { volume in
@@ -29,21 +31,21 @@ enum ModelText {
             })
     }
 
-    static func files(_ files: [WeightsFile]) -> Table {
+    package static func files(_ files: [WeightsFile]) -> Table {
         Table(
             ["FILE", Table.Column("SIZE", right: true), .wide("DIGEST")],
             files.map { [Cell($0.path), Cell(Format.bytes($0.sizeBytes)), Cell($0.digest)] })
     }
 
     /// `1.2 of 3 GiB, 45 MiB/s`
-    static func progress(_ volume: WeightsVolumeView, of size: Int64) -> String? {
+    package static func progress(_ volume: WeightsVolumeView, of size: Int64) -> String? {
         guard let bytes = volume.receivedBytes else { return nil }
         let speed = volume.bytesPerSecond.flatMap { $0 > 0 ? ", \(Format.bytes($0))/s" : nil } ?? ""
         return Format.share(min(max(0, bytes), size), of: size) + speed
     }
 
     /// What to do with it now.
-    static func next(_ view: WeightsView) -> String {
+    package static func next(_ view: WeightsView) -> String {
         guard view.isReady else {
             return view.isUnderWay ? "model ls" : "model install \(view.model) --name \(view.name)"
         }
@@ -51,12 +53,12 @@ enum ModelText {
     }
 
     /// One volume for all replicas, and not one for each.
-    static func isShared(_ view: WeightsView) -> Bool {
+    package static func isShared(_ view: WeightsView) -> Bool {
         view.volumes.map(\.volume) == HubModelName.volumes(of: view.name, count: 1)
     }
 
     /// Prints a definition with these weights, for the runtime that reads them.
-    static func serve(_ view: WeightsView) -> String {
+    package static func serve(_ view: WeightsView) -> String {
         let weights = isShared(view) ? view.name : "'\(view.name)-\(ReplicaVolumes.placeholder)'"
         // Names of files are the hub's: none that a shell would understand otherwise is suggested.
         let file = ggufFiles(view).first { path in
@@ -72,7 +74,7 @@ enum ModelText {
     }
 
     /// Those that llama.cpp can be given as its model: a projector only goes with one.
-    static func ggufFiles(_ view: WeightsView) -> [String] {
+    package static func ggufFiles(_ view: WeightsView) -> [String] {
         let paths: [String] = view.files?.map(\.path) ?? []
         return paths.filter { $0.hasSuffix(".gguf") && !$0.contains("mmproj") }
     }

@@ -1,44 +1,53 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+package import Console
 internal import Model
 
 /// The object a verb is about: positional or `--name`.
-struct NameArgument: ParsableArguments {
+package struct NameArgument: ParsableArguments {
     @Argument(help: "Name of the object (or --name).", completion: .custom(completeNames))
-    var name: String?
+    package var name: String?
 
     @Option(name: .customLong("name"), help: .hidden)
-    var nameOption: String?
+    package var nameOption: String?
 
-    func required(_ what: String) throws -> String { try requireName(name, nameOption, what) }
+    package init() {}
+
+    package func required(_ what: String) throws -> String { try requireName(name, nameOption, what) }
 }
 
 /// The app a verb is about: positional or `--name`; shells complete it.
-struct AppNameArgument: ParsableArguments {
+package struct AppNameArgument: ParsableArguments {
     @Argument(help: "Name of the app (or --name).", completion: .custom(completeAppNames))
-    var name: String?
+    package var name: String?
 
     @Option(name: .customLong("name"), help: .hidden)
-    var nameOption: String?
+    package var nameOption: String?
 
-    func required() throws -> String { try requireName(name, nameOption, "app") }
+    package init() {}
+
+    package func required() throws -> String { try requireName(name, nameOption, "app") }
     /// Nil where none is given.
-    func optional() throws -> String? { name == nil && nameOption == nil ? nil : try required() }
+    package func optional() throws -> String? { name == nil && nameOption == nil ? nil : try required() }
 }
 
 /// The apps a verb is about, one or more.
-struct AppNamesArgument: ParsableArguments {
+package struct AppNamesArgument: ParsableArguments {
     @Argument(help: "Names of apps, or ids of tasks (or --name).", completion: .custom(completeAppNames))
-    var names: [String] = []
+    package var names: [String] = []
 
     @Option(name: .customLong("name"), help: .hidden)
-    var nameOption: String?
+    package var nameOption: String?
+
+    package init() {}
 
     /// Each once.
-    func required() throws -> [String] { try requireNames(names, nameOption, "app") }
+    package func required() throws -> [String] { try requireNames(names, nameOption, "app") }
 
     /// Without any, the app of the Compose file here.
-    func requiredOrLocal(_ terminal: Terminal) throws -> [String] {
+    package func requiredOrLocal(_ terminal: Terminal) throws -> [String] {
         let isNamed = !names.isEmpty || nameOption != nil
         guard terminal.project == nil else { return try LocalProject.meant(isNamed ? required() : [], terminal) }
         guard !isNamed, let app = LocalProject.app(terminal) else { return try required() }
@@ -49,18 +58,20 @@ struct AppNamesArgument: ParsableArguments {
 }
 
 /// The objects a verb is about, one or more.
-struct NamesArgument: ParsableArguments {
+package struct NamesArgument: ParsableArguments {
     @Argument(help: "Names of the objects (or --name).", completion: .custom(completeNames))
-    var names: [String] = []
+    package var names: [String] = []
 
     @Option(name: .customLong("name"), help: .hidden)
-    var nameOption: String?
+    package var nameOption: String?
+
+    package init() {}
 
     /// Each once.
-    func required(_ what: String) throws -> [String] { try requireNames(names, nameOption, what) }
+    package func required(_ what: String) throws -> [String] { try requireNames(names, nameOption, what) }
 
     /// As if it had been typed.
-    static func named(_ name: String) -> Self {
+    package static func named(_ name: String) -> Self {
         var argument = Self()
         (argument.names, argument.nameOption) = ([name], nil)
         return argument
@@ -89,6 +100,6 @@ private func requireName(_ positional: String?, _ option: String?, _ what: Strin
 
 /// Names for the shell's completion. Silent when the daemon is away: an error would end up in the line being typed.
 @Sendable
-func completeAppNames(words: [String], index: Int, prefix: String) async -> [String] {
+package func completeAppNames(words: [String], index: Int, prefix: String) async -> [String] {
     await NameCompletion.items(AppAPI.list.description, AppView.self, words: words).map(\.name)
 }

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+package import APIModel
+internal import Console
 internal import FoundationEssentials
 internal import Model
 
 /// Names for the shell's completion, by the noun of the line: `hivemind volume info …` gets volumes. Silent when the daemon is
 /// away: an error would end up in the line being typed.
-enum NameCompletion {
+package enum NameCompletion {
     /// What names an object.
     private enum Field { case name, id, namespace, address }
 
@@ -45,14 +48,14 @@ enum NameCompletion {
         }
     }
 
-    static func names(words: [String]) async -> [String] {
+    package static func names(words: [String]) async -> [String] {
         guard let noun = words.first(where: { $0 == "context" || lists[$0] != nil }) else { return [] }
         let verb = words.drop { $0 != noun }.dropFirst().first ?? ""
         let special = "\(noun) \(verb)"
         return noun == "context" ? contexts() : await names(of: lists[special] == nil ? noun : special, words: words)
     }
 
-    static func names(of noun: String, words: [String]) async -> [String] {
+    package static func names(of noun: String, words: [String]) async -> [String] {
         guard let list = lists[noun] else { return [] }
         return await items(list.endpoint, Named.self, words: words).compactMap { $0.text(list.field) }
     }
@@ -62,7 +65,7 @@ enum NameCompletion {
         return [Context.local] + (saved?.contexts.map(\.name) ?? [])
     }
 
-    static func items<Item: Codable & Hashable & Sendable>(
+    package static func items<Item: Codable & Hashable & Sendable>(
         _ endpoint: EndpointDescription, _: Item.Type, words: [String]
     ) async -> [Item] {
         func value(of option: String) -> String? {
@@ -81,18 +84,18 @@ enum NameCompletion {
 }
 
 @Sendable
-func completeNames(words: [String], index: Int, prefix: String) async -> [String] {
+package func completeNames(words: [String], index: Int, prefix: String) async -> [String] {
     await NameCompletion.names(words: words)
 }
 
 @Sendable
-func completeNodeNames(words: [String], index: Int, prefix: String) async -> [String] {
+package func completeNodeNames(words: [String], index: Int, prefix: String) async -> [String] {
     await NameCompletion.names(of: "node", words: words)
 }
 
 /// All that `TaskTarget` understands. Ids would bury the names: they come once something is typed.
 @Sendable
-func completeTargets(words: [String], index: Int, prefix: String) async -> [String] {
+package func completeTargets(words: [String], index: Int, prefix: String) async -> [String] {
     async let apps = NameCompletion.names(of: "app", words: words)
     let tasks = await NameCompletion.items(TaskAPI.list.description, TaskView.self, words: words)
     var names = Set(await apps)
@@ -106,7 +109,7 @@ func completeTargets(words: [String], index: Int, prefix: String) async -> [Stri
 
 /// `APP` and `APP/SERVICE`.
 @Sendable
-func completeServices(words: [String], index: Int, prefix: String) async -> [String] {
+package func completeServices(words: [String], index: Int, prefix: String) async -> [String] {
     var names: [String] = []
     for app in await NameCompletion.items(AppAPI.list.description, AppView.self, words: words) {
         names.append(app.name)
@@ -117,7 +120,7 @@ func completeServices(words: [String], index: Int, prefix: String) async -> [Str
 
 /// For what looks among all of these.
 @Sendable
-func completeAnything(words: [String], index: Int, prefix: String) async -> [String] {
+package func completeAnything(words: [String], index: Int, prefix: String) async -> [String] {
     async let apps = NameCompletion.names(of: "app", words: words)
     async let nodes = NameCompletion.names(of: "node", words: words)
     async let volumes = NameCompletion.names(of: "volume", words: words)

@@ -1,20 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
+internal import APIModel
+package import Console
 internal import Model
 
 /// Follows apps that get a new version of a secret or config, one task after the other.
-struct NewVersionWatch: Sendable {
-    let client: Client
-    let output: Output
-    let timeout: Duration
+package struct NewVersionWatch: Sendable {
+    package let client: Client
+    package let output: Output
+    package let timeout: Duration
     /// On `terminal.elapsed`.
-    let started: Duration
+    package let started: Duration
     /// `secret` or `config`.
-    let kind: String
+    package let kind: String
+
+    package init(client: Client, output: Output, timeout: Duration, started: Duration, kind: String) {
+        self.client = client
+        self.output = output
+        self.timeout = timeout
+        self.started = started
+        self.kind = kind
+    }
 
     /// - Parameters:
     ///   - version: index of the write.
     ///   - first: the operation that the write answered; it may have begun others.
-    func apps(with version: UInt64, in namespace: String, _ first: String) async throws -> [String] {
+    package func apps(with version: UInt64, in namespace: String, _ first: String) async throws -> [String] {
         let prefix = "deploy-\(version)-"
         let list = try await client.call(AppAPI.list)
         var names: Set<String> = []
@@ -27,7 +38,7 @@ struct NewVersionWatch: Sendable {
     }
 
     /// - Throws: `CLIError` with `.rolledBack` when the app runs with the version before again.
-    func follow(_ app: String, _ version: UInt64) async throws {
+    package func follow(_ app: String, _ version: UInt64) async throws {
         let terminal = output.terminal
         let watch = RolloutWatch(
             client: client, app: app, terminal: terminal, timeout: timeout, started: started)

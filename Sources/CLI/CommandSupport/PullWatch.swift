@@ -1,18 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIClient
+package import APIModel
+package import Console
+package import Model
 
 /// Shows on a terminal how much of an image is there while a node fetches it, or a registry gets it.
-struct PullWatch: Sendable {
-    typealias Line = (key: String, text: String)
+package struct PullWatch: Sendable {
+    package typealias Line = (key: String, text: String)
 
     private static let interval = Duration.milliseconds(300)
 
-    let client: Client
-    let terminal: Terminal
+    package let client: Client
+    package let terminal: Terminal
+
+    package init(client: Client, terminal: Terminal) {
+        self.client = client
+        self.terminal = terminal
+    }
 
     /// Has the node fetch an image.
     /// - Parameter show: gets a line for each layer, again and again; never without a terminal.
-    func pull(
+    package func pull(
         _ image: String, timeout: Duration, show: ([Line]) -> Void
     ) async throws -> Answer<ImageSummary> {
         try await follow(ImageAPI.pulls, image, show) { [client] in
@@ -21,7 +29,7 @@ struct PullWatch: Sendable {
     }
 
     /// Has the node send an image to a registry.
-    func push(
+    package func push(
         _ request: PushImageRequest, timeout: Duration, show: ([Line]) -> Void
     ) async throws -> Answer<PushedImage> {
         try await follow(ImageAPI.pushes, request.image, show) { [client] in
@@ -55,7 +63,7 @@ struct PullWatch: Sendable {
     }
 
     /// Images that tasks wait for, a line for each node that fetches one. It changes on a terminal alone.
-    func lines(for tasks: [TaskView]) async -> [Line] {
+    package func lines(for tasks: [TaskView]) async -> [Line] {
         let waiting = tasks.filter { $0.state == TaskState.preparing.rawValue }
         guard !waiting.isEmpty, let pulls = await progress(ImageAPI.pulls, [("all", "true")]) else {
             return []
@@ -71,7 +79,7 @@ struct PullWatch: Sendable {
         }
     }
 
-    static func lines(_ pull: PullProgress) -> [Line] {
+    package static func lines(_ pull: PullProgress) -> [Line] {
         pull.layers.map { layer in
             let isThere = layer.receivedBytes >= layer.sizeBytes
             let share = isThere ? Format.bytes(layer.sizeBytes) : Format.share(layer.receivedBytes, of: layer.sizeBytes)

@@ -1,25 +1,40 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
+package import APIModel
+package import Console
 internal import FoundationEssentials
-internal import Model
+package import Model
 
 /// The end of a waiting change of an app: what it says and which exit code it has.
-struct RolloutOutcome: Sendable {
-    let client: Client
-    let output: Output
-    let app: String
+package struct RolloutOutcome: Sendable {
+    package let client: Client
+    package let output: Output
+    package let app: String
     /// `deploy`, `scale`, `restart`.
-    let verb: String
+    package let verb: String
     /// The release before is what was asked for.
     var isWayBack = false
     /// Paths of services at which what was asked for mounts something itself.
-    var namedMounts: [String: Set<String>] = [:]
+    package var namedMounts: [String: Set<String>] = [:]
+
+    package init(
+        client: Client, output: Output, app: String, verb: String, isWayBack: Bool = false,
+        namedMounts: [String: Set<String>] = [:]
+    ) {
+        self.client = client
+        self.output = output
+        self.app = app
+        self.verb = verb
+        self.isWayBack = isWayBack
+        self.namedMounts = namedMounts
+    }
     static let tailLines = 20
 
     private var terminal: Terminal { output.terminal }
 
     /// Waits as the options say and shows the result.
     /// - Parameter answer: of the write; without an operation nothing had to change, or the app is watched instead.
-    func finish(_ answer: Answer<AppView>, wait: WaitOptions, started: Duration) async throws {
+    package func finish(_ answer: Answer<AppView>, wait: WaitOptions, started: Duration) async throws {
         // Warnings about the request itself come before the wait.
         let codes: Set<Reason.Code> = [.registryUnreachable, .digestMismatch, .volumeFailed]
         let doubts = answer.value.warnings?.filter { codes.contains($0.code) } ?? []
@@ -71,7 +86,7 @@ struct RolloutOutcome: Sendable {
 
     /// Of a release that goes no further by itself: why, and what goes on.
     /// - Returns: whether there is one.
-    func tellRest(_ view: AppView) -> Bool {
+    package func tellRest(_ view: AppView) -> Bool {
         guard let standing = view.rollout?.standing(of: app) else { return false }
         output.note(standing.message.printable)
         if let hint = standing.hint { output.note("next: \(hint.printable)") }
@@ -79,7 +94,7 @@ struct RolloutOutcome: Sendable {
     }
 
     /// Of a canary that begins: answers are counted where a domain leads to an app, and nowhere else.
-    func tellUnjudgedCanary(_ view: AppView) async {
+    package func tellUnjudgedCanary(_ view: AppView) async {
         guard !output.format.isForPrograms else { return }
         do {
             let routes = try await client.call(RouteAPI.list)
@@ -139,7 +154,7 @@ struct RolloutOutcome: Sendable {
     }
 
     /// Nothing when it went well, else the error with its exit code, after the log of the task that failed.
-    func check(_ rollout: RolloutView) async throws {
+    package func check(_ rollout: RolloutView) async throws {
         let cause = rollout.reason?.message ?? "no reason was given"
         let hint = rollout.reason?.hint
         switch rollout.state {
@@ -196,12 +211,12 @@ struct RolloutOutcome: Sendable {
 }
 
 /// Problems of the image: the daemon refuses them before anything changes.
-enum ImageProblem {
+package enum ImageProblem {
     static let codes: Set<String> = Set(
         [Problem.Code.imageNotFound, .imageInvalid, .registryUnreachable, .registryDenied].map(\.rawValue))
 
     /// A deploy refused for its image leaves an app that existed as it was.
-    static func deployError(_ refusal: CLIError, app: String, client: Client) async -> CLIError {
+    package static func deployError(_ refusal: CLIError, app: String, client: Client) async -> CLIError {
         guard let code = refusal.code, codes.contains(code) else { return refusal }
         do {
             _ = try await client.call(AppAPI.get, app)

@@ -1,25 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIClient
+package import APIModel
+package import Console
+package import Model
 
 /// Follows a change of an app to its end.
 ///
 /// Polls from 100 ms to 500 ms apart. The daemon may be away, or have no leader or no time to answer, for a minute meanwhile: a
 /// rollout survives that.
-struct RolloutWatch: Sendable {
-    let client: Client
-    let app: String
-    let terminal: Terminal
+package struct RolloutWatch: Sendable {
+    package let client: Client
+    package let app: String
+    package let terminal: Terminal
     /// On `terminal.elapsed`.
-    let deadline: Duration
+    package let deadline: Duration
     /// As given, for messages.
-    let timeout: Duration
+    package let timeout: Duration
 
     /// A daemon that is upgraded is back before, also on a machine that is busy with that.
-    static let toleratedAbsence = Duration.seconds(60)
+    package static let toleratedAbsence = Duration.seconds(60)
     /// A shorter absence is not worth a line.
     private static let untoldAbsence = Duration.seconds(1)
 
-    init(client: Client, app: String, terminal: Terminal, timeout: Duration, started: Duration) {
+    package init(client: Client, app: String, terminal: Terminal, timeout: Duration, started: Duration) {
         self.client = client
         self.app = app
         self.terminal = terminal
@@ -29,7 +32,7 @@ struct RolloutWatch: Sendable {
 
     /// Until the operation is not `running` any more, or rests.
     /// - Throws: `CLIError` with `.timeout` when the time is over.
-    func operation(_ id: String) async throws -> RolloutView {
+    package func operation(_ id: String) async throws -> RolloutView {
         var progress = Progress(terminal: terminal)
         var tasks = TaskLines()
         return try await poll(&progress) { progress in
@@ -45,7 +48,7 @@ struct RolloutWatch: Sendable {
     }
 
     /// For a change that started no rollout: until as many replicas run as are wanted, or none will.
-    func settled() async throws -> AppView {
+    package func settled() async throws -> AppView {
         var progress = Progress(terminal: terminal)
         return try await poll(&progress) { progress in
             let view = try await client.call(AppAPI.get, app)
@@ -66,7 +69,7 @@ struct RolloutWatch: Sendable {
     }
 
     /// Until every task of a stopped app has ended, but for those on nodes that do not answer: they end when these come back.
-    func stopped() async throws -> Answer<AppView> {
+    package func stopped() async throws -> Answer<AppView> {
         var progress = Progress(terminal: terminal)
         return try await poll(&progress) { progress in
             let view = try await client.call(AppAPI.get, app)
@@ -78,7 +81,7 @@ struct RolloutWatch: Sendable {
     /// The same.
     /// - Parameter told: what was answered to the order to stop it.
     /// - Returns: that, for an app that leaves nothing behind and is gone by now.
-    func stopped(_ told: Answer<AppView>) async throws -> Answer<AppView> {
+    package func stopped(_ told: Answer<AppView>) async throws -> Answer<AppView> {
         let isRemoved = told.value.services.contains { RunRemoval.isAsked(of: $0.spec) }
         guard isRemoved else { return try await stopped() }
         do {
@@ -91,7 +94,7 @@ struct RolloutWatch: Sendable {
     }
 
     /// Until every task of one service has ended.
-    func stopped(service: String) async throws -> Answer<AppView> {
+    package func stopped(service: String) async throws -> Answer<AppView> {
         var progress = Progress(terminal: terminal)
         return try await poll(&progress) { progress in
             let tasks = try await client.call(TaskAPI.list, query: [("app", app)])
@@ -102,7 +105,7 @@ struct RolloutWatch: Sendable {
     }
 
     /// Until the app is not found any more.
-    func gone() async throws {
+    package func gone() async throws {
         guard DryRun.current == nil else { return }
         var progress = Progress(terminal: terminal)
         let _: Bool = try await poll(&progress) { progress in

@@ -1,17 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
-internal import Model
+package import APIClient
+internal import APIModel
+package import ArgumentParser
+package import Console
+package import Model
 
 /// On verbs that are about an app as a whole, or one service of it.
-struct ServiceChoice: ParsableArguments {
+package struct ServiceChoice: ParsableArguments {
     @Option(help: ArgumentHelp("Only this service of the app; APP/SERVICE says the same.", valueName: "name"))
-    var service: String?
+    package var service: String?
+
+    package init() {}
 
     /// - Parameter names: as they were given.
     /// - Returns: nil where only apps are named.
-    func parts(_ names: [String]) throws(CLIError) -> [ServiceLife.Part]? { try Self.parts(names, service: service) }
+    package func parts(_ names: [String]) throws(CLIError) -> [ServiceLife.Part]? {
+        try Self.parts(names, service: service)
+    }
 
-    static func parts(_ names: [String], service: String?) throws(CLIError) -> [ServiceLife.Part]? {
+    package static func parts(_ names: [String], service: String?) throws(CLIError) -> [ServiceLife.Part]? {
         guard service != nil || names.contains(where: { $0.contains("/") }) else { return nil }
         var parts: [ServiceLife.Part] = []
         for name in names {
@@ -30,20 +37,31 @@ struct ServiceChoice: ParsableArguments {
 }
 
 /// Stops, starts or restarts services one by one, while the rest of their apps goes on.
-struct ServiceLife: Sendable {
-    struct Part: Hashable, Sendable {
-        var app: String
+package struct ServiceLife: Sendable {
+    package struct Part: Hashable, Sendable {
+        package var app: String
         /// Nil for all of it.
-        var service: String?
+        package var service: String?
 
-        var text: String { service.map { "\(app)/\($0)" } ?? app }
+        package init(app: String, service: String? = nil) {
+            self.app = app
+            self.service = service
+        }
+
+        package var text: String { service.map { "\(app)/\($0)" } ?? app }
     }
 
-    let client: Client
-    let output: Output
+    package let client: Client
+    package let output: Output
     let action: ServiceAction
 
-    func run(_ parts: [Part], wait: WaitOptions, started: Duration) async throws {
+    package init(client: Client, output: Output, action: ServiceAction) {
+        self.client = client
+        self.output = output
+        self.action = action
+    }
+
+    package func run(_ parts: [Part], wait: WaitOptions, started: Duration) async throws {
         let timeout = try wait.deadline()
         var answers: [Answer<AppView>] = []
         if parts.count > 1 {

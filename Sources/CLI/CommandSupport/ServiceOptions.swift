@@ -1,32 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
-internal import Model
+internal import APIClient
+package import ArgumentParser
+package import Console
+package import Model
+package import Parse
 
 /// The flags that make a service, but for those of `HealthOptions` and `DockerOptions`.
-struct ServiceOptions: ParsableArguments {
+package struct ServiceOptions: ParsableArguments {
     @Option(help: ArgumentHelp("Image: nginx:1.27, registry:5000/team/app@sha256:…", valueName: "image"))
-    var image: String?
+    package var image: String?
 
     // Optional, without defaults: an update changes only what was given.
     @Option(help: ArgumentHelp("Replicas to run, 0 to 1000 (default 1).", valueName: "n"))
-    var replicas: Int?
+    package var replicas: Int?
 
     @Option(help: ArgumentHelp("So many replicas (default), or one on every node that may run it.", valueName: "mode"))
-    var mode: ServiceMode?
+    package var mode: ServiceMode?
 
     @Option(
         name: [.customShort("p"), .long],
         help: ArgumentHelp(
             "Publish a port on every node, on one address of theirs only, or with target=80,published=8080,mode=host on those of its tasks; repeatable.",
             valueName: "[[address:]host:]container[/udp]"))
-    var port: [String] = []
+    package var port: [String] = []
 
     @Option(
         name: [.customShort("v"), .long],
         help: ArgumentHelp(
             "Mount a volume, or a path of the node; repeatable. Of data-{replica} each replica has its own.",
             valueName: "source:/path[:ro]"))
-    var volume: [String] = []
+    package var volume: [String] = []
 
     @Option(help: ArgumentHelp("Mount memory; repeatable.", valueName: "/path[:size=64m,mode=1777]"))
     var tmpfs: [String] = []
@@ -41,19 +44,19 @@ struct ServiceOptions: ParsableArguments {
             "Read variables from a file: NAME=value, one to a line, quotes as in Compose; repeatable.",
             valueName: "file"),
         completion: .file())
-    var envFile: [String] = []
+    package var envFile: [String] = []
 
     @Option(
         help: ArgumentHelp(
             "Give it a secret, as a file in memory (default /run/secrets/NAME) or with NAME:env:VARIABLE as a variable; repeatable.",
             valueName: "name[:target]"))
-    var secret: [String] = []
+    package var secret: [String] = []
 
     @Option(help: ArgumentHelp("Give it a config as a file; repeatable.", valueName: "name:/path"))
-    var config: [String] = []
+    package var config: [String] = []
 
     @Option(help: ArgumentHelp("Cores at most, as 0.5, 2 or 250m.", valueName: "cores"))
-    var cpu: String?
+    package var cpu: String?
 
     @Option(name: [.customShort("m"), .long], help: ArgumentHelp("Memory at most, as 256m or 1g.", valueName: "size"))
     var memory: String?
@@ -86,27 +89,27 @@ struct ServiceOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             "When a container ended by itself (default always; of `run` and jobs never).", valueName: "policy"))
-    var restart: RestartPolicy?
+    package var restart: RestartPolicy?
 
     @Option(name: [.customShort("u"), .long], help: ArgumentHelp("User in the container.", valueName: "user[:group]"))
-    var user: String?
+    package var user: String?
 
     @Option(name: [.customShort("w"), .long], help: ArgumentHelp("Working directory.", valueName: "path"))
     var workdir: String?
 
     @Option(help: ArgumentHelp("Host name in the container.", valueName: "name"))
-    var hostname: String?
+    package var hostname: String?
 
     @Option(
         help: ArgumentHelp("Program in place of the image's entrypoint; repeat for its arguments.", valueName: "word"))
-    var entrypoint: [String] = []
+    package var entrypoint: [String] = []
 
     @Option(
         name: [.customShort("l"), .long], help: ArgumentHelp("Label; repeatable.", valueName: "name=value"))
-    var label: [String] = []
+    package var label: [String] = []
 
     @Flag(help: "Mount the container's root read-only.")
-    var readOnly = false
+    package var readOnly = false
 
     @Option(help: ArgumentHelp("Add a capability; repeatable.", valueName: "capability"))
     var capAdd: [String] = []
@@ -119,7 +122,7 @@ struct ServiceOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp("Signal that asks to stop, by name or number (default the image's).", valueName: "signal"))
-    var stopSignal: String?
+    package var stopSignal: String?
 
     @Option(
         help: ArgumentHelp(
@@ -137,11 +140,13 @@ struct ServiceOptions: ParsableArguments {
         help: ArgumentHelp(
             "Which replica a connection comes to: the next (default), any, or one for each client's address.",
             valueName: "mode"))
-    var balance: BalanceMode?
+    package var balance: BalanceMode?
+
+    package init() {}
 
     /// Capabilities and signals stay as they were written: the daemon knows all their spellings.
     /// - Throws: `CLIError` with `.usage` naming the flag and what is wrong with its value.
-    func spec(
+    package func spec(
         name: String, command: [String], _ docker: DockerOptions, _ health: HealthOptions, terminal: Terminal
     ) throws -> ServiceSpec {
         guard let image, !image.isEmpty else {

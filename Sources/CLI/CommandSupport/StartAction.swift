@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIClient
+internal import APIModel
+package import Model
 
 extension ServiceAction {
     /// What makes an app run, or one service of it. Nobody stopped what ended by itself, so only new tasks run it again.
-    static func starting(_ app: String, service: String? = nil, _ client: Client) async -> ServiceAction {
+    package static func starting(_ app: String, service: String? = nil, _ client: Client) async -> ServiceAction {
         // A name that is wrong is told when it is started.
         let view: Answer<AppView>? = try? await client.call(AppAPI.get, app)
         guard let view = view?.value else { return .start }

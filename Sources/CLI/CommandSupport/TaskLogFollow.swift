@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
+package import APIModel
+package import Console
 internal import Model
 
 /// Follows log lines and goes on where it was when the daemon that sent them starts again.
-struct TaskLogFollow {
-    let client: Client
+package struct TaskLogFollow {
+    package let client: Client
     /// Nil: those that the query names.
-    let app: String?
+    package let app: String?
     /// Without `since` and `tail`, which change with every connection.
-    let query: [(String, String?)]
-    let terminal: Terminal
+    package let query: [(String, String?)]
+    package let terminal: Terminal
     /// Of lines that are of no single app.
-    var endpoint = TaskAPI.logs
+    package var endpoint = TaskAPI.logs
 
     /// Lines of other nodes may come so much later than they were written.
     private static let lateMilliseconds: Int64 = 5_000
@@ -26,7 +29,7 @@ struct TaskLogFollow {
     /// Those that `catchUp` has handed over.
     private var notices: Set<String> = []
 
-    init(client: Client, app: String?, query: [(String, String?)], terminal: Terminal) {
+    package init(client: Client, app: String?, query: [(String, String?)], terminal: Terminal) {
         self.client = client
         self.app = app
         self.query = query
@@ -37,7 +40,7 @@ struct TaskLogFollow {
     /// - Parameters:
     ///   - start: `since` and `tail` of the first lines.
     ///   - pause: called when each line that has come was handed over.
-    mutating func run(
+    package mutating func run(
         from start: [(String, String?)], pause: () -> Void, each: (AppLogLine, UnsafeRawBufferPointer) throws -> Void
     ) async throws {
         var range = start
@@ -89,7 +92,7 @@ struct TaskLogFollow {
 
     /// Those that have come since the last call, once.
     /// What there is to know about the lines, such as a node that gives none, is said once, too.
-    mutating func catchUp(
+    package mutating func catchUp(
         pause: () -> Void, each: (AppLogLine, UnsafeRawBufferPointer) throws -> Void
     ) async throws {
         repeated = shown

@@ -1,31 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
+package import Console
 internal import Model
 
 /// Prints log lines, many at once; a task keeps its colour.
-struct TaskLogPrinter {
+package struct TaskLogPrinter {
     private static let writeBytes = 64 << 10
     private static let colors = ["36", "33", "32", "35", "34", "96", "93", "92", "95", "94"]
 
-    let output: Output
-    let isTimed: Bool
+    package let output: Output
+    package let isTimed: Bool
     /// Set when several tasks are known, or from the first line of a second one on.
-    var isPrefixed = false
+    package var isPrefixed = false
     /// Else lines say by themselves what they are about.
-    var mayPrefix = true
+    package var mayPrefix = true
     /// With `-o json`, what there is to know about the lines is among them.
-    var hasNoticesAmongLines = true
+    package var hasNoticesAmongLines = true
     /// Tasks by name, in the order of their colours.
-    var names: [String] = []
+    package var names: [String] = []
     /// Of the task that wrote the last line: mostly it wrote the next one, too.
     private var last: (task: TaskID, prefix: [UInt8])?
     private var pending: [UInt8] = []
 
-    init(output: Output, isTimed: Bool) {
+    package init(output: Output, isTimed: Bool) {
         self.output = output
         self.isTimed = isTimed
     }
 
-    mutating func write(_ line: AppLogLine, _ json: UnsafeRawBufferPointer) throws {
+    package mutating func write(_ line: AppLogLine, _ json: UnsafeRawBufferPointer) throws {
         if let notice = line.notice, !hasNoticesAmongLines || output.format == .table || output.format == .wide {
             flush()
             return output.terminal.note("note: \(notice.printable)")
@@ -48,7 +50,7 @@ struct TaskLogPrinter {
     }
 
     /// Shows what was written. Called whenever no more lines are there yet.
-    mutating func flush() {
+    package mutating func flush() {
         guard !pending.isEmpty else { return }
         output.terminal.write(pending)
         pending.removeAll(keepingCapacity: true)

@@ -1,15 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
+package import APIModel
+package import Console
 internal import Model
 
 /// Freezes containers or lets them go on, and waits until that is so.
-struct TaskPause: Sendable {
+package struct TaskPause: Sendable {
     let isPausing: Bool
     let waits: Bool
+
+    package init(isPausing: Bool, waits: Bool) {
+        self.isPausing = isPausing
+        self.waits = waits
+    }
 
     private static let interval = Duration.milliseconds(50)
     private static let limit = Duration.seconds(20)
 
-    func run(_ targets: [String], _ client: Client, _ output: Output) async throws {
+    package func run(_ targets: [String], _ client: Client, _ output: Output) async throws {
         var tasks: [TaskView] = []
         // All are looked up before the first is touched.
         for target in try targets.map({ try TaskTarget.named($0) }) {
@@ -42,7 +50,7 @@ struct TaskPause: Sendable {
     }
 
     /// Those of a target that the verb is about.
-    static func meant(_ tasks: [TaskView], isPausing: Bool) -> [TaskView] {
+    package static func meant(_ tasks: [TaskView], isPausing: Bool) -> [TaskView] {
         tasks.filter { task in
             let isPaused = task.state == "paused" || task.state == "pausing"
             return isPausing ? task.pid != nil && (isPaused || task.state == "running") : isPaused

@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
+package import APIModel
+package import Console
 internal import Model
 
 /// What people name where a verb is about running containers: `APP`, `APP/SERVICE`, `APP.N` for its N-th replica, or the
 /// id of a task or its beginning.
-struct TaskTarget: Hashable, Sendable {
-    let text: String
-    let app: String
-    let service: String?
-    let replica: Int?
+package struct TaskTarget: Hashable, Sendable {
+    package let text: String
+    package let app: String
+    package let service: String?
+    package let replica: Int?
 
     /// - Throws: a usage error for what can be neither.
-    init(_ text: String) throws(CLIError) {
+    package init(_ text: String) throws(CLIError) {
         self.text = text
         var rest = Substring(text)
         var replica: Int?
@@ -31,19 +34,19 @@ struct TaskTarget: Hashable, Sendable {
     }
 
     /// As it was named on a command line, which may have been one of `docker compose`.
-    static func named(_ text: String) throws(CLIError) -> Self {
+    package static func named(_ text: String) throws(CLIError) -> Self {
         try Self(LocalProject.meant([text], .current).first ?? text)
     }
 
     /// Whether it is this one by its app, service and replica; ids are looked up.
-    func names(_ task: TaskView) -> Bool {
+    package func names(_ task: TaskView) -> Bool {
         task.app == app && (service == nil || task.service == service) && (replica == nil || task.replica == replica)
     }
 
     /// All tasks it means, those that run and answer first, the oldest of them first.
     /// - Parameter all: also those that have ended.
     /// - Throws: `notFound` when there are none.
-    func tasks(_ client: Client, all: Bool = false) async throws -> [TaskView] {
+    package func tasks(_ client: Client, all: Bool = false) async throws -> [TaskView] {
         if service != nil, let name = try await KindName.meant([text], client).first, name != text {
             return try await TaskTarget(name).tasks(client, all: all)
         }
@@ -83,7 +86,7 @@ struct TaskTarget: Hashable, Sendable {
 
     /// The one task that a verb for a single container takes: the first that answers. Several are said on standard error.
     /// - Throws: `notFound`; `conflict` when none of them runs.
-    func one(_ client: Client, _ terminal: Terminal) async throws -> TaskView {
+    package func one(_ client: Client, _ terminal: Terminal) async throws -> TaskView {
         let found = try await tasks(client)
         guard let task = found.first, task.state == "running" else {
             let state = found.first.map { "`\($0.id)` is \($0.state)" } ?? "there is none"
@@ -98,7 +101,7 @@ struct TaskTarget: Hashable, Sendable {
     }
 
     /// What means this task and no other: `web.2`, `shop/api.1`, or its id where it has no number.
-    static func name(of task: TaskView) -> String {
+    package static func name(of task: TaskView) -> String {
         let service = task.service == task.app ? task.app : "\(task.app)/\(task.service)"
         return task.replica.map { "\(service).\($0)" } ?? task.id.raw
     }

@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
+internal import Parse
 
 /// On verbs that start something and wait for its end.
-struct WaitOptions: ParsableArguments {
+package struct WaitOptions: ParsableArguments {
     @Flag(name: .customLong("no-wait"), help: "Return at once instead of waiting for the end.")
-    var isNotWaiting = false
+    package var isNotWaiting = false
 
     @Option(help: ArgumentHelp("Stop waiting after this time (default 5m).", valueName: "duration"))
-    var timeout: String?
+    package var timeout: String?
 
-    func deadline() throws -> Duration {
+    package init() {}
+
+    package func deadline() throws -> Duration {
         .milliseconds(try timeout.map { try DurationParser.milliseconds($0, flag: "--timeout") } ?? 300_000)
     }
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-enum AbsolutePath {
+package enum AbsolutePath {
     /// Without `.`, `..` and doubled slashes.
-    static func normalized(_ path: String) -> String {
+    package static func normalized(_ path: String) -> String {
         var parts: [Substring] = []
         for part in path.split(separator: "/") {
             if part == ".." { _ = parts.popLast() } else if part != "." { parts.append(part) }

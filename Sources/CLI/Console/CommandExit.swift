@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
 internal import ArgumentParser
 internal import Model
 
 extension Terminal {
     /// Runs a command, reports its failure and returns its exit code.
     /// - Throws: errors that have no exit code of their own, such as a request for help.
-    func exitCode(of command: () async throws -> Void) async throws -> Int32 {
+    package func exitCode(of command: () async throws -> Void) async throws -> Int32 {
         do {
             try await command()
             return CLIExitStatus.ok.rawValue
@@ -20,7 +21,7 @@ extension Terminal {
     }
 
     /// Prints the error with its hint and returns its exit code.
-    func report(_ error: CLIError) -> Int32 {
+    package func report(_ error: CLIError) -> Int32 {
         let color = usesErrorColor
         note("\(Paint.bad.applied(to: "error:", color)) \(indented(error.message))")
         if let hint = error.hint { note("\(Paint.dim.applied(to: "hint:", color)) \(indented(hint))") }

@@ -1,18 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+package import ArgumentParser
 internal import FoundationEssentials
-internal import Model
+package import Model
 
 /// All that a verb needs for `--dry-run`, if it has no effect but by its `Client`. The verb itself does not look at it.
-struct DryRunOption: ParsableArguments {
-    @Flag(help: "Show what would change, and change nothing.") var dryRun = false
+package struct DryRunOption: ParsableArguments {
+    @Flag(help: "Show what would change, and change nothing.") package var dryRun = false
+
+    package init() {}
 }
 
 extension DryRun {
     /// Runs a verb, as a dry run if it was given the flag.
     /// - Parameter words: that it was parsed from. Looking through all options of a verb takes milliseconds, and is spared where none
     ///   of them can be the flag.
-    static func around(
+    package static func around(
         _ command: any ParsableCommand, _ words: [String], _ verb: () async throws -> Void
     ) async throws {
         guard words.contains(where: { $0.hasPrefix("--dry-run") }),
@@ -35,7 +38,7 @@ extension DryRun {
         if let failure { throw failure }
     }
 
-    static func text(_ changes: [DryRunView.Item]) -> String {
+    package static func text(_ changes: [DryRunView.Item]) -> String {
         guard !changes.isEmpty else { return "would change nothing\n" }
         let verbs = ["created": "create", "updated": "update", "deleted": "delete"]
         return changes.map { item -> String in
@@ -53,7 +56,7 @@ extension DryRun {
     }
 
     /// Found wherever it is declared, so that no verb can take the flag and not heed it.
-    static func group<Group>(_ type: Group.Type, of arguments: Any) -> Group? {
+    package static func group<Group>(_ type: Group.Type, of arguments: Any) -> Group? {
         for child in Mirror(reflecting: arguments).children {
             guard let inner = (child.value as? any ParsedGroup)?.parsedArguments else { continue }
             if let found = (inner as? Group) ?? group(type, of: inner) { return found }

@@ -1,23 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import APIClient
+package import ArgumentParser
 
 /// On every verb that talks to the daemon.
-struct GlobalOptions: ParsableArguments {
+package struct GlobalOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             "Socket of the daemon (HIVEMIND_SOCKET; default /run/hivemind/hivemind.sock).", valueName: "path"),
         completion: .file())
-    var socket: String?
+    package var socket: String?
 
     @Option(help: ArgumentHelp("Cluster to talk to, see `hivemind context` (HIVEMIND_CONTEXT).", valueName: "name"))
-    var context: String?
+    package var context: String?
 
     @Option(
         name: [.customShort("o"), .long],
         help: ArgumentHelp("How data is shown (HIVEMIND_OUTPUT; default table).", valueName: "format"))
-    var output: OutputFormat?
+    package var output: OutputFormat?
 
-    func client(namespace: String? = nil) -> Client {
+    package init() {}
+
+    package func client(namespace: String? = nil) -> Client {
         let terminal = Terminal.current
         let transport: any Transport
         do {
@@ -29,13 +32,13 @@ struct GlobalOptions: ParsableArguments {
     }
 
     /// The daemon of this machine is asked, not a node elsewhere.
-    func isSocket(_ terminal: Terminal) throws(CLIError) -> Bool {
+    package func isSocket(_ terminal: Terminal) throws(CLIError) -> Bool {
         if case .socket = try Target.chosen(socket: socket, context: context, terminal) { return true }
         return false
     }
 
     /// For verbs about this machine itself, whatever context is used.
-    func localClient() -> Client {
+    package func localClient() -> Client {
         let terminal = Terminal.current
         guard context == nil else {
             let error = CLIError.usage(
@@ -47,7 +50,7 @@ struct GlobalOptions: ParsableArguments {
     }
 
     /// - Parameter namespace: as given by flag; one from the environment need not be repeated in suggestions.
-    func result(namespace: String? = nil) throws -> Output {
+    package func result(namespace: String? = nil) throws -> Output {
         let terminal = Terminal.current
         let format = try OutputFormat.chosen(output, terminal)
         var suffix = ""
@@ -58,17 +61,19 @@ struct GlobalOptions: ParsableArguments {
 }
 
 /// On verbs whose `-o` names a file: the rest of what all others take.
-struct ConnectionOptions: ParsableArguments {
+package struct ConnectionOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             "Socket of the daemon (HIVEMIND_SOCKET; default /run/hivemind/hivemind.sock).", valueName: "path"),
         completion: .file())
-    var socket: String?
+    package var socket: String?
 
     @Option(help: ArgumentHelp("Cluster to talk to, see `hivemind context` (HIVEMIND_CONTEXT).", valueName: "name"))
-    var context: String?
+    package var context: String?
 
-    var global: GlobalOptions {
+    package init() {}
+
+    package var global: GlobalOptions {
         var options = GlobalOptions()
         (options.socket, options.context, options.output) = (socket, context, nil)
         return options
@@ -76,33 +81,39 @@ struct ConnectionOptions: ParsableArguments {
 }
 
 /// On verbs that talk to no daemon.
-struct ShowOptions: ParsableArguments {
+package struct ShowOptions: ParsableArguments {
     @Option(
         name: [.customShort("o"), .long],
         help: ArgumentHelp("How data is shown (HIVEMIND_OUTPUT; default table).", valueName: "format"))
-    var output: OutputFormat?
+    package var output: OutputFormat?
 
-    func result() throws -> Output {
+    package init() {}
+
+    package func result() throws -> Output {
         let terminal = Terminal.current
         return Output(format: try OutputFormat.chosen(output, terminal), terminal: terminal)
     }
 }
 
 /// On verbs that show state.
-struct ReadOption: ParsableArguments {
-    enum Consistency: String, CaseIterable, ExpressibleByArgument { case linearizable, leader, local }
+package struct ReadOption: ParsableArguments {
+    package enum Consistency: String, CaseIterable, ExpressibleByArgument { case linearizable, leader, local }
 
     @Option(
         help: ArgumentHelp(
             "How current what is shown must be (default linearizable for one object, local for lists).",
             valueName: "level"))
-    var consistency: Consistency?
+    package var consistency: Consistency?
 
-    var query: [(String, String?)] { [("consistency", consistency?.rawValue)] }
+    package init() {}
+
+    package var query: [(String, String?)] { [("consistency", consistency?.rawValue)] }
 }
 
 /// On verbs about apps, services, tasks, volumes and configs.
-struct NamespaceOption: ParsableArguments {
+package struct NamespaceOption: ParsableArguments {
     @Option(help: ArgumentHelp("Namespace (HIVEMIND_NAMESPACE; default `default`, lists show all).", valueName: "ns"))
-    var namespace: String?
+    package var namespace: String?
+
+    package init() {}
 }

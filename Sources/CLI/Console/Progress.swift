@@ -2,16 +2,16 @@
 
 /// What goes on while a command waits, on standard error: lines that renew themselves on a terminal, else one line
 /// for each change.
-struct Progress {
+package struct Progress {
     private let terminal: Terminal
     private var shown: [String: String] = [:]
     private var drawnLines = 0
     private static let liveLinesMax = 12
 
-    init(terminal: Terminal) { self.terminal = terminal }
+    package init(terminal: Terminal) { self.terminal = terminal }
 
     /// - Parameter lines: keyed by what they are about, in the order to show.
-    mutating func update(_ lines: [(key: String, text: String)]) {
+    package mutating func update(_ lines: [(key: String, text: String)]) {
         let changed = lines.filter { shown[$0.key] != $0.text }
         guard !changed.isEmpty else { return }
         for line in changed { shown[line.key] = line.text }
@@ -31,7 +31,7 @@ struct Progress {
     }
 
     /// Takes the live lines away; what a pipe has got stays.
-    mutating func clear() {
+    package mutating func clear() {
         guard drawnLines > 0 else { return }
         terminal.writeError(Array(erasing().utf8))
         drawnLines = 0

@@ -1,89 +1,159 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
+internal import ClientPlatform
 internal import Dispatch
 internal import FoundationEssentials
 internal import Glibc
-internal import Model
+package import Model
 
 /// Everything a command touches outside itself: terminal, environment, clock, and the way to the daemon.
 ///
 /// Commands take it from `Terminal.current`; a test puts its own in place for the length of one run.
-struct Terminal: Sendable {
-    @TaskLocal static var current = Terminal.process
+package struct Terminal: Sendable {
+    @TaskLocal package static var current = Terminal.process
 
-    var isOutputTTY: Bool
-    var isErrorTTY: Bool
-    var isInputTTY: Bool
+    package var isOutputTTY: Bool
+    package var isErrorTTY: Bool
+    package var isInputTTY: Bool
     /// Columns of the terminal.
-    var width: Int
-    var environment: @Sendable (String) -> String?
-    var write: @Sendable ([UInt8]) -> Void
-    var writeError: @Sendable ([UInt8]) -> Void
+    package var width: Int
+    package var environment: @Sendable (String) -> String?
+    package var write: @Sendable ([UInt8]) -> Void
+    package var writeError: @Sendable ([UInt8]) -> Void
     /// One line of standard input without its end; nil at the end of input.
-    var readLine: @Sendable () -> String?
-    var readFile: @Sendable (InputSource) throws -> [UInt8]
-    var now: @Sendable () -> Timestamp
+    package var readLine: @Sendable () -> String?
+    package var readFile: @Sendable (InputSource) throws -> [UInt8]
+    package var now: @Sendable () -> Timestamp
     /// Since some fixed moment, never running backwards.
-    var elapsed: @Sendable () -> Duration
-    var sleep: @Sendable (Duration) async throws -> Void
+    package var elapsed: @Sendable () -> Duration
+    package var sleep: @Sendable (Duration) async throws -> Void
     /// Yields once for each Ctrl-C, which from then on no longer ends the process.
     var interrupts: @Sendable () -> AsyncStream<Void>
     /// A transport to the daemon behind a socket path.
-    var connect: @Sendable (String) -> any Transport
+    package var connect: @Sendable (String) -> any Transport
     /// A transport to the nodes of a context.
-    var remote: @Sendable (Context) -> any Transport = { RemoteTransport($0) }
+    package var remote: @Sendable (Context) -> any Transport = { RemoteTransport($0) }
     /// One line of the terminal that does not show what is typed; nil at its end.
-    var readSecret: @Sendable () -> String? = { SecretInput.readLine() }
+    package var readSecret: @Sendable () -> String? = { SecretInput.readLine() }
     /// Of the window as it is now; nil where there is none.
-    var windowSize: @Sendable () -> (columns: Int, rows: Int)? = { nil }
+    package var windowSize: @Sendable () -> (columns: Int, rows: Int)? = { nil }
     /// Shows text with a pager, a command of the shell, and waits for its end; false when that cannot be run.
     var page: @Sendable (_ command: String, _ text: [UInt8]) -> Bool = { _, _ in false }
     /// The words after the program's name.
-    var arguments: [String] = []
+    package var arguments: [String] = []
     /// Set where they were those of `docker compose`: what is named is a service of this project first.
-    var project: ProjectSource?
+    package var project: ProjectSource?
     /// The next bytes of standard input, waited for; none at its end.
-    var readInput: @Sendable () async -> [UInt8] = { await StandardInput.next() }
+    package var readInput: @Sendable () async -> [UInt8] = { await StandardInput.next() }
     /// Standard output for data that has to arrive whole.
-    var writeData: @Sendable ([UInt8]) throws -> Void = { try StandardOutput.write($0) }
+    package var writeData: @Sendable ([UInt8]) throws -> Void = { try StandardOutput.write($0) }
     /// Hands on every key as it is pressed, until what it returns is called.
-    var makeRaw: @Sendable () -> @Sendable () -> Void = { StandardInput.makeRaw() }
+    package var makeRaw: @Sendable () -> @Sendable () -> Void = { StandardInput.makeRaw() }
     /// Hands on keys as they are pressed and shows none, until what it returns is called; Ctrl-C stays a signal.
-    var makeQuiet: @Sendable () -> @Sendable () -> Void = { StandardInput.makeQuiet() }
+    package var makeQuiet: @Sendable () -> @Sendable () -> Void = { StandardInput.makeQuiet() }
     /// Names of the signals that people send to what they watch; from then on they do nothing else here.
-    var signals: @Sendable () -> AsyncStream<String> = { Terminal.passedOnSignals() }
-    var terminalSize: @Sendable () -> TerminalSize = { StandardInput.size() }
+    package var signals: @Sendable () -> AsyncStream<String> = { Terminal.passedOnSignals() }
+    package var terminalSize: @Sendable () -> TerminalSize = { StandardInput.size() }
     /// Whenever it changes.
-    var terminalSizes: @Sendable () -> AsyncStream<TerminalSize> = {
+    package var terminalSizes: @Sendable () -> AsyncStream<TerminalSize> = {
         Terminal.stream(of: SIGWINCH) { StandardInput.size() }
     }
     /// What a credential helper of Docker has for a registry; nil when it has nothing.
-    var askCredentialHelper: @Sendable (_ name: String, _ server: String) throws(CLIError) -> RegistryLogin? = {
+    package var askCredentialHelper: @Sendable (_ name: String, _ server: String) throws(CLIError) -> RegistryLogin? = {
         (name, server) throws(CLIError) in try CredentialProgram.login(name, server: server)
     }
     /// The last lines that the daemon of this machine logged.
-    var daemonLog: @Sendable () throws(CLIError) -> [UInt8] = { () throws(CLIError) in try DaemonJournal.lines() }
+    package var daemonLog: @Sendable () throws(CLIError) -> [UInt8] = { () throws(CLIError) in try DaemonJournal.lines()
+    }
     /// Replaces this process with `hivemindd`, given these arguments.
-    var execDaemonProgram: @Sendable ([String]) async throws -> Void = { try DaemonProgram.exec($0) }
+    package var execDaemonProgram: @Sendable ([String]) async throws -> Void = { try DaemonProgram.exec($0) }
     /// All variables of the caller.
-    var variables: @Sendable () -> [String: String] = { ProcessInfo.processInfo.environment }
+    package var variables: @Sendable () -> [String: String] = { ProcessInfo.processInfo.environment }
     /// Home directory of a user of this machine.
-    var homeDirectory: @Sendable (_ user: String) -> String? = { user in
+    package var homeDirectory: @Sendable (_ user: String) -> String? = { user in
         getpwnam(user).flatMap { $0.pointee.pw_dir }.map { String(cString: $0) }
     }
 
-    var usesColor: Bool {
+    package init(
+        isOutputTTY: Bool, isErrorTTY: Bool, isInputTTY: Bool, width: Int,
+        environment: @escaping @Sendable (String) -> String?, write: @escaping @Sendable ([UInt8]) -> Void,
+        writeError: @escaping @Sendable ([UInt8]) -> Void, readLine: @escaping @Sendable () -> String?,
+        readFile: @escaping @Sendable (InputSource) throws -> [UInt8], now: @escaping @Sendable () -> Timestamp,
+        elapsed: @escaping @Sendable () -> Duration, sleep: @escaping @Sendable (Duration) async throws -> Void,
+        interrupts: @escaping @Sendable () -> AsyncStream<Void>, connect: @escaping @Sendable (String) -> any Transport,
+        remote: @escaping @Sendable (Context) -> any Transport = { RemoteTransport($0) },
+        readSecret: @escaping @Sendable () -> String? = { SecretInput.readLine() },
+        windowSize: @escaping @Sendable () -> (columns: Int, rows: Int)? = { nil },
+        page: @escaping @Sendable (_ command: String, _ text: [UInt8]) -> Bool = { _, _ in false },
+        arguments: [String] = [], project: ProjectSource? = nil,
+        readInput: @escaping @Sendable () async -> [UInt8] = { await StandardInput.next() },
+        writeData: @escaping @Sendable ([UInt8]) throws -> Void = { try StandardOutput.write($0) },
+        makeRaw: @escaping @Sendable () -> @Sendable () -> Void = { StandardInput.makeRaw() },
+        makeQuiet: @escaping @Sendable () -> @Sendable () -> Void = { StandardInput.makeQuiet() },
+        signals: @escaping @Sendable () -> AsyncStream<String> = { Terminal.passedOnSignals() },
+        terminalSize: @escaping @Sendable () -> TerminalSize = { StandardInput.size() },
+        terminalSizes: @escaping @Sendable () -> AsyncStream<TerminalSize> = {
+            Terminal.stream(of: SIGWINCH) { StandardInput.size() }
+        },
+        askCredentialHelper: @escaping @Sendable (_ name: String, _ server: String) throws(CLIError) -> RegistryLogin? =
+            {
+                (name, server) throws(CLIError) in try CredentialProgram.login(name, server: server)
+            },
+        daemonLog: @escaping @Sendable () throws(CLIError) -> [UInt8] = { () throws(CLIError) in
+            try DaemonJournal.lines()
+        }, execDaemonProgram: @escaping @Sendable ([String]) async throws -> Void = { try DaemonProgram.exec($0) },
+        variables: @escaping @Sendable () -> [String: String] = { ProcessInfo.processInfo.environment },
+        homeDirectory: @escaping @Sendable (_ user: String) -> String? = { user in
+            getpwnam(user).flatMap { $0.pointee.pw_dir }.map { String(cString: $0) }
+        }
+    ) {
+        self.isOutputTTY = isOutputTTY
+        self.isErrorTTY = isErrorTTY
+        self.isInputTTY = isInputTTY
+        self.width = width
+        self.environment = environment
+        self.write = write
+        self.writeError = writeError
+        self.readLine = readLine
+        self.readFile = readFile
+        self.now = now
+        self.elapsed = elapsed
+        self.sleep = sleep
+        self.interrupts = interrupts
+        self.connect = connect
+        self.remote = remote
+        self.readSecret = readSecret
+        self.windowSize = windowSize
+        self.page = page
+        self.arguments = arguments
+        self.project = project
+        self.readInput = readInput
+        self.writeData = writeData
+        self.makeRaw = makeRaw
+        self.makeQuiet = makeQuiet
+        self.signals = signals
+        self.terminalSize = terminalSize
+        self.terminalSizes = terminalSizes
+        self.askCredentialHelper = askCredentialHelper
+        self.daemonLog = daemonLog
+        self.execDaemonProgram = execDaemonProgram
+        self.variables = variables
+        self.homeDirectory = homeDirectory
+    }
+
+    package var usesColor: Bool {
         isOutputTTY && (environment("NO_COLOR") ?? "").isEmpty && environment("TERM") != "dumb"
     }
-    var usesErrorColor: Bool {
+    package var usesErrorColor: Bool {
         isErrorTTY && (environment("NO_COLOR") ?? "").isEmpty && environment("TERM") != "dumb"
     }
 
-    func print(_ text: String) { write(Array("\(text)\n".utf8)) }
+    package func print(_ text: String) { write(Array("\(text)\n".utf8)) }
     /// Everything that is not data.
-    func note(_ text: String) { writeError(Array("\(text)\n".utf8)) }
+    package func note(_ text: String) { writeError(Array("\(text)\n".utf8)) }
 
     /// As the caller sees it (`PWD` may name a link), else as the kernel does.
-    var workingDirectory: String {
+    package var workingDirectory: String {
         if let directory = setting("PWD"), directory.hasPrefix("/") { return directory }
         guard let buffer = getcwd(nil, 0) else { return "/" }
         defer { free(buffer) }
@@ -91,12 +161,12 @@ struct Terminal: Sendable {
     }
 
     /// Resolves a path against the working directory.
-    func absolutePath(_ path: String) -> String {
+    package func absolutePath(_ path: String) -> String {
         path.hasPrefix("/") ? path : AbsolutePath.normalized("\(workingDirectory)/\(path)")
     }
 
     /// The variable `name`, nil when unset or empty.
-    func setting(_ name: String) -> String? {
+    package func setting(_ name: String) -> String? {
         guard let value = environment(name), !value.isEmpty else { return nil }
         return value
     }
@@ -184,7 +254,7 @@ extension Terminal {
     }
 
     /// A value for each signal of that number, which meanwhile does nothing else.
-    static func stream<Value: Sendable>(
+    package static func stream<Value: Sendable>(
         of number: Int32, _ value: @escaping @Sendable () -> Value
     ) -> AsyncStream<Value> {
         AsyncStream(bufferingPolicy: .bufferingNewest(1)) { continuation in
@@ -205,11 +275,11 @@ extension Terminal {
 private struct HeldSource: @unchecked Sendable { let source: any DispatchSourceSignal }
 
 /// Where bytes are read from.
-enum InputSource: Sendable, Hashable {
+package enum InputSource: Sendable, Hashable {
     case standardInput
     case file(String)
 
-    var name: String {
+    package var name: String {
         switch self {
         case .standardInput: "standard input"
         case .file(let path): path
@@ -221,7 +291,7 @@ enum InputSource: Sendable, Hashable {
     static let tooLong = Problem.Code.payloadTooLarge.rawValue
 
     /// All of it, at most `bytesMax`.
-    func read() throws(CLIError) -> [UInt8] {
+    package func read() throws(CLIError) -> [UInt8] {
         var descriptor = STDIN_FILENO
         if case .file(let path) = self {
             descriptor = open(path, O_RDONLY | O_CLOEXEC)
@@ -252,7 +322,7 @@ enum InputSource: Sendable, Hashable {
 
 extension Terminal {
     /// Runs `operation` until it ends or Ctrl-C comes: then it is cancelled and the answer is nil.
-    func untilInterrupted<Value: Sendable>(
+    package func untilInterrupted<Value: Sendable>(
         _ operation: @escaping @Sendable () async throws -> Value
     ) async throws -> Value? {
         let signals = interrupts()
@@ -267,11 +337,11 @@ extension Terminal {
         }
     }
 
-    var canAsk: Bool { isInputTTY && isErrorTTY }
+    package var canAsk: Bool { isInputTTY && isErrorTTY }
 
     /// Asks before something is lost. `yes` answers; without a terminal to ask on it is required.
     /// - Parameter instead: what says yes beforehand.
-    func confirm(_ question: String, yes: Bool, instead: String = "add --yes") throws(CLIError) {
+    package func confirm(_ question: String, yes: Bool, instead: String = "add --yes") throws(CLIError) {
         if yes || DryRun.current != nil { return }
         guard canAsk else {
             throw .usage("to \(question) takes a yes, and there is no terminal to ask on", hint: instead)

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
 
 // Connects the API client to the environment and the transports of a `Terminal`, which tests replace.
 
 extension Terminal {
-    func transport(_ target: Target) -> any Transport {
+    package func transport(_ target: Target) -> any Transport {
         switch target {
         case .socket(let path): connect(path)
         case .context(let context): remote(context)
@@ -11,17 +12,17 @@ extension Terminal {
     }
 
     /// A client that prints its notes on the current terminal.
-    static func client(transport: any Transport, namespace: String?) -> Client {
+    package static func client(transport: any Transport, namespace: String?) -> Client {
         Client(transport: transport, namespace: namespace) { Terminal.current.note($0) }
     }
 }
 
 extension Target {
-    static func chosen(socket: String?, context: String?, _ terminal: Terminal) throws(CLIError) -> Target {
+    package static func chosen(socket: String?, context: String?, _ terminal: Terminal) throws(CLIError) -> Target {
         try chosen(socket: socket, context: context, environment: terminal.environment)
     }
 }
 
 extension ContextFile {
-    init(_ terminal: Terminal) { self.init(environment: terminal.environment) }
+    package init(_ terminal: Terminal) { self.init(environment: terminal.environment) }
 }

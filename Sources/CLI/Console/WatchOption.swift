@@ -4,12 +4,14 @@ internal import Model
 internal import Synchronization
 
 /// Shows a list again and again: in the same place of a terminal, for files and programs one after the other.
-struct WatchOption: ParsableArguments {
+package struct WatchOption: ParsableArguments {
     @Flag(name: [.customShort("w"), .long], help: "Show it anew whenever it changes, until Ctrl-C.")
-    var watch = false
+    package var watch = false
+
+    package init() {}
 
     /// As if it had not been typed.
-    static var once: Self {
+    package static var once: Self {
         var option = Self()
         option.watch = false
         return option
@@ -18,7 +20,7 @@ struct WatchOption: ParsableArguments {
     private static let pause = Duration.seconds(1)
 
     /// - Parameter show: writes one table to `Terminal.current`.
-    func repeating(_ show: @escaping @Sendable () async throws -> Void) async throws {
+    package func repeating(_ show: @escaping @Sendable () async throws -> Void) async throws {
         guard watch else { return try await show() }
         let terminal = Terminal.current
         _ = try await terminal.untilInterrupted {

@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+internal import CommandSupport
+package import Console
 internal import Model
 
-struct KillCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct KillCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "kill", abstract: "Send a signal to running containers.",
         discussion: """
             A target is APP, APP/SERVICE, APP.N for its N-th replica, or the id of a task.
@@ -18,10 +22,12 @@ struct KillCommand: AsyncParsableCommand {
     @Argument(help: "What is meant.", completion: .custom(completeTargets)) var targets: [String]
     @Option(name: .shortAndLong, help: ArgumentHelp("Name or number (default KILL).", valueName: "signal"))
     var signal = "KILL"
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         guard let name = SignalName.normalised(signal) else {
             throw CLIError.usage("`\(signal)` is not a signal", hint: "use a name like TERM or HUP, or a number")
         }

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
+internal import CommandSupport
+package import Console
 
-struct PauseCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct PauseCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "pause", abstract: "Freeze running containers.",
         discussion: """
             Their processes stop where they are and keep what they have in memory. Other
@@ -18,10 +20,12 @@ struct PauseCommand: AsyncParsableCommand {
 
     @Argument(help: "What is meant.", completion: .custom(completeTargets)) var targets: [String]
     @Flag(help: "Return at once.") var noWait = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         try await TaskPause(isPausing: true, waits: !noWait).run(
             targets, global.client(namespace: scope.namespace), try global.result(namespace: scope.namespace))
     }

@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+internal import CommandSupport
+package import Console
 internal import Model
 
-struct PortCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct PortCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "port", abstract: "Print where the ports of an app are published.",
         discussion: """
             With a port of its containers it prints the address alone, for scripts. Every
@@ -19,10 +23,12 @@ struct PortCommand: AsyncParsableCommand {
     /// Of `docker compose port`; every replica has the same ports.
     @Option(name: .customLong("protocol"), help: .hidden) var kind = PortProtocol.tcp.rawValue
     @Option(help: .hidden) var index: Int?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         let wanted = try wanted()
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)

@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+internal import CommandSupport
+package import Console
 internal import Model
+internal import Parse
 
-struct PsCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct PsCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "ps", abstract: "List tasks: the running replicas.",
         discussion: """
             Examples:
@@ -15,23 +20,25 @@ struct PsCommand: AsyncParsableCommand {
         help: "APP, APP/SERVICE, APP.N for its N-th replica, or the id of a task.",
         completion: .custom(completeTargets))
     var targets: [String] = []
-    @Option(name: .customLong("name"), help: .hidden) var name: String?
+    @Option(name: .customLong("name"), help: .hidden) package var name: String?
     @Flag(name: [.customShort("a"), .long], help: "Also those that have ended.")
     var all = false
     @Option(
         name: [.customShort("f"), .long],
         help: ArgumentHelp(
             "Only those of this name, status, node, image, id or health; repeatable.", valueName: "key=value"))
-    var filter: [String] = []
+    package var filter: [String] = []
     @Flag(help: .hidden) var noTrunc = false
     /// Of `docker compose ps`: names of services, and nothing else.
     @Flag(help: .hidden) var services = false
-    @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup package var watch: WatchOption
+    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup(title: "Common") package var read: ReadOption
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
 
-    func run() async throws { try await watch.repeating { try await show() } }
+    package init() {}
+
+    package func run() async throws { try await watch.repeating { try await show() } }
 
     private func show() async throws {
         let output = try global.result(namespace: scope.namespace)

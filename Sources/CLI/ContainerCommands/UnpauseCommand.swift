@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
+internal import CommandSupport
+package import Console
 
-struct UnpauseCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct UnpauseCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "unpause", abstract: "Let paused containers go on.",
         discussion: """
             A target is APP, APP/SERVICE, APP.N for its N-th replica, or the id of a task.
@@ -13,10 +15,12 @@ struct UnpauseCommand: AsyncParsableCommand {
 
     @Argument(help: "What is meant.", completion: .custom(completeTargets)) var targets: [String]
     @Flag(help: "Return at once.") var noWait = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         try await TaskPause(isPausing: false, waits: !noWait).run(
             targets, global.client(namespace: scope.namespace), try global.result(namespace: scope.namespace))
     }

@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+internal import CommandSupport
+package import Console
 internal import Model
 
-struct WaitCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct WaitCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "wait", abstract: "Wait until containers have ended, and print their exit codes.",
         discussion: """
             A target is APP, APP/SERVICE, APP.N for its N-th replica, or the id of a task.
@@ -17,8 +21,10 @@ struct WaitCommand: AsyncParsableCommand {
             """)
 
     @Argument(help: "What is meant.", completion: .custom(completeTargets)) var targets: [String]
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
+
+    package init() {}
 
     /// What `-o json` shows.
     struct Result: Codable, Sendable {
@@ -30,7 +36,7 @@ struct WaitCommand: AsyncParsableCommand {
         var items: [Item]
     }
 
-    func run() async throws {
+    package func run() async throws {
         let terminal = Terminal.current
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)

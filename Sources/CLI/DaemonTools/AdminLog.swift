@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Daemon
+internal import Console
+internal import DaemonVerbs
 internal import FoundationEssentials
 internal import Model
+internal import OfflineTools
 
 /// What the verbs of `admin log` share: the log of a data directory, read and as text.
 enum AdminLog {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Daemon
+internal import DaemonVerbs
 internal import Model
 
 extension AdminLogInspect: DaemonTool {

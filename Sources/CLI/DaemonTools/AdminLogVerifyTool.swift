@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Daemon
+internal import APIClient
+internal import Console
+internal import DaemonVerbs
 internal import Model
+internal import OfflineTools
 
 extension AdminLogVerify: DaemonTool {
     func perform() async throws {

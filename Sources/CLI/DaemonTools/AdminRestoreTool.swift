@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BackupFormat
-internal import Daemon
+internal import Console
+internal import DaemonVerbs
 internal import FoundationEssentials
 internal import Model
+internal import OfflineTools
 
 extension AdminRestore: DaemonTool {
     func perform() async throws {

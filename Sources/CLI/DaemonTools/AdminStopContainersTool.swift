@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Daemon
+internal import APIClient
+internal import Console
+internal import DaemonSupport
+internal import DaemonVerbs
 internal import Model
+internal import OfflineTools
+internal import Parse
 
 extension AdminStopContainers: DaemonTool {
     /// Without the flag the daemon's. Its other settings are not judged: one that is wrong may be why it does not run.

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Daemon
+internal import Console
+internal import DaemonVerbs
 internal import FoundationEssentials
 internal import Model
+internal import OfflineTools
 
 extension ClusterSnapshotRestore: DaemonTool {
     func perform() async throws {

@@ -1,7 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
 internal import ArgumentParser
+internal import Console
 internal import Daemon
+internal import DaemonSupport
+internal import DaemonVerbs
 internal import Model
+internal import ModelFiles
+internal import Parse
+internal import Projects
 
 extension DaemonCommand: DaemonTool {
     func perform() async throws {

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Daemon
+internal import APIClient
+internal import Console
+internal import DaemonSupport
 internal import Model
 
 /// Turns errors of the daemon's modules into errors of the command line.

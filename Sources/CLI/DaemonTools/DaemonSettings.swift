@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import Console
 internal import FoundationEssentials
 internal import Model
+internal import Parse
 internal import Yams
 
 /// What is set for the daemon: by flag, else by variable, else in its file. `data-dir` is `--data-dir`, `HIVEMIND_DATA_DIR`

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonVerbs
 
 /// The implementation of a `DaemonVerb`. Only `hivemindd` links these conformances.
 protocol DaemonTool: DaemonVerb {

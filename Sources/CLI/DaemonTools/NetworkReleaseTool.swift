@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Daemon
+internal import APIClient
+internal import Console
+internal import DaemonSupport
+internal import DaemonVerbs
 internal import Glibc
+internal import OfflineTools
 
 extension NetworkRelease: DaemonTool {
     func perform() async throws {

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Daemon
+internal import Console
+internal import DaemonSupport
+internal import DaemonVerbs
 internal import Model
+internal import OfflineTools
 
 extension OfflineOptions {
     func directory(_ terminal: Terminal) -> String {

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Daemon
+internal import APIClient
+internal import Console
+internal import DaemonSupport
+internal import DaemonVerbs
 internal import FoundationEssentials
 internal import Glibc
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
 
-struct AdminAnswerNames: DaemonVerb {
-    static let configuration = CommandConfiguration(
+package struct AdminAnswerNames: DaemonVerb {
+    package static let configuration = CommandConfiguration(
         commandName: "answer-names", abstract: "Answer names of containers while no daemon runs.",
         discussion: """
             A daemon that ends has it started; it ends when the next one answers.
@@ -12,10 +12,12 @@ struct AdminAnswerNames: DaemonVerb {
             """, shouldDisplay: false)
 
     @Argument(help: "The state that the daemon left.", completion: .file())
-    var state: String
+    package var state: String
     @Option(help: ArgumentHelp("How many sockets of the name server it is given.", valueName: "n"))
-    var sockets: Int
+    package var sockets: Int
 
     @Option(help: ArgumentHelp("Number of the file at which the next daemon asks for them.", valueName: "n"))
-    var file: UInt64
+    package var file: UInt64
+
+    package init() {}
 }

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
 
-struct AdminLogCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct AdminLogCommand: ParsableCommand {
+    package init() {}
+
+    package static let configuration = CommandConfiguration(
         commandName: "log", abstract: "Look at the log of a data directory; nothing is changed.",
         subcommands: [AdminLogInspect.self, AdminLogVerify.self])
 }

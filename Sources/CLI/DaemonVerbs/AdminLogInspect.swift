@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
 
-struct AdminLogInspect: DaemonVerb {
-    static let configuration = CommandConfiguration(
+package struct AdminLogInspect: DaemonVerb {
+    package static let configuration = CommandConfiguration(
         commandName: "inspect", abstract: "Show what the log holds: segments, terms, memberships, records.",
         discussion: """
             Reads the files of a stopped daemon, or a copy of its data directory. With -o
@@ -15,10 +15,12 @@ struct AdminLogInspect: DaemonVerb {
             """)
 
     @Option(help: ArgumentHelp("List the newest records, this many (default 0).", valueName: "n"))
-    var records = 0
-    @OptionGroup(title: "Common") var options: OfflineOptions
+    package var records = 0
+    @OptionGroup(title: "Common") package var options: OfflineOptions
 
-    func validate() throws {
+    package init() {}
+
+    package func validate() throws {
         guard (0...1_000_000).contains(records) else {
             throw ValidationError("--records \(records) is not in 0 to 1000000")
         }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
 
-struct AdminLogVerify: DaemonVerb {
-    static let configuration = CommandConfiguration(
+package struct AdminLogVerify: DaemonVerb {
+    package static let configuration = CommandConfiguration(
         commandName: "verify", abstract: "Check every byte of the log; ends with 1 if it is damaged.",
         discussion: """
             An unfinished last record is no damage: a crash leaves it, and the next start
@@ -13,5 +13,7 @@ struct AdminLogVerify: DaemonVerb {
               hivemind admin log verify --data-dir /mnt/copy -o json
             """)
 
-    @OptionGroup(title: "Common") var options: OfflineOptions
+    @OptionGroup(title: "Common") package var options: OfflineOptions
+
+    package init() {}
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
 
-struct AdminRestore: DaemonVerb {
-    static let configuration = CommandConfiguration(
+package struct AdminRestore: DaemonVerb {
+    package static let configuration = CommandConfiguration(
         commandName: "restore", abstract: "Make a cluster out of a backup, in an empty data directory.",
         discussion: """
             For the day on which all machines are lost. Works without a daemon, on one
@@ -18,9 +18,11 @@ struct AdminRestore: DaemonVerb {
             """)
 
     @Argument(help: "What `admin backup` wrote.", completion: .file())
-    var file: String
+    package var file: String
     @Flag(help: "Check the file, show what is in it and change nothing.")
-    var dryRun = false
-    @OptionGroup var choice: RestoreOptions
-    @OptionGroup(title: "Common") var options: OfflineOptions
+    package var dryRun = false
+    @OptionGroup package var choice: RestoreOptions
+    @OptionGroup(title: "Common") package var options: OfflineOptions
+
+    package init() {}
 }

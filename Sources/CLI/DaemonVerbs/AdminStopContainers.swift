@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
 
-struct AdminStopContainers: DaemonVerb {
-    static let configuration = CommandConfiguration(
+package struct AdminStopContainers: DaemonVerb {
+    package static let configuration = CommandConfiguration(
         commandName: "stop-containers", abstract: "End the containers that a stopped daemon left running.",
         discussion: """
             Each gets its stop signal and the time its service grants, all at once, then
@@ -15,6 +15,8 @@ struct AdminStopContainers: DaemonVerb {
             """)
 
     @Option(help: ArgumentHelp("The longest time any container gets (default 30s).", valueName: "time"))
-    var limit = "30s"
-    @OptionGroup(title: "Common") var options: OfflineOptions
+    package var limit = "30s"
+    @OptionGroup(title: "Common") package var options: OfflineOptions
+
+    package init() {}
 }

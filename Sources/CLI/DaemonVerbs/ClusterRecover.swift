@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
 
-struct ClusterRecover: DaemonVerb {
-    static let configuration = CommandConfiguration(
+package struct ClusterRecover: DaemonVerb {
+    package static let configuration = CommandConfiguration(
         commandName: "recover", abstract: "Make a survivor a cluster of its own when the quorum is lost for ever.",
         discussion: """
             Works on the data directory of a stopped daemon. First look at every survivor
@@ -19,13 +19,15 @@ struct ClusterRecover: DaemonVerb {
             """)
 
     @Flag(help: "Show what this survivor holds and change nothing.")
-    var dryRun = false
+    package var dryRun = false
     @Flag(name: [.customShort("y"), .long], help: "Do not ask.")
-    var yes = false
+    package var yes = false
     @Option(
         help: ArgumentHelp(
             "File with the recovery code, - for standard input: for a survivor that does not hold the cluster's key.",
             valueName: "file"), completion: .file())
-    var recoveryCodeFile: String?
-    @OptionGroup(title: "Common") var options: OfflineOptions
+    package var recoveryCodeFile: String?
+    @OptionGroup(title: "Common") package var options: OfflineOptions
+
+    package init() {}
 }

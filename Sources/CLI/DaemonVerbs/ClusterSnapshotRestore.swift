@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
 
-struct ClusterSnapshotRestore: DaemonVerb {
-    static let configuration = CommandConfiguration(
+package struct ClusterSnapshotRestore: DaemonVerb {
+    package static let configuration = CommandConfiguration(
         commandName: "restore", abstract: "Make a cluster of one out of a snapshot, in an empty data directory.",
         discussion: """
             FILE is NAME.sqlite with NAME.manifest beside it, as `cluster snapshot save`
@@ -15,7 +15,9 @@ struct ClusterSnapshotRestore: DaemonVerb {
             """)
 
     @Argument(help: "The snapshot, NAME.sqlite.", completion: .file(extensions: ["sqlite"]))
-    var file: String
-    @OptionGroup var choice: RestoreOptions
-    @OptionGroup(title: "Common") var options: OfflineOptions
+    package var file: String
+    @OptionGroup package var choice: RestoreOptions
+    @OptionGroup(title: "Common") package var options: OfflineOptions
+
+    package init() {}
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
 
 /// A verb that `hivemindd` runs. `hivemind` only parses it, so help, completion and usage errors work without `hivemindd`.
-protocol DaemonVerb: AsyncParsableCommand {}
+package protocol DaemonVerb: AsyncParsableCommand {}

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
 
-struct NetworkRelease: DaemonVerb {
-    static let configuration = CommandConfiguration(
+package struct NetworkRelease: DaemonVerb {
+    package init() {}
+
+    package static let configuration = CommandConfiguration(
         commandName: "release", abstract: "Take back what this machine's firewall lets through for containers.",
         discussion: """
             For a machine that Hivemind leaves: removes its rules from Docker's chain, ufw

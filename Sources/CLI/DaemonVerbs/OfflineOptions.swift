@@ -1,20 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import APIClient
+package import ArgumentParser
+package import Console
 
 /// On verbs that read a data directory and need no daemon.
-struct OfflineOptions: ParsableArguments {
+package struct OfflineOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             "Data directory (HIVEMIND_DATA_DIR; default /var/lib/hivemind).", valueName: "dir"),
         completion: .directory)
-    var dataDir: String?
+    package var dataDir: String?
 
     @Option(
         name: [.customShort("o"), .long],
         help: ArgumentHelp("How data is shown (HIVEMIND_OUTPUT; default table).", valueName: "format"))
-    var output: OutputFormat?
+    package var output: OutputFormat?
 
-    func result() throws(CLIError) -> Output {
+    package init() {}
+
+    package func result() throws(CLIError) -> Output {
         let terminal = Terminal.current
         return Output(format: try OutputFormat.chosen(output, terminal), terminal: terminal)
     }

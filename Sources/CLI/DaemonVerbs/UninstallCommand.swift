@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
 
 /// Asks, then runs the installed script, which also works by itself where this program no longer runs.
-struct UninstallCommand: DaemonVerb {
-    static let configuration = CommandConfiguration(
+package struct UninstallCommand: DaemonVerb {
+    package static let configuration = CommandConfiguration(
         commandName: "uninstall", abstract: "Take Hivemind off this machine: apps, network, data and program.",
         discussion: """
             Works with a daemon that is broken or gone, too. In a cluster let the node
@@ -16,11 +16,13 @@ struct UninstallCommand: DaemonVerb {
             """)
 
     @Flag(help: "Leave state, volumes, logs and images for a later installation.")
-    var keepData = false
+    package var keepData = false
     @Flag(name: [.customShort("y"), .long], help: "Do not ask.")
-    var yes = false
+    package var yes = false
     @Option(
         help: ArgumentHelp("Data directory (default that of the daemon's configuration).", valueName: "dir"),
         completion: .directory)
-    var dataDir: String?
+    package var dataDir: String?
+
+    package init() {}
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Compose
 internal import Model
+internal import Projects
 
 /// An app while it comes together.
 struct KubeApp: Sendable {

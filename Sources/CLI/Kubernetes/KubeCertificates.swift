@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Compose
 internal import Model
+internal import Projects
 
 /// `tls` of an Ingress. A route takes one secret with certificate and key, which is made of the two.
 struct KubeCertificates: Sendable {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Model
+internal import Projects
 
 /// One container of a pod as a service.
 enum KubeContainer {

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Compose
-internal import Model
+package import Model
+package import Projects
 
 /// What the ConfigMaps and Secrets of the files hold. Each key is a config or secret here, called `NAME.KEY`.
-struct KubeData: Sendable {
+package struct KubeData: Sendable {
     struct Entry: Sendable {
         var key: String
         var content: [UInt8]
@@ -12,7 +13,7 @@ struct KubeData: Sendable {
         var name: String
     }
 
-    struct Source: Sendable {
+    package struct Source: Sendable {
         var entries: [Entry]
         subscript(key: String) -> Entry? { entries.first { $0.key == key } }
     }
@@ -25,12 +26,12 @@ struct KubeData: Sendable {
 
     private var sources: [Key: Source] = [:]
 
-    func find(_ kind: FileKind, _ name: String, in namespace: String?) -> Source? {
+    package func find(_ kind: FileKind, _ name: String, in namespace: String?) -> Source? {
         sources[Key(kind: kind, namespace: namespace, name: name)]
     }
 
     /// - Returns: what is to be written of it.
-    mutating func add(_ object: KubeObject, _ findings: inout KubeFindings) -> [ProjectPlan.GivenFile] {
+    package mutating func add(_ object: KubeObject, _ findings: inout KubeFindings) -> [ProjectPlan.GivenFile] {
         let kind: FileKind = object.kind == "Secret" ? .secret : .config
         let type = object.node["type"]?.text ?? ""
         if type.hasPrefix("kubernetes.io/docker") {
@@ -78,7 +79,7 @@ struct KubeData: Sendable {
     }
 
     /// The same for every import, also where the object is not in the files.
-    static func name(_ kind: FileKind, _ object: String, _ key: String) -> String {
+    package static func name(_ kind: FileKind, _ object: String, _ key: String) -> String {
         let name = "\(object).\(key)"
         let most = kind == .secret ? 64 : 200
         guard name.utf8.count > most else { return name }

@@ -1,19 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
+internal import Projects
 
 /// What comes together while manifests are gone through.
-struct KubeDraft: Sendable {
+package struct KubeDraft: Sendable {
     /// A secret that no file has: it must be there already.
-    struct Need: Hashable, Sendable {
-        var namespace: String?
-        var name: String
+    package struct Need: Hashable, Sendable {
+        package var namespace: String?
+        package var name: String
+
+        package init(namespace: String? = nil, name: String) {
+            self.namespace = namespace
+            self.name = name
+        }
     }
 
-    var data = KubeData()
-    var findings = KubeFindings()
+    package var data = KubeData()
+    package var findings = KubeFindings()
     var addresses = KubeAddresses()
-    private(set) var files: [KubePlan.File] = []
-    private(set) var needs: Set<Need> = []
+    package private(set) var files: [KubePlan.File] = []
+    package private(set) var needs: Set<Need> = []
     private var made: [(namespace: String?, name: String, text: String)] = []
 
     mutating func say(_ verdict: KeyFinding.Verdict, _ node: KubeNode, _ message: String) {
@@ -30,7 +36,9 @@ struct KubeDraft: Sendable {
     }
 
     /// A secret that is made of others, for a variable.
-    mutating func make(_ name: String, _ text: String, in namespace: String?) { made.append((namespace, name, text)) }
+    package mutating func make(_ name: String, _ text: String, in namespace: String?) {
+        made.append((namespace, name, text))
+    }
 
     /// Those that were made, with the ports at which containers listen.
     mutating func giveMade() {
@@ -50,7 +58,7 @@ struct KubeDraft: Sendable {
     }
 
     /// A reference that leads nowhere.
-    mutating func missing(_ reference: KubeNode, _ kind: FileKind, _ name: String) {
+    package mutating func missing(_ reference: KubeNode, _ kind: FileKind, _ name: String) {
         if reference["optional"]?.isTrue == true {
             return say(.honoured, reference, "it is not there, and need not be")
         }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Compose
 internal import Model
+internal import Projects
 
 /// What NetworkPolicies say of the calls of apps, as ours, where these say the same.
 ///

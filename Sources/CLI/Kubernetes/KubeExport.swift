@@ -1,20 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import JSONTree
-internal import Model
+package import JSONTree
+package import Model
+package import Projects
 
 /// An app as manifests of Kubernetes, for those who go there. What has no word there is named.
-struct KubeExport: Sendable {
-    private(set) var objects: [JSONValue] = []
+package struct KubeExport: Sendable {
+    package private(set) var objects: [JSONValue] = []
     /// What is lost or wants a hand, with its service.
-    private(set) var losses: [String] = []
+    package private(set) var losses: [String] = []
     private let app: String
     private var claims: [String: Bool] = [:]
     private var keys: [FileKind: [String: Set<String>]] = [:]
 
     /// All of it as one object.
-    var list: JSONValue { .object(["apiVersion": "v1", "kind": "List", "items": .array(objects)]) }
+    package var list: JSONValue { .object(["apiVersion": "v1", "kind": "List", "items": .array(objects)]) }
 
-    init(app: String, _ services: [ServiceSpec], routes: [ProjectRoute] = []) {
+    package init(app: String, _ services: [ServiceSpec], routes: [ProjectRoute] = []) {
         self.app = app
         var workloads: [JSONValue] = []
         let web = KubeRouteExport(app: app, services, routes: routes)

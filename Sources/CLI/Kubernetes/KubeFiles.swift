@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Compose
+internal import Console
 internal import Model
+internal import Projects
 
 /// `volumeMounts` of one container.
 enum KubeFiles {

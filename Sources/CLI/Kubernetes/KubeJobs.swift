@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
 internal import Model
+internal import Projects
 
 /// Jobs and CronJobs.
 enum KubeJobs {

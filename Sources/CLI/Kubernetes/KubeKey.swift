@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Compose
+internal import Parse
+internal import Projects
 
 /// What a key of a manifest may hold, and what becomes of it.
 struct KubeKey: Sendable {

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Compose
+package import Compose
+package import Projects
 
 /// A value of a manifest, with the object it belongs to and the keys that lead to it.
-struct KubeNode: Sendable {
+package struct KubeNode: Sendable {
     /// `Deployment/web`
     let object: String
     /// Counts objects: two may have one name.
     let number: Int
     /// `spec.template.spec.containers[web].image`
-    let path: String
-    let value: Value
+    package let path: String
+    package let value: Value
 
     /// What stands under a key; nil also for null, which says nothing.
     subscript(key: String) -> KubeNode? {
@@ -18,7 +19,7 @@ struct KubeNode: Sendable {
     }
 
     /// Of a list; what has a name or a place is called by it.
-    var items: [KubeNode] {
+    package var items: [KubeNode] {
         (value.list ?? []).enumerated().map { index, item in
             let name = item["mountPath"]?.text ?? item["name"]?.text ?? String(index)
             return KubeNode(object: object, number: number, path: "\(path)[\(name)]", value: item)
@@ -30,7 +31,7 @@ struct KubeNode: Sendable {
         (value.map?.keys ?? []).compactMap { key in self[key].map { (key, $0) } }
     }
 
-    var text: String? { value.text }
+    package var text: String? { value.text }
     var integer: Int? { value.integer }
     var isTrue: Bool { value.bool == true }
     var texts: [String] { (value.list ?? []).compactMap(\.text) }
@@ -40,12 +41,12 @@ struct KubeNode: Sendable {
 }
 
 /// What was said of the keys of all manifests, in their order.
-struct KubeFindings: Sendable {
+package struct KubeFindings: Sendable {
     private var said: [(number: Int, finding: KeyFinding)] = []
     private var known: Set<KeyFinding> = []
     private var told: Set<String> = []
 
-    var list: [KeyFinding] {
+    package var list: [KeyFinding] {
         said.enumerated().sorted { one, other in
             (one.element.number, one.element.finding.line, one.offset)
                 < (other.element.number, other.element.finding.line, other.offset)

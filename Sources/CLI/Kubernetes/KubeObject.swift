@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Compose
+package import Compose
+internal import Projects
 
 /// One object of a manifest.
-struct KubeObject: Sendable {
-    let kind: String
+package struct KubeObject: Sendable {
+    package let kind: String
     /// As it is written.
-    let name: String
+    package let name: String
     /// Nil for where everything goes that names none.
-    let namespace: String?
-    let node: KubeNode
+    package let namespace: String?
+    package let node: KubeNode
 
     /// Kinds that become something.
     static let known: Set<String> = [
@@ -47,7 +48,7 @@ struct KubeObject: Sendable {
     /// - Parameters:
     ///   - standard: namespace of what names none.
     ///   - number: how many came before; counted on.
-    static func find(
+    package static func find(
         _ document: Value, standard: String, number: inout Int, _ findings: inout KubeFindings
     ) -> [KubeObject] {
         number += 1

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Model
+internal import Projects
 
 /// On which nodes a pod may run. Labels of nodes keep the names they have in the manifest, but for those every node has.
 enum KubePlacement {

@@ -1,99 +1,131 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Compose
-internal import Model
+package import APIModel
+package import Compose
+package import Model
+package import Projects
 
 /// What manifests become here, and what was said of each key. Pure.
-struct KubePlan: Sendable {
-    struct File: Hashable, Sendable {
-        var namespace: String?
-        var file: ProjectPlan.GivenFile
+package struct KubePlan: Sendable {
+    package struct File: Hashable, Sendable {
+        package var namespace: String?
+        package var file: ProjectPlan.GivenFile
     }
 
-    struct App: Encodable, Equatable, Sendable {
-        var namespace: String?
-        var name: String
-        var services: [ServiceSpec]
+    package struct App: Encodable, Equatable, Sendable {
+        package var namespace: String?
+        package var name: String
+        package var services: [ServiceSpec]
         /// Positions of apps that it speaks of: they come before it.
-        var after: [Int] = []
+        package var after: [Int] = []
         private enum CodingKeys: CodingKey { case namespace, name, services }
     }
 
-    struct Job: Encodable, Sendable {
-        var namespace: String?
-        var name: String
-        var spec: JobSpec
+    package struct Job: Encodable, Sendable {
+        package var namespace: String?
+        package var name: String
+        package var spec: JobSpec
         /// The one before has to end first.
-        var isFollowing = false
+        package var isFollowing = false
         private enum CodingKeys: CodingKey { case namespace, name, spec }
     }
 
-    struct Cron: Encodable, Sendable {
-        var namespace: String?
-        var name: String
-        var request: CronRequest
-        var isPaused: Bool
+    package struct Cron: Encodable, Sendable {
+        package var namespace: String?
+        package var name: String
+        package var request: CronRequest
+        package var isPaused: Bool
     }
 
-    struct Route: Sendable {
-        var namespace: String?
-        var address: WebAddress
-        var spec: WebRouteSpec
+    package struct Route: Sendable {
+        package var namespace: String?
+        package var address: WebAddress
+        package var spec: WebRouteSpec
+
+        package init(namespace: String? = nil, address: WebAddress, spec: WebRouteSpec) {
+            self.namespace = namespace
+            self.address = address
+            self.spec = spec
+        }
     }
 
-    struct Autoscaler: Sendable {
-        var namespace: String?
-        var app: String
-        var rule: AutoscaleRequest
+    package struct Autoscaler: Sendable {
+        package var namespace: String?
+        package var app: String
+        package var rule: AutoscaleRequest
+
+        package init(namespace: String? = nil, app: String, rule: AutoscaleRequest) {
+            self.namespace = namespace
+            self.app = app
+            self.rule = rule
+        }
     }
 
-    struct Policy: Sendable {
-        var namespace: String?
-        var name: String
-        var spec: NetworkPolicySpec
+    package struct Policy: Sendable {
+        package var namespace: String?
+        package var name: String
+        package var spec: NetworkPolicySpec
+
+        package init(namespace: String? = nil, name: String, spec: NetworkPolicySpec) {
+            self.namespace = namespace
+            self.name = name
+            self.spec = spec
+        }
     }
 
     /// Of the calls of an app.
-    struct Limit: Sendable {
-        var namespace: String?
-        var name: String
-        var spec: EgressPolicySpec
+    package struct Limit: Sendable {
+        package var namespace: String?
+        package var name: String
+        package var spec: EgressPolicySpec
+
+        package init(namespace: String? = nil, name: String, spec: EgressPolicySpec) {
+            self.namespace = namespace
+            self.name = name
+            self.spec = spec
+        }
     }
 
     /// A name that leads out of the cluster.
-    struct External: Sendable {
-        var namespace: String?
-        var name: String
-        var place: ExternalPlace
+    package struct External: Sendable {
+        package var namespace: String?
+        package var name: String
+        package var place: ExternalPlace
+
+        package init(namespace: String? = nil, name: String, place: ExternalPlace) {
+            self.namespace = namespace
+            self.name = name
+            self.place = place
+        }
     }
 
     /// Of what names none.
-    let namespace: String
+    package let namespace: String
     /// In the order in which they are to be made.
-    private(set) var apps: [App] = []
-    private(set) var jobs: [Job] = []
-    private(set) var crons: [Cron] = []
-    private(set) var routes: [Route] = []
-    private(set) var autoscalers: [Autoscaler] = []
-    private(set) var policies: [Policy] = []
+    package private(set) var apps: [App] = []
+    package private(set) var jobs: [Job] = []
+    package private(set) var crons: [Cron] = []
+    package private(set) var routes: [Route] = []
+    package private(set) var autoscalers: [Autoscaler] = []
+    package private(set) var policies: [Policy] = []
     /// Namespaces in which nobody is called unless a policy says so.
-    private(set) var closed: [String?] = []
-    private(set) var limits: [Limit] = []
+    package private(set) var closed: [String?] = []
+    package private(set) var limits: [Limit] = []
     /// Namespaces whose apps call nobody unless a policy says so.
-    private(set) var egressClosed: [String?] = []
-    private(set) var externals: [External] = []
-    private(set) var files: [File] = []
+    package private(set) var egressClosed: [String?] = []
+    package private(set) var externals: [External] = []
+    package private(set) var files: [File] = []
     /// Secrets that must be there already.
-    private(set) var needs: [KubeDraft.Need] = []
-    private(set) var findings: [KeyFinding] = []
+    package private(set) var needs: [KubeDraft.Need] = []
+    package private(set) var findings: [KeyFinding] = []
 
-    var refused: [KeyFinding] { findings.filter { $0.verdict == .refused } }
-    var isEmpty: Bool {
+    package var refused: [KeyFinding] { findings.filter { $0.verdict == .refused } }
+    package var isEmpty: Bool {
         apps.isEmpty && jobs.isEmpty && crons.isEmpty && files.isEmpty && policies.isEmpty && closed.isEmpty
             && limits.isEmpty && egressClosed.isEmpty && externals.isEmpty
     }
 
     /// - Parameter namespace: of what names none.
-    init(_ documents: [Value], namespace standard: String) {
+    package init(_ documents: [Value], namespace standard: String) {
         namespace = standard
         var draft = KubeDraft(), check = KubeCheck(), number = 0
         var objects = documents.flatMap {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import JSONTree
 internal import Model
+internal import Projects
 
 /// One service as the pod that runs it.
 struct KubePodExport: Sendable {

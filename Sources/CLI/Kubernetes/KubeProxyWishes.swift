@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
 internal import Model
+internal import Parse
+internal import Projects
 
 /// What annotations of an Ingress ask of nginx, as far as a route does it.
 struct KubeProxyWishes: Sendable {

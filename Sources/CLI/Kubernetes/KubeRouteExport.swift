@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import JSONTree
 internal import Model
+internal import Projects
 
 /// Routes of an app as one Ingress. What that has no word for is named.
 struct KubeRouteExport: Sendable {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Compose
 internal import Model
+internal import Projects
 
 /// Ingresses as routes of domains. What names no domain is a published port.
 struct KubeRoutes: Sendable {

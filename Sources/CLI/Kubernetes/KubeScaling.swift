@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Compose
 internal import Model
+internal import Projects
 
 /// HorizontalPodAutoscalers. There, shares are of what a container asks for; here, of what it may use.
 enum KubeScaling {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Compose
 internal import Model
+internal import Projects
 
 /// Services: names and ports of apps.
 struct KubeServices: Sendable {

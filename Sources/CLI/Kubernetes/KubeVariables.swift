@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Model
+internal import Projects
 
 /// Variables of one container, in the order in which they are set; `$(NAME)` stands for one that came before.
 struct KubeVariables: Sendable {

@@ -1,31 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Compose
-internal import Model
+internal import APIClient
+package import APIModel
+package import Compose
+package import Model
+internal import Parse
+internal import Projects
 internal import Spelling
 
 /// The file that defines a served model, with what is wrong in it and where.
-struct ModelServeFile: Sendable {
-    struct Fault: Hashable, Sendable {
-        var place: Place
-        var what: ServedModelFault
+package struct ModelServeFile: Sendable {
+    package struct Fault: Hashable, Sendable {
+        package var place: Place
+        package var what: ServedModelFault
 
-        var text: String { "\(place): \(what.key.isEmpty ? "" : "`\(what.key)` ")\(what.message)" }
+        package var text: String { "\(place): \(what.key.isEmpty ? "" : "`\(what.key)` ")\(what.message)" }
     }
 
-    private(set) var definition = ServedModelDefinition()
-    private(set) var faults: [Fault] = []
+    package private(set) var definition = ServedModelDefinition()
+    package private(set) var faults: [Fault] = []
     private var places: [String: Place] = [:]
     private let start: Place
 
     /// In the order in which they are best written.
-    static let keys = [
+    package static let keys = [
         "name", "runtime", "image", "weights", "volume", "fetch", "file", "cache", "context", "replicas", "order",
         "load_time", "devices", "resources", "env", "secrets", "arguments", "command", "port", "health", "mount",
         "called",
     ]
 
     /// - Throws: for what is no YAML.
-    init(_ bytes: [UInt8], file: String) throws(ComposeError) {
+    package init(_ bytes: [UInt8], file: String) throws(ComposeError) {
         let documents = try PlainDocuments.read(bytes, file: file).filter { !$0.isNull }
         start = Place(file: file, line: 1)
         guard documents.count == 1, let map = documents[0].map else {
@@ -89,7 +93,7 @@ struct ModelServeFile: Sendable {
 
 extension ModelServeFile {
     /// What is wrong by itself; where a cluster would serve it is not judged here.
-    var report: ServedModelReport {
+    package var report: ServedModelReport {
         ServedModelReport(
             model: definition.name,
             items: faults.isEmpty
@@ -98,7 +102,7 @@ extension ModelServeFile {
     }
 
     /// Reads a definition that came alone.
-    static func check(_ request: ServedModelCheckRequest) -> ServedModelReport {
+    package static func check(_ request: ServedModelCheckRequest) -> ServedModelReport {
         do throws(ComposeError) { return try ModelServeFile(Array(request.text.utf8), file: "model.yaml").report } catch
         {
             let fault = CLIError.faults(error)

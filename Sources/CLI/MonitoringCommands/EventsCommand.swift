@@ -1,10 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+package import CommandSupport
+package import Console
 internal import FoundationEssentials
 internal import Model
+internal import Parse
 
-struct EventsCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct EventsCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "events", abstract: "Follow what changes, until Ctrl-C.",
         discussion: """
             A broken connection is taken up again where it ended: nothing is lost and
@@ -19,28 +24,30 @@ struct EventsCommand: AsyncParsableCommand {
             """)
 
     @Option(help: ArgumentHelp("Begin after this index.", valueName: "index"))
-    var after: String?
+    package var after: String?
     @Option(
         help: ArgumentHelp(
             "Only these: app, service, task, node, volume, config, job, cron, cluster.", valueName: "kind,…"))
-    var kind: [String] = []
+    package var kind: [String] = []
     @Option(
         name: [.customShort("f"), .long],
         help: ArgumentHelp("Only those of this type or app; repeatable.", valueName: "key=value"))
-    var filter: [String] = []
+    package var filter: [String] = []
     @Option(help: ArgumentHelp("First what was since then: 10m, 2h, or an RFC 3339 time.", valueName: "when"))
-    var since: String?
+    package var since: String?
     @Option(help: ArgumentHelp("End there instead of going on.", valueName: "when"))
-    var until: String?
-    @OptionGroup var part: ProjectServices
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
-    @OptionGroup(title: "Common") var read: ReadOption
+    package var until: String?
+    @OptionGroup package var part: ProjectServices
+    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @OptionGroup(title: "Common") package var read: ReadOption
+
+    package init() {}
 
     /// Of what was, the last ones.
     private static let pastMax = 5_000
 
-    func run() async throws {
+    package func run() async throws {
         let output = try global.result(namespace: scope.namespace)
         let terminal = output.terminal
         let now = terminal.now()

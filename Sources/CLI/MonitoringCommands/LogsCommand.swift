@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+internal import CommandSupport
+package import Console
 internal import Model
+package import Parse
 
-struct LogsCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct LogsCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "logs", abstract: "Print what containers wrote, wherever they run.",
         discussion: """
             Lines of several tasks are merged by time and begin with their task. With -f it
@@ -23,29 +28,31 @@ struct LogsCommand: AsyncParsableCommand {
     @Flag(name: [.customShort("a"), .long], help: "Every app, of the namespace if one is given.")
     var all = false
     @Flag(name: [.customShort("f"), .long], help: "Go on with new lines as they come.")
-    var follow = false
+    package var follow = false
     @Option(
         name: [.customShort("n"), .long],
         help: ArgumentHelp("Last lines of each task only, or all.", valueName: "lines"))
-    var tail: TailCount?
+    package var tail: TailCount?
     @Option(help: ArgumentHelp("Lines from then on: 10m, 2h, or an RFC 3339 time.", valueName: "when"))
-    var since: String?
+    package var since: String?
     @Option(help: ArgumentHelp("Lines up to then.", valueName: "when"))
-    var until: String?
+    package var until: String?
     @Flag(name: [.customShort("p"), .long], help: "What the container before the present one wrote.")
-    var previous = false
+    package var previous = false
     @Option(
         help: ArgumentHelp("Lines that contain this regular expression; (?i) before it ignores case.", valueName: "re"))
-    var grep: String?
+    package var grep: String?
     @Flag(name: [.customShort("t"), .long], help: "Start lines with their time.")
-    var timestamps = false
+    package var timestamps = false
     /// Of `docker compose logs`.
     @Flag(help: .hidden) var noLogPrefix = false
     @Flag(help: .hidden) var noColor = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         // In a directory with a Compose file its app is meant, elsewhere every app.

@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+internal import CommandSupport
+package import Console
 internal import Model
+internal import Parse
 
-struct MetricsCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct MetricsCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "metrics", abstract: "Show what tasks and nodes have used, with a chart.",
         discussion: """
             A target is APP, APP/SERVICE, APP.N for its N-th replica, the id of a task, a
@@ -23,17 +28,19 @@ struct MetricsCommand: AsyncParsableCommand {
     @Argument(
         help: "What to show: APP, APP/SERVICE, APP.N, the id of a task, a domain or the name of a node.",
         completion: .custom(completeTargets))
-    var target: String?
+    package var target: String?
     @Option(
         help: ArgumentHelp(
             "Metrics to show (default processor, memory, network, requests and connections).", valueName: "names"))
-    var name: String?
+    package var name: String?
     @Option(help: ArgumentHelp("From then on: 10m, 7d, or an RFC 3339 time (default 1h).", valueName: "when"))
-    var since: String?
+    package var since: String?
     @Flag(name: [.customShort("a"), .long], help: "Also tasks that have ended since.")
     var all = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
+
+    package init() {}
 
     private static let usual = [
         "cpu_percent", "memory_bytes", "memory_max_bytes", "network_received_bytes_per_second",
@@ -42,7 +49,7 @@ struct MetricsCommand: AsyncParsableCommand {
     ]
     private static let usualOfNodes = ["cpu_percent", "memory_bytes", "memory_max_bytes", "disk_used_bytes", "tasks"]
 
-    func run() async throws {
+    package func run() async throws {
         let output = try global.result(namespace: scope.namespace)
         let from = try since.map { try DurationParser.since($0, now: output.terminal.now()) }
         // A short name stands for tasks and nodes: the target says which of them are there.

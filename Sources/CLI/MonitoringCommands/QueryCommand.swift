@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+package import Console
 internal import Model
+internal import Parse
 
-struct QueryCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct QueryCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "query", abstract: "Ask the cluster's state with SQL; nothing can be changed.",
         discussion: """
             At most 10,000 rows. With -o name the first column.
@@ -15,10 +19,12 @@ struct QueryCommand: AsyncParsableCommand {
 
     @Argument(help: "One SELECT, or - to read it from standard input.")
     var sql: String
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
+    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup(title: "Common") package var read: ReadOption
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         let output = try global.result()
         let input = InputSource.standardInput
         let text = sql == "-" ? try TextFile.text(try output.terminal.readFile(input), name: input.name) : sql

@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+internal import CommandSupport
+package import Console
 internal import FoundationEssentials
 internal import Model
 
-struct StatsCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct StatsCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "stats", abstract: "Show what running tasks use: processor, memory, network, disk.",
         discussion: """
             A target is APP, APP/SERVICE, APP.N for its N-th replica, or the id of a task;
@@ -29,13 +33,15 @@ struct StatsCommand: AsyncParsableCommand {
     var isOnce = false
     @Option(name: .customLong("by"), help: ArgumentHelp("Sum up what each app uses, or each node.", valueName: "what"))
     var grouping: Grouping?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
+
+    package init() {}
 
     /// Between two tables; measuring takes most of it.
     private static let interval = Duration.seconds(1)
 
-    func run() async throws {
+    package func run() async throws {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         let targets = try StatsTargets(LocalProject.meant(targets, output.terminal))

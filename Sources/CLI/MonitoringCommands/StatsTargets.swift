@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import CommandSupport
 internal import Model
 
 /// The tasks that `stats` is about, looked up again for each table: a deploy replaces them.

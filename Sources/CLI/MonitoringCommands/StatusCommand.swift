@@ -1,16 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
-internal import Model
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+package import Console
+package import Model
 
-struct StatusCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct StatusCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "status", abstract: "Show how the node behind the socket is.",
         discussion: "Example:\n  hivemind status -o json")
 
-    @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup package var watch: WatchOption
+    @OptionGroup(title: "Common") package var global: GlobalOptions
 
-    func run() async throws { try await watch.repeating { try await show() } }
+    package init() {}
+
+    package func run() async throws { try await watch.repeating { try await show() } }
 
     private func show() async throws {
         let output = try global.result()
@@ -45,7 +50,7 @@ struct StatusCommand: AsyncParsableCommand {
         output.next(status.apps == 0 ? "app deploy NAME --image IMAGE" : "app ls", afterReading: true)
     }
 
-    static func add(_ runtime: RuntimeInfo, to block: inout Block) {
+    package static func add(_ runtime: RuntimeInfo, to block: inout Block) {
         let state = runtime.isReady ? "ready" : "not ready"
         // It says its version once it answers.
         let program = runtime.version.isEmpty ? runtime.kind : "\(runtime.kind) \(runtime.version)"

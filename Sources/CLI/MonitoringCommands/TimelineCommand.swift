@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+internal import CommandSupport
+package import Console
 internal import Model
+internal import Parse
 
-struct TimelineCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct TimelineCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "timeline", abstract: "Show what happened, and who did it.",
         discussion: """
             Deploys and how they ended, scaling, failures of tasks, nodes that went and
@@ -17,20 +22,22 @@ struct TimelineCommand: AsyncParsableCommand {
             """)
 
     @Argument(help: "Only what concerns this app.", completion: .custom(completeAppNames))
-    var app: String?
+    package var app: String?
     @Option(help: ArgumentHelp("From then on: 10m, 2h, or an RFC 3339 time.", valueName: "when"))
-    var since: String?
+    package var since: String?
     @Option(help: ArgumentHelp("Around then: 03:10 (UTC, the last one), or an RFC 3339 time.", valueName: "when"))
     var at: String?
     @Option(name: [.customShort("n"), .long], help: ArgumentHelp("At most so many, the last ones.", valueName: "n"))
-    var limit: Int = 200
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    package var limit: Int = 200
+    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup(title: "Common") package var read: ReadOption
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
+
+    package init() {}
 
     private static let aroundMilliseconds: Int64 = 300_000
 
-    func run() async throws {
+    package func run() async throws {
         let output = try global.result(namespace: scope.namespace)
         let now = output.terminal.now()
         var from = try since.map { try DurationParser.since($0, now: now) }

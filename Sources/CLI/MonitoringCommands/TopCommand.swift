@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+internal import CommandSupport
+package import Console
 internal import Model
 
-struct TopCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct TopCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "top", abstract: "List the processes inside a task.",
         discussion: """
             A target is APP, APP/SERVICE, APP.N for its N-th replica, or the id of a task;
@@ -20,13 +24,15 @@ struct TopCommand: AsyncParsableCommand {
     @Argument(
         help: ArgumentHelp("Task to look into: APP, APP/SERVICE, APP.N or its id.", valueName: "target"),
         completion: .custom(completeTargets))
-    var target: String?
+    package var target: String?
     @Argument(help: ArgumentHelp("What to show of each process.", valueName: "column"))
-    var columns: [String] = []
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    package var columns: [String] = []
+    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         let output = try global.result(namespace: scope.namespace)
         guard let target, output.terminal.project == nil else { return try await showProject(output) }
         let chosen = try ProcessColumn.parse(columns)

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+package import Console
 internal import Glibc
 internal import Model
 
-struct UICommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct UICommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "ui", abstract: "Open the web page of this node.",
         discussion: """
             Prints a link that logs you in once, within two minutes, as who you are here,
@@ -19,9 +22,11 @@ struct UICommand: AsyncParsableCommand {
 
     @Flag(help: "Only print the link.")
     var noOpen = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") package var global: GlobalOptions
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         let output = try global.result()
         let client = global.client()
         let link = try await client.call(TokenAPI.createPageLink)

@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+internal import CommandSupport
+package import Console
 internal import Model
 internal import Spelling
 
-struct WhyCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct WhyCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "why", abstract: "Tell why an app, a task, a node or a job is as it is.",
         discussion: """
             Examples:
@@ -16,18 +20,20 @@ struct WhyCommand: AsyncParsableCommand {
     static let kinds = ["app", "task", "node", "job"]
 
     @Argument(help: "app, task, node or job; an app may be named alone.", completion: .custom(completeWhy))
-    var kind: String
+    package var kind: String
     @Argument(help: "Name; of a task its id or the beginning of it.", completion: .custom(completeWhy))
-    var name: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    package var name: String?
+    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
+
+    package init() {}
 
     private struct Names: Decodable, Sendable {
         struct Item: Decodable, Sendable { var name: String }
         var items: [Item]
     }
 
-    func run() async throws {
+    package func run() async throws {
         let kinds = Self.kinds
         guard self.name == nil ? !kinds.contains(self.kind) : kinds.contains(self.kind) else {
             throw CLIError.usage(

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
 public import ArgumentParser
 public import Model
 
@@ -24,11 +25,11 @@ extension MailTarget.Encryption: ExpressibleByArgument {}
 extension NetworkDefaultRequest.Default: ExpressibleByArgument {}
 
 /// What a container may be to the API. Admins are people alone.
-enum ContainerRole: String, CaseIterable, ExpressibleByArgument {
+package enum ContainerRole: String, CaseIterable, ExpressibleByArgument {
     case viewer
     case `operator`
 
-    var role: APIRole {
+    package var role: APIRole {
         switch self {
         case .viewer: .viewer
         case .operator: .operator

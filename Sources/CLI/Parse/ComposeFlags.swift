@@ -1,20 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// Flags behind a verb of `docker compose`, in the words of this program. Those that are the same in both are left as they are. Pure.
-enum ComposeFlags {
+package enum ComposeFlags {
     private static let lists: Set = ["ps", "ls", "images", "volumes"]
     private static let ends: Set = ["up", "down", "stop", "restart"]
     private static let endTimes: Set = ["-t", "--time", "--timeout"]
 
-    struct Found: Hashable, Sendable {
-        var words: [String] = []
+    package struct Found: Hashable, Sendable {
+        package var words: [String] = []
         /// How long containers were to get for their end; here that is a matter of the service.
-        var seconds: Int?
+        package var seconds: Int?
+
+        package init(words: [String] = [], seconds: Int? = nil) {
+            self.words = words
+            self.seconds = seconds
+        }
     }
 
     /// `--format json` gives `-o json`.
     /// - Parameter given: behind the verb.
-    static func read(_ given: ArraySlice<String>, of verb: String) -> Found {
+    package static func read(_ given: ArraySlice<String>, of verb: String) -> Found {
         var found = Found(), rest = given
         while let word = rest.popFirst() {
             if word == "--" {

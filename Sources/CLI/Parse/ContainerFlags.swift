@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
-internal import Model
+package import APIClient
+package import ArgumentParser
+package import Model
 
 /// Flags for what few containers need, by the names of `docker run`.
-struct ContainerFlags: ParsableArguments {
+package struct ContainerFlags: ParsableArguments {
     @Option(help: ArgumentHelp("Setting of the kernel for this container; repeatable.", valueName: "name=value"))
     var sysctl: [String] = []
 
@@ -17,18 +18,18 @@ struct ContainerFlags: ParsableArguments {
     var addHost: [String] = []
 
     @Option(help: ArgumentHelp("Server for names outside of the cluster; repeatable.", valueName: "address"))
-    var dns: [String] = []
+    package var dns: [String] = []
 
     @Option(help: ArgumentHelp("Domain in which short names are looked for; repeatable.", valueName: "domain"))
-    var dnsSearch: [String] = []
+    package var dnsSearch: [String] = []
 
     @Option(
         name: [.long, .customLong("dns-opt")],
         help: ArgumentHelp("Option of its resolver, as ndots:2; repeatable.", valueName: "option"))
-    var dnsOption: [String] = []
+    package var dnsOption: [String] = []
 
     @Option(help: ArgumentHelp("Output that is kept of each container (default 30m).", valueName: "size"))
-    var logSize: String?
+    package var logSize: String?
 
     /// Docker's way to say the same.
     @Option(help: .hidden) var logOpt: [String] = []
@@ -42,19 +43,19 @@ struct ContainerFlags: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             "GPUs of its node that no other task gets meanwhile: 1, all or device=0,2.", valueName: "gpus"))
-    var gpus: String?
+    package var gpus: String?
 
     @Option(
         help: ArgumentHelp(
             "The same for other devices, by their CDI kind, as intel.com/npu=1; repeatable.", valueName: "kind=devices")
     )
-    var reserveDevice: [String] = []
+    package var reserveDevice: [String] = []
 
     @Option(help: ArgumentHelp("Further group of its user; repeatable.", valueName: "group"))
-    var groupAdd: [String] = []
+    package var groupAdd: [String] = []
 
     @Flag(help: "Give it every right and device of its node.")
-    var privileged = false
+    package var privileged = false
 
     @Flag(
         name: .customLong("init"), help: "Make a small program the first process, which clears away what others leave.")
@@ -65,26 +66,28 @@ struct ContainerFlags: ParsableArguments {
         help: ArgumentHelp(
             "In place of an address, the node's own network, none, or that of another service of the app.",
             valueName: "host|none|service:name"))
-    var network: String?
+    package var network: String?
 
     @Option(
         name: [.long, .customLong("network-alias")],
         help: ArgumentHelp("Further name by which others find it; repeatable.", valueName: "name"))
-    var alias: [String] = []
+    package var alias: [String] = []
 
     @Option(
         help: ArgumentHelp(
             "Begin a release after another service of the app has started, or is healthy or completed; repeatable.",
             valueName: "service[:condition]"))
-    var dependsOn: [String] = []
+    package var dependsOn: [String] = []
 
     @Option(
         help: ArgumentHelp(
             "Let it use the API of the cluster, in its namespace, as a viewer or an operator.", valueName: "role"))
-    var identity: ContainerRole?
+    package var identity: ContainerRole?
+
+    package init() {}
 
     /// Nil without any of them.
-    func options() throws(CLIError) -> ContainerOptions? {
+    package func options() throws(CLIError) -> ContainerOptions? {
         var options = ContainerOptions()
         for text in sysctl {
             let (name, value) = try Self.pair(text, "=", "--sysctl", form: "net.core.somaxconn=1024")
@@ -149,7 +152,7 @@ struct ContainerFlags: ParsableArguments {
     }
 
     /// Nil without any; each kind once.
-    func reservations() throws(CLIError) -> [DeviceReservation]? {
+    package func reservations() throws(CLIError) -> [DeviceReservation]? {
         var all: [DeviceReservation] = []
         if let gpus { all.append(try DeviceParser.reservation(gpus, flag: "--gpus")) }
         for text in reserveDevice {
@@ -163,7 +166,7 @@ struct ContainerFlags: ParsableArguments {
         return all.isEmpty ? nil : all.sorted { $0.kind < $1.kind }
     }
 
-    func dependencies() throws(CLIError) -> [ServiceDependency]? {
+    package func dependencies() throws(CLIError) -> [ServiceDependency]? {
         var all: [ServiceDependency] = []
         for text in dependsOn {
             let parts = text.split(separator: ":", maxSplits: 1).map(String.init)
@@ -190,7 +193,7 @@ struct ContainerFlags: ParsableArguments {
 
 extension ContainerOptions {
     /// With what `other` says added, or in place of what has the same name.
-    func merged(with other: ContainerOptions?) -> ContainerOptions {
+    package func merged(with other: ContainerOptions?) -> ContainerOptions {
         guard let other else { return self }
         var merged = self
         if let more = other.sysctls { merged.sysctls = (sysctls ?? [:]).merging(more) { $1 } }

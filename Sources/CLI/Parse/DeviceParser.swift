@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
 internal import Model
 
 /// What `docker run --gpus` takes: `1`, `all`, `device=0,2`, or several of `driver=`, `count=` and `device=` with commas between.

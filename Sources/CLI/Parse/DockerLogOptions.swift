@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
 internal import Model
 
 /// Options of Docker's log drivers, as a size.
-enum DockerLogOptions {
+package enum DockerLogOptions {
     /// All files together, or the nearest size there is; nil when neither is said.
-    static func size(maxSize: String?, maxFile: String?) throws(CLIError) -> Int64? {
+    package static func size(maxSize: String?, maxFile: String?) throws(CLIError) -> Int64? {
         guard maxSize != nil || maxFile != nil else { return nil }
         guard let files = Int64(maxFile ?? "1"), files > 0 else {
             throw .usage("max-file `\(maxFile ?? "")`: is not a number of files", hint: "write one as 3")
@@ -18,7 +19,7 @@ enum DockerLogOptions {
     }
 
     /// - Parameter words: of `--log-opt`.
-    static func size(_ words: [String]) throws(CLIError) -> Int64? {
+    package static func size(_ words: [String]) throws(CLIError) -> Int64? {
         var said: [String: String] = [:]
         for word in words {
             let parts = word.split(separator: "=", maxSplits: 1).map(String.init)

@@ -1,22 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
-internal import Model
+package import APIClient
+package import ArgumentParser
+package import Model
 
 /// Flags of `docker run` that have another name here, or need none. Taken as they are, and not shown in help.
-struct DockerOptions: ParsableArguments {
-    @Option(help: .hidden) var publish: [String] = []
-    @Option(help: .hidden) var mount: [String] = []
-    @Option(help: .hidden) var cpus: String?
-    @Option(help: .hidden) var pidsLimit: Int64?
-    @Option(help: .hidden) var shmSize: String?
-    @Option(help: .hidden) var securityOpt: [String] = []
+package struct DockerOptions: ParsableArguments {
+    @Option(help: .hidden) package var publish: [String] = []
+    @Option(help: .hidden) package var mount: [String] = []
+    @Option(help: .hidden) package var cpus: String?
+    @Option(help: .hidden) package var pidsLimit: Int64?
+    @Option(help: .hidden) package var shmSize: String?
+    @Option(help: .hidden) package var securityOpt: [String] = []
     /// Says nothing in Docker either.
     @Option(help: .hidden) var expose: [String] = []
     /// Apps always run in the background.
-    @Flag(name: [.customShort("d"), .long], help: .hidden) var detach = false
+    @Flag(name: [.customShort("d"), .long], help: .hidden) package var detach = false
+
+    package init() {}
 
     /// Of `--mount` and `--shm-size`.
-    func mounts(directory: String) throws(CLIError) -> [MountSpec] {
+    package func mounts(directory: String) throws(CLIError) -> [MountSpec] {
         var mounts: [MountSpec] = []
         for text in mount { mounts.append(try MountParser.mount(text, directory: directory)) }
         if let shmSize {
@@ -27,7 +30,7 @@ struct DockerOptions: ParsableArguments {
     }
 
     /// Whether `--security-opt` forbids new privileges.
-    func forbidsNewPrivileges() throws(CLIError) -> Bool {
+    package func forbidsNewPrivileges() throws(CLIError) -> Bool {
         var isForbidding = false
         for text in securityOpt {
             switch text.split(separator: ":").joined(separator: "=") {
@@ -46,7 +49,7 @@ struct DockerOptions: ParsableArguments {
     }
 
     /// What to say of a flag that has no place here: why, and what to write.
-    static func advice(_ flag: String) -> (why: String, hint: String)? {
+    package static func advice(_ flag: String) -> (why: String, hint: String)? {
         switch flag.drop(while: { $0 == "-" }).prefix(while: { $0 != "=" }) {
         case "rm": ("an app stays until it is deleted", "leave it out; `hivemind app delete NAME` removes the app")
         case "i", "t", "it", "ti", "interactive", "tty":

@@ -1,20 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIClient
+package import Model
 
 /// `type`, `o` and `device` of Docker's volume driver `local`, where they name an export of an NFS server. Pure.
-struct DriverOptions: Hashable, Sendable {
-    var export: NFSExport
-    var isReadOnly: Bool
+package struct DriverOptions: Hashable, Sendable {
+    package var export: NFSExport
+    package var isReadOnly: Bool
 
     private static let form = "write type=nfs, o=addr=SERVER and device=:/export"
 
-    init(export: NFSExport, isReadOnly: Bool) {
+    package init(export: NFSExport, isReadOnly: Bool) {
         self.export = export
         self.isReadOnly = isReadOnly
     }
 
     /// - Throws: never with the text of another type's `o`, which may hold a password.
-    init(_ options: [String: String]) throws(CLIError) {
+    package init(_ options: [String: String]) throws(CLIError) {
         let type = options["type"] ?? ""
         let instead = "mount it on the nodes, and name that path in the service"
         switch type {
@@ -47,7 +48,7 @@ struct DriverOptions: Hashable, Sendable {
     }
 
     /// - Parameter pairs: `type=nfs`, as they follow `--opt` and `volume-opt=`.
-    init(pairs: [String]) throws(CLIError) {
+    package init(pairs: [String]) throws(CLIError) {
         var options: [String: String] = [:]
         for pair in pairs {
             let key = pair.prefix { $0 != "=" }
@@ -61,10 +62,10 @@ struct DriverOptions: Hashable, Sendable {
     }
 
     /// As `driver_opts` has them.
-    var written: [String: String] { ["type": "nfs", "o": words, "device": ":\(export.path)"] }
+    package var written: [String: String] { ["type": "nfs", "o": words, "device": ":\(export.path)"] }
 
     /// What follows `--mount`, quoted for a shell.
-    func flag(target: String) -> String {
+    package func flag(target: String) -> String {
         let fields = [
             "dst=\(target)", "volume-opt=type=nfs", "volume-opt=device=:\(export.path)", "volume-opt=o=\(words)",
         ]

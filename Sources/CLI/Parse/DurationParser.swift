@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIClient
+package import Model
 
 /// `500ms`, `10s`, `1m30s`, `2h`, `7d`.
-enum DurationParser {
-    static func milliseconds(_ text: String, flag: String) throws(CLIError) -> Int64 {
+package enum DurationParser {
+    package static func milliseconds(_ text: String, flag: String) throws(CLIError) -> Int64 {
         do {
             return try DurationText.milliseconds(text)
         } catch {
@@ -13,7 +14,7 @@ enum DurationParser {
     }
 
     /// A moment: RFC 3339, or a duration counted back from now.
-    static func since(_ text: String, now: Timestamp, flag: String = "--since") throws(CLIError) -> Timestamp {
+    package static func since(_ text: String, now: Timestamp, flag: String = "--since") throws(CLIError) -> Timestamp {
         if let moment = Timestamp(text) { return moment }
         do {
             return now + -(try milliseconds(text, flag: flag))

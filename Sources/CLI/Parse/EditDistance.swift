@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-enum EditDistance {
+package enum EditDistance {
     /// Levenshtein.
-    static func between(_ left: String, _ right: String) -> Int {
+    package static func between(_ left: String, _ right: String) -> Int {
         let right = Array(right)
         var row = Array(0...right.count)
         for (i, character) in left.enumerated() {

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
 
 /// Files of variables, as kept for `docker run --env-file` and for Compose: `NAME=value` or `export NAME=value`, one to a line;
 /// `NAME` alone takes the caller's. Empty lines and those that begin with `#` say nothing.
 ///
 /// A value without quotes counts as it stands, to the end of its line. One in quotes may have several lines, and is read as
 /// Compose reads it: in single quotes as it stands, in double quotes with escapes and variables.
-struct EnvironmentFile {
+package struct EnvironmentFile {
     /// Of the file, for errors.
     private let name: String
     private let environment: (String) -> String?
@@ -13,7 +14,7 @@ struct EnvironmentFile {
     private var position = 0
     private var variables: [(String, String)] = []
 
-    static func variables(
+    package static func variables(
         _ text: String, name: String, environment: @escaping (String) -> String?
     ) throws(CLIError) -> [(String, String)] {
         var file = EnvironmentFile(text, name: name, environment: environment)

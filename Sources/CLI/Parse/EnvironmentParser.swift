@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
 
 /// `--env` and `--label`.
-enum EnvironmentParser {
+package enum EnvironmentParser {
     /// `K=V`; `K` alone takes the value of the caller's environment.
-    static func variable(
+    package static func variable(
         _ text: some StringProtocol, flag: String, environment: (String) -> String?
     ) throws(CLIError) -> (String, String) {
         let form = "write \(flag) NAME=value, or \(flag) NAME to take it from your environment"
@@ -28,7 +29,7 @@ enum EnvironmentParser {
     }
 
     /// `K=V`, or `K` for an empty value.
-    static func label(_ text: String) throws(CLIError) -> (String, String) {
+    package static func label(_ text: String) throws(CLIError) -> (String, String) {
         let parts = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
         guard let key = parts.first, !key.isEmpty else {
             throw .usage("--label `\(text)`: a label without a name", hint: "write --label name=value")

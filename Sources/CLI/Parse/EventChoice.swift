@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
+package import APIModel
 internal import Model
 
 /// `--kind app,task` and `--filter type=container`, as `docker events` has it: of one key any value, of several keys all. Pure.
-struct EventChoice: Sendable {
+package struct EventChoice: Sendable {
     /// Those of the API; none for all.
-    private(set) var kinds: [String] = []
+    package private(set) var kinds: [String] = []
     /// None for all.
-    private(set) var apps: Set<String> = []
+    package private(set) var apps: Set<String> = []
     /// Ids of those of the apps: of one that is gone nothing else is said.
     private var tasks: Set<String> = []
 
-    init(kinds: [String], filters: [String]) throws(CLIError) {
+    package init(kinds: [String], filters: [String]) throws(CLIError) {
         for text in kinds { self.kinds += text.split(separator: ",").map(String.init) }
         for text in filters {
             let parts = text.split(separator: "=", maxSplits: 1).map(String.init)
@@ -25,7 +27,7 @@ struct EventChoice: Sendable {
         }
     }
 
-    mutating func keeps(_ event: EventView) -> Bool {
+    package mutating func keeps(_ event: EventView) -> Bool {
         guard !apps.isEmpty else { return true }
         switch event.kind {
         case "app": return apps.contains(event.name)
@@ -46,7 +48,7 @@ struct EventChoice: Sendable {
     }
 
     /// Of what was before.
-    func keeps(_ item: TimelineView) -> Bool {
+    package func keeps(_ item: TimelineView) -> Bool {
         guard kinds.isEmpty || kinds.contains(item.kind) else { return false }
         guard !apps.isEmpty else { return true }
         return item.app.map { apps.contains($0) } ?? false

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIClient
+package import Model
 
 /// `--secret` and `--config` of an app.
-enum FileParser {
+package enum FileParser {
     /// `NAME`, `NAME:TARGET` with a path or a name below /run/secrets, or `NAME:env:VARIABLE`.
-    static func secret(_ text: String) throws(CLIError) -> FileSpec {
+    package static func secret(_ text: String) throws(CLIError) -> FileSpec {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
         switch parts.count {
         case _ where parts.contains(""): break
@@ -20,7 +21,7 @@ enum FileParser {
             hint: "write --secret NAME, NAME:/path/in/container, or NAME:env:VARIABLE")
     }
 
-    static func config(_ text: String) throws(CLIError) -> FileSpec {
+    package static func config(_ text: String) throws(CLIError) -> FileSpec {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
         guard parts.count == 2, !parts[0].isEmpty, parts[1].hasPrefix("/") else {
             throw .usage("--config `\(text)` does not say where the file is to be", hint: "write --config NAME:/path")

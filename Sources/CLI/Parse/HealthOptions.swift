@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
 internal import ArgumentParser
-internal import Model
+package import Model
 
 /// The flags that say how a node finds out whether a task is well; named as Docker's.
-struct HealthOptions: ParsableArguments {
+package struct HealthOptions: ParsableArguments {
     @Option(help: ArgumentHelp("Check by a command in the container: well with exit code 0.", valueName: "line"))
     var healthCmd: String?
 
@@ -33,23 +34,25 @@ struct HealthOptions: ParsableArguments {
     @Flag(help: "Ask nothing, whatever the image says.")
     var noHealthcheck = false
 
-    /// The times that were given as flags.
-    struct Times: Hashable, Sendable {
-        var interval: Int64?
-        var timeout: Int64?
-        var retries: Int?
-        var startPeriod: Int64?
+    package init() {}
 
-        var isEmpty: Bool { self == Times() }
+    /// The times that were given as flags.
+    package struct Times: Hashable, Sendable {
+        package var interval: Int64?
+        package var timeout: Int64?
+        package var retries: Int?
+        package var startPeriod: Int64?
+
+        package var isEmpty: Bool { self == Times() }
 
         /// For a service that had no check.
-        func newCheck(_ probe: HealthCheck.Probe) -> HealthCheck {
+        package func newCheck(_ probe: HealthCheck.Probe) -> HealthCheck {
             var check = HealthCheck(probe)
             if interval != nil || retries != nil { check.startPeriodMilliseconds = 0 }
             return applied(to: check)
         }
 
-        func applied(to check: HealthCheck) -> HealthCheck {
+        package func applied(to check: HealthCheck) -> HealthCheck {
             var check = check
             if let interval { check.intervalMilliseconds = interval }
             if let timeout { check.timeoutMilliseconds = timeout }
@@ -59,7 +62,7 @@ struct HealthOptions: ParsableArguments {
         }
     }
 
-    func times() throws(CLIError) -> Times {
+    package func times() throws(CLIError) -> Times {
         func parsed(_ text: String?, _ flag: String) throws(CLIError) -> Int64? {
             guard let text else { return nil }
             return try DurationParser.milliseconds(text, flag: flag)
@@ -70,12 +73,12 @@ struct HealthOptions: ParsableArguments {
             startPeriod: try parsed(healthStartPeriod, "--health-start-period"))
     }
 
-    mutating func forgetTimes() {
+    package mutating func forgetTimes() {
         (healthInterval, healthTimeout, healthRetries, healthStartPeriod) = (nil, nil, nil, nil)
     }
 
     /// Nil without any of them.
-    func check() throws(CLIError) -> HealthCheck? {
+    package func check() throws(CLIError) -> HealthCheck? {
         let times = try times()
         let probe: HealthCheck.Probe
         switch (healthCmd, healthHttp, healthTcp, noHealthcheck) {
@@ -97,7 +100,7 @@ struct HealthOptions: ParsableArguments {
     }
 
     /// `/healthz`, `:8080/healthz`, `8080/healthz`, `:8080`
-    static func http(_ text: String, flag: String) throws(CLIError) -> HealthCheck.Probe {
+    package static func http(_ text: String, flag: String) throws(CLIError) -> HealthCheck.Probe {
         let port = text.prefix { $0 != "/" }
         let path = String(text[port.endIndex...])
         if port.isEmpty { return .http(path: path, port: nil) }

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIClient
+internal import Console
+package import Model
 
 /// `--volume`, `--tmpfs`, and `--mount` as Docker has it.
-enum MountParser {
+package enum MountParser {
     static let form = "write NAME:/path, /host/path:/path or ./path:/path, with :ro for read-only"
 
     /// `name:/path[:ro|:rw]`, or a path of the node in place of the name. Options of Docker without a meaning here are accepted.
     /// - Parameter directory: what a relative path is relative to.
-    static func volume(_ text: String, directory: String) throws(CLIError) -> MountSpec {
+    package static func volume(_ text: String, directory: String) throws(CLIError) -> MountSpec {
         func refuse(_ why: String, hint: String = form) -> CLIError { .usage("--volume `\(text)`: \(why)", hint: hint) }
         let parts = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
         guard parts.count > 1 else {
@@ -57,7 +59,7 @@ enum MountParser {
     }
 
     /// `/path[:size=64m,mode=1777]`; what holds for every one (`rw,noexec,nosuid,nodev`) may be said.
-    static func tmpfs(_ text: String) throws(CLIError) -> MountSpec {
+    package static func tmpfs(_ text: String) throws(CLIError) -> MountSpec {
         func refuse(_ why: String) -> CLIError {
             .usage("--tmpfs `\(text)`: \(why)", hint: "write /path, /path:size=64m or /path:size=64m,mode=700")
         }
@@ -81,14 +83,14 @@ enum MountParser {
     }
 
     /// Octal, with or without a zero in front.
-    static func mode(_ text: String, _ refuse: (String) -> CLIError) throws(CLIError) -> String? {
+    package static func mode(_ text: String, _ refuse: (String) -> CLIError) throws(CLIError) -> String? {
         guard let bits = UInt16(text, radix: 8), bits <= 0o7777 else { throw refuse("mode `\(text)` is not octal") }
         let digits = String(bits, radix: 8)
         return bits == 0o1777 ? nil : String(repeating: "0", count: max(0, 3 - digits.count)) + digits
     }
 
     /// `type=volume,source=data,target=/data,readonly`, in any order; the type is volume where it is not said.
-    static func mount(_ text: String, directory: String) throws(CLIError) -> MountSpec {
+    package static func mount(_ text: String, directory: String) throws(CLIError) -> MountSpec {
         func refuse(_ why: String, hint: String = "write --volume NAME:/path, or --tmpfs /path") -> CLIError {
             .usage("--mount `\(text)`: \(why)", hint: hint)
         }

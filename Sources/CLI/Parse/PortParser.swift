@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIClient
+package import Model
 
 /// `[[ADDRESS:]HOST:]CONTAINER[/tcp|/udp]`, or Compose's long form: `target=80,published=8080,protocol=tcp,mode=host`.
-enum PortParser {
+package enum PortParser {
     static let form =
         "write [[ADDRESS:]HOST:]CONTAINER[/udp], as 8080:80, 127.0.0.1:8080:80 or 5353:53/udp, or "
         + "target=80,published=8080,mode=host"
@@ -10,12 +11,12 @@ enum PortParser {
     /// More of one service are refused by the daemon.
     private static let rangeMax = 200
 
-    static func port(_ text: String) throws(CLIError) -> PortSpec {
+    package static func port(_ text: String) throws(CLIError) -> PortSpec {
         text.contains("=") ? try long(text) : try short(text, within: text)
     }
 
     /// What `text` publishes: one port, or each of a range as `8000-8010:8000-8010/udp`.
-    static func ports(_ text: String) throws(CLIError) -> [PortSpec] {
+    package static func ports(_ text: String) throws(CLIError) -> [PortSpec] {
         guard !text.contains("="), text.contains("-") else { return [try port(text)] }
         func refuse(_ why: String, _ hint: String) -> CLIError { .usage("--port `\(text)`: \(why)", hint: hint) }
         // The ports are the last two between colons; what is before them is an address.

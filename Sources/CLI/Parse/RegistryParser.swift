@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIClient
+package import Model
 
 /// What the daemon is told of registries: `--insecure-registry`, `--registry-ca` and `--registry-mirror`.
-enum RegistryParser {
+package enum RegistryParser {
     /// - Parameter absolute: resolves a path against the working directory.
-    static func settings(
+    package static func settings(
         insecure: [String], authorities: [String], mirrors: [String], absolute: (String) -> String
     ) throws(CLIError) -> RegistrySettings {
         var settings = RegistrySettings()

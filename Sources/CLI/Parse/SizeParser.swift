@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
 
 /// Sizes and shares of a machine.
-enum SizeParser {
+package enum SizeParser {
     private static let powers: [Character: Int] = ["k": 1, "m": 2, "g": 3, "t": 4]
 
     /// Bytes: `512`, `256m`, `1.5g`, `512KiB`, `1Gi`. Units count by 1024, as memory does; case does not matter.
-    static func bytes(_ text: String, flag: String) throws(CLIError) -> Int64 {
+    package static func bytes(_ text: String, flag: String) throws(CLIError) -> Int64 {
         func refuse(_ why: String) -> CLIError {
             .usage("\(flag) `\(text)`: \(why)", hint: "write a number and a unit, as 512KiB, 256m or 1.5g")
         }
@@ -28,7 +29,7 @@ enum SizeParser {
     }
 
     /// Thousandths of a core: `0.5`, `2`, `250m`.
-    static func cpuMillis(_ text: String, flag: String) throws(CLIError) -> Int {
+    package static func cpuMillis(_ text: String, flag: String) throws(CLIError) -> Int {
         func refuse(_ why: String) -> CLIError {
             .usage("\(flag) `\(text)`: \(why)", hint: "write cores as 0.5 or 2, or thousandths as 250m")
         }

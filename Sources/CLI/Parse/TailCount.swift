@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
 internal import ArgumentParser
 
 /// How many of the last lines are wanted: a number, or `all`.
-struct TailCount: ExpressibleByArgument {
+package struct TailCount: ExpressibleByArgument {
     /// Nil for all.
-    let lines: Int?
+    package let lines: Int?
 
     init?(argument: String) {
         if argument == "all" {
@@ -18,7 +19,7 @@ struct TailCount: ExpressibleByArgument {
 
     /// As the API takes it.
     /// - Throws: a usage error for a number below zero.
-    func query() throws(CLIError) -> String? {
+    package func query() throws(CLIError) -> String? {
         guard let lines else { return nil }
         guard lines >= 0 else { throw .usage("--tail \(lines) is less than 0", hint: "give the number of lines") }
         return String(lines)

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
+package import APIModel
 internal import Model
 
 /// `--filter name=web`, as `docker ps` has it: of one key any value, of several keys all. Pure.
-struct TaskFilter: Sendable {
+package struct TaskFilter: Sendable {
     private var values: [String: [String]] = [:]
 
     /// By the names that Docker has for the same.
@@ -13,7 +15,7 @@ struct TaskFilter: Sendable {
     /// What `docker ps` calls them.
     private static let states = ["exited": ["stopped", "failed"], "created": ["pending", "preparing", "starting"]]
 
-    init(_ texts: [String]) throws(CLIError) {
+    package init(_ texts: [String]) throws(CLIError) {
         for text in texts {
             let parts = text.split(separator: "=", maxSplits: 1).map(String.init)
             guard parts.count == 2, let key = Self.keys[parts[0]] else {
@@ -25,11 +27,11 @@ struct TaskFilter: Sendable {
         }
     }
 
-    var isEmpty: Bool { values.isEmpty }
+    package var isEmpty: Bool { values.isEmpty }
     /// Tasks that have ended are meant, which a list leaves out.
-    var wantsEnded: Bool { values["status"]?.contains { ["stopped", "failed"].contains($0) } ?? false }
+    package var wantsEnded: Bool { values["status"]?.contains { ["stopped", "failed"].contains($0) } ?? false }
 
-    func keeps(_ task: TaskView) -> Bool {
+    package func keeps(_ task: TaskView) -> Bool {
         values.allSatisfy { key, wanted in
             wanted.contains { value in
                 switch key {

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
 
 /// Text files as people save them: UTF-8 with or without a byte order mark, UTF-16 with one.
-enum TextFile {
+package enum TextFile {
     /// - Parameter name: of the file, for errors.
     /// - Throws: what is not text, with its line: a letter read wrong would go unseen into a password.
-    static func text(_ bytes: [UInt8], name: String) throws(CLIError) -> String {
+    package static func text(_ bytes: [UInt8], name: String) throws(CLIError) -> String {
         if bytes.starts(with: [0xef, 0xbb, 0xbf]) { return try text(Array(bytes.dropFirst(3)), name: name) }
         if bytes.starts(with: [0xff, 0xfe]) { return try wide(bytes.dropFirst(2), name) { $0 | $1 << 8 } }
         if bytes.starts(with: [0xfe, 0xff]) { return try wide(bytes.dropFirst(2), name) { $0 << 8 | $1 } }

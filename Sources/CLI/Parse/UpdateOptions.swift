@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import APIClient
+package import ArgumentParser
 internal import Compose
-internal import Model
+package import Model
 
 /// The flags that say how a release comes in; named as those of `docker service update`.
-struct UpdateOptions: ParsableArguments {
+package struct UpdateOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             "Bring the release to so many replicas and rest there, until `hivemind app promote` or `abort`.",
             valueName: "10%|n"))
-    var canary: String?
+    package var canary: String?
 
     @Option(help: ArgumentHelp("Replicas to replace at a time, 0 for all (default 1).", valueName: "n"))
     var updateParallelism: Int?
@@ -53,13 +54,15 @@ struct UpdateOptions: ParsableArguments {
         help: ArgumentHelp(
             "Run this once in a container of the new image before any of its tasks starts; the release fails with it.",
             valueName: "command"))
-    var beforeRelease: String?
+    package var beforeRelease: String?
 
     @Option(help: ArgumentHelp("Then that command has failed (default 10m).", valueName: "duration"))
     var beforeReleaseTimeout: String?
 
+    package init() {}
+
     /// Nil without any of them.
-    func rules() throws(CLIError) -> UpdateRules? {
+    package func rules() throws(CLIError) -> UpdateRules? {
         var rules = UpdateRules(
             parallelism: updateParallelism, order: updateOrder, failureAction: updateFailureAction, mode: updateMode)
         if let keepOld { rules.keepOldMilliseconds = try DurationParser.milliseconds(keepOld, flag: "--keep-old") }
@@ -82,7 +85,7 @@ struct UpdateOptions: ParsableArguments {
     }
 
     /// Nil without one.
-    func command() throws(CLIError) -> ReleaseCommand? {
+    package func command() throws(CLIError) -> ReleaseCommand? {
         guard let beforeRelease else {
             guard beforeReleaseTimeout == nil else {
                 throw .usage("--before-release-timeout is of no command", hint: "name it with --before-release")
@@ -97,7 +100,7 @@ struct UpdateOptions: ParsableArguments {
     }
 
     /// Split as in Compose files: what only a shell understands is refused, and not dropped.
-    static func words(_ text: String, _ name: String) throws(CLIError) -> [String] {
+    package static func words(_ text: String, _ name: String) throws(CLIError) -> [String] {
         let hint = "let one read it: \(name) \"sh -c '…'\""
         let split: CommandText.Words
         do throws(CommandText.Failure) { split = try CommandText.split(text) } catch {
@@ -114,13 +117,13 @@ struct UpdateOptions: ParsableArguments {
     }
 
     /// A plan is of a release for all replicas.
-    func refuseShare() throws(CLIError) {
+    package func refuseShare() throws(CLIError) {
         guard canary != nil else { return }
         throw .usage("a plan is of a release for all replicas", hint: "leave out --canary, or --dry-run and --plan")
     }
 
     /// In the spelling of the API; nil for all replicas.
-    func share() throws(CLIError) -> String? {
+    package func share() throws(CLIError) -> String? {
         guard let canary else { return nil }
         do throws(Problem) { return try CanaryShare(canary).description } catch {
             throw .usage("--canary: \(error.detail)", hint: error.hint)

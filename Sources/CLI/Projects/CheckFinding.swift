@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Compose
+package import APIModel
+package import Compose
 internal import Model
 
 /// What is said of a Compose file, for programs: of its keys, of what is wrong with it, and of what is only to be known.
 extension ComposeCheckView.Finding {
-    init(_ finding: KeyFinding) {
+    package init(_ finding: KeyFinding) {
         let verdict: ComposeCheckView.Verdict =
             switch finding.verdict {
             case .honoured: .honoured
@@ -17,13 +18,13 @@ extension ComposeCheckView.Finding {
             line: finding.line)
     }
 
-    init(_ remark: Remark) {
+    package init(_ remark: Remark) {
         self.init(
             remark.code == .ignored ? .ignored : .changed, service: remark.service, key: remark.key, remark.message,
             file: remark.place?.file, line: remark.place?.line)
     }
 
-    init(_ fault: ComposeError.Fault) {
+    package init(_ fault: ComposeError.Fault) {
         let message = fault.hint.map { "\(fault.message); \($0)" } ?? fault.message
         self.init(
             .refused, service: nil, key: fault.key, message, file: fault.place?.file, line: fault.place?.line)
@@ -32,7 +33,7 @@ extension ComposeCheckView.Finding {
 
 extension Project {
     /// Without those that a finding of the plan says again.
-    var remarkFindings: [ComposeCheckView.Finding] {
+    package var remarkFindings: [ComposeCheckView.Finding] {
         remarks.filter { $0.code != .droppedWords }.map { ComposeCheckView.Finding($0) }
     }
 }

@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Compose
+package import APIClient
+package import Compose
 internal import Model
 
 /// What `hivemind up web db --scale web=3` is about, in the names of the Compose file. Pure.
-struct ChosenServices: Sendable {
+package struct ChosenServices: Sendable {
     /// None for all of them.
-    var names: [String] = []
+    package var names: [String] = []
     /// Also what these depend on.
     var takesDependencies = true
-    private(set) var replicas: [String: Int] = [:]
+    package private(set) var replicas: [String: Int] = [:]
 
-    init() {}
+    package init() {}
 
     /// - Parameter scale: `web=3`
-    init(_ names: [String], takesDependencies: Bool, scale: [String]) throws(CLIError) {
+    package init(_ names: [String], takesDependencies: Bool, scale: [String]) throws(CLIError) {
         self.names = names
         self.takesDependencies = takesDependencies
         for text in scale {
@@ -26,7 +27,7 @@ struct ChosenServices: Sendable {
     }
 
     /// - Throws: for a service that the file does not have.
-    func plan(_ whole: ProjectPlan, of project: Project) throws(CLIError) -> ProjectPlan {
+    package func plan(_ whole: ProjectPlan, of project: Project) throws(CLIError) -> ProjectPlan {
         for name in names + replicas.keys.sorted() where !project.services.contains(where: { $0.name == name }) {
             throw .usage(
                 "there is no service `\(name)` in the Compose file, and no directory of that name",

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import JSONTree
-internal import Model
+package import JSONTree
+package import Model
+internal import Parse
 
 /// An app as a Compose file, for those who go elsewhere or keep it in a repository. What Compose has no word for is named.
-struct ComposeExport: Sendable {
-    private(set) var file: JSONValue
+package struct ComposeExport: Sendable {
+    package private(set) var file: JSONValue
     /// What is lost, with its service.
-    private(set) var losses: [String] = []
+    package private(set) var losses: [String] = []
     /// Files that Compose takes secrets from; they are not written.
-    private(set) var secretFiles: [String] = []
+    package private(set) var secretFiles: [String] = []
 
     /// What the file calls things.
     private struct Names {
@@ -19,7 +20,7 @@ struct ComposeExport: Sendable {
     }
 
     /// - Parameter configs: what they say, by name.
-    init(app: String, _ services: [ServiceSpec], routes: [ProjectRoute] = [], configs: [String: String] = [:]) {
+    package init(app: String, _ services: [ServiceSpec], routes: [ProjectRoute] = [], configs: [String: String] = [:]) {
         let project = services.compactMap { $0.labels[OriginLabel.compose] }.first { ObjectName.make($0) == app } ?? app
         let files = ExportedFiles(app: app, services, configs: configs)
         let names = Names(

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Compose
+package import APIClient
+package import Compose
 
 extension CLIError {
     /// Everything that is wrong with files.
-    static func faults(_ error: ComposeError, hint: String? = nil) -> CLIError {
+    package static func faults(_ error: ComposeError, hint: String? = nil) -> CLIError {
         var lines: [String] = []
         for fault in error.faults {
             var line = fault.place.map { "\($0): " } ?? ""

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Compose
 internal import JSONTree
-internal import Model
+package import Model
 
 /// Devices that a Compose file asks for by what they can do, as devices that are reserved.
 enum DeviceMapping {
@@ -63,7 +63,7 @@ enum DeviceMapping {
 
 extension DeviceReservation {
     /// What both ask for; nil where one counts and the other names.
-    func joined(with other: Self) -> Self? {
+    package func joined(with other: Self) -> Self? {
         if let names, let more = other.names { return Self(kind: kind, names: Set(names + more).sorted()) }
         if let count, let more = other.count {
             let (sum, isTooLarge) = count.addingReportingOverflow(more)

@@ -1,22 +1,37 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// An image made from a directory with a Dockerfile, by whatever builder this machine has; the result is on every node.
-struct ImageBuild: Hashable, Sendable {
-    var image: String
-    var context: String
+package struct ImageBuild: Hashable, Sendable {
+    package var image: String
+    package var context: String
     /// Nil for the one in the context.
-    var file: String?
-    var target: String?
+    package var file: String?
+    package var target: String?
     /// `NAME=value`, or a name whose value is this command's own.
-    var arguments: [String] = []
-    var labels: [String] = []
-    var isWithoutCache = false
-    var pulls = false
+    package var arguments: [String] = []
+    package var labels: [String] = []
+    package var isWithoutCache = false
+    package var pulls = false
     /// Further names of it.
-    var tags: [String] = []
+    package var tags: [String] = []
+
+    package init(
+        image: String, context: String, file: String? = nil, target: String? = nil, arguments: [String] = [],
+        labels: [String] = [], isWithoutCache: Bool = false, pulls: Bool = false, tags: [String] = []
+    ) {
+        self.image = image
+        self.context = context
+        self.file = file
+        self.target = target
+        self.arguments = arguments
+        self.labels = labels
+        self.isWithoutCache = isWithoutCache
+        self.pulls = pulls
+        self.tags = tags
+    }
 
     /// Whether an image of that name, as the daemon writes it, is the one that this makes.
-    func isNamed(_ name: String) -> Bool {
+    package func isNamed(_ name: String) -> Bool {
         let last = image.split(separator: "/").last ?? ""
         let full = last.contains(":") ? image : "\(image):latest"
         return name == full || name.hasSuffix("/\(full)")

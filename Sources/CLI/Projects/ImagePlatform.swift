@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
 
 /// What an image runs on: `linux/arm64`, or `linux/arm/v7`.
-struct ImagePlatform: Hashable, Sendable {
-    var os: String
-    var architecture: String
-    var variant: String?
+package struct ImagePlatform: Hashable, Sendable {
+    package var os: String
+    package var architecture: String
+    package var variant: String?
 
     /// Of this machine, where a root file system was most likely made.
-    static var own: Self {
+    package static var own: Self {
         #if arch(arm64)
             Self(os: "linux", architecture: "arm64")
         #else
@@ -15,13 +16,13 @@ struct ImagePlatform: Hashable, Sendable {
         #endif
     }
 
-    init(os: String, architecture: String, variant: String? = nil) {
+    package init(os: String, architecture: String, variant: String? = nil) {
         self.os = os
         self.architecture = architecture
         self.variant = variant
     }
 
-    init(_ text: String) throws(CLIError) {
+    package init(_ text: String) throws(CLIError) {
         let parts = text.split(separator: "/", omittingEmptySubsequences: false).map { String($0) }
         let isPlain = parts.allSatisfy { part in
             !part.isEmpty && part.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Compose
+package import Compose
 
 /// What becomes of one key of a Compose file.
-struct KeyFinding: Codable, Hashable, Sendable {
-    enum Verdict: String, Codable, Sendable {
+package struct KeyFinding: Codable, Hashable, Sendable {
+    package enum Verdict: String, Codable, Sendable {
         /// As its author meant it.
         case honoured
         /// Otherwise than written; the message says how.
@@ -15,15 +15,15 @@ struct KeyFinding: Codable, Hashable, Sendable {
     }
 
     /// Nil for what concerns the whole file.
-    var service: String?
-    var key: String
-    var verdict: Verdict
-    var message: String
-    var file: String
+    package var service: String?
+    package var key: String
+    package var verdict: Verdict
+    package var message: String
+    package var file: String
     /// From 1.
-    var line: Int
+    package var line: Int
 
-    init(_ verdict: Verdict, _ service: String?, _ key: String, _ message: String, at place: Place) {
+    package init(_ verdict: Verdict, _ service: String?, _ key: String, _ message: String, at place: Place) {
         self.service = service
         self.key = key
         self.verdict = verdict

@@ -1,22 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Compose
+package import APIClient
+package import Compose
 internal import FoundationEssentials
 internal import Glibc
 
 /// Files of this machine that a Compose file names.
-struct LocalFiles: Sendable {
-    var access: FileAccess
+package struct LocalFiles: Sendable {
+    package var access: FileAccess
     /// Paths below a directory of all its files; nil when there are more than the number.
-    var list: @Sendable (_ path: String, _ most: Int) -> [String]?
+    package var list: @Sendable (_ path: String, _ most: Int) -> [String]?
     /// Tells a file from another one that has taken its name; nil where nobody knows.
-    var number: @Sendable (_ path: String) -> UInt64? = { _ in nil }
+    package var number: @Sendable (_ path: String) -> UInt64? = { _ in nil }
 
     /// Its owner may run it.
     var isExecutable: @Sendable (_ path: String) -> Bool = { _ in false }
 
-    func kind(_ path: String) -> FileAccess.Kind { access.kind(path) }
+    package func kind(_ path: String) -> FileAccess.Kind { access.kind(path) }
 
-    func read(_ path: String) throws(CLIError) -> [UInt8] {
+    package func read(_ path: String) throws(CLIError) -> [UInt8] {
         switch kind(path) {
         case .missing: throw CLIError(.notFound, "the file `\(path)` does not exist")
         case .directory: throw CLIError.usage("`\(path)` is a directory, and a file is wanted")
@@ -27,7 +28,7 @@ struct LocalFiles: Sendable {
         }
     }
 
-    func files(below path: String, most: Int) -> [String]? { list(path, most) }
+    package func files(below path: String, most: Int) -> [String]? { list(path, most) }
 
     /// What keeps an empty directory in a repository.
     private static let marks: Set = [".gitkeep", ".keep", ".gitignore"]
@@ -44,7 +45,7 @@ struct LocalFiles: Sendable {
     /// More than any config or Compose file has.
     private static let bytesMax = 64 << 20
 
-    static let real = LocalFiles(
+    package static let real = LocalFiles(
         access: FileAccess(
             kind: { path in
                 var info = stat()

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
 internal import Compose
+internal import Console
 internal import Model
+internal import Parse
 
 /// Mounts of one service. On one machine a path is that path; to other nodes small files travel with the app, and where there are none
 /// yet it becomes a volume.

@@ -2,11 +2,11 @@
 internal import Model
 
 /// Names of Compose files in the form that apps, services and volumes have: `a-z`, `0-9` and `-`.
-enum ObjectName {
+package enum ObjectName {
     /// - Parameters:
     ///   - taken: names that others have already.
     ///   - most: characters.
-    static func make(_ text: String, besides taken: Set<String> = [], most: Int = 40) -> String {
+    package static func make(_ text: String, besides taken: Set<String> = [], most: Int = 40) -> String {
         var name = ""
         for character in text.lowercased() {
             let isPlain = character.isASCII && (character.isLetter || character.isNumber)

@@ -1,56 +1,71 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Compose
-internal import Model
+package import APIModel
+package import Compose
+package import Model
 
 /// What a Compose project becomes here: one app, what its services are given, and what was said of each key. Pure.
-struct ProjectPlan: Sendable {
+package struct ProjectPlan: Sendable {
     /// Where it is to run.
-    struct Ground: Sendable {
+    package struct Ground: Sendable {
         /// The cluster is this machine alone: paths of the project are paths of its only node.
-        var isThisMachine: Bool
-        var files: LocalFiles
+        package var isThisMachine: Bool
+        package var files: LocalFiles
         /// The project's directory, where it came without what is in it.
-        var absent: String?
+        package var absent: String?
         /// Services of the app's present release: what they have on volumes is not to be lost.
-        var present: [ServiceSpec] = []
+        package var present: [ServiceSpec] = []
+
+        package init(isThisMachine: Bool, files: LocalFiles, absent: String? = nil, present: [ServiceSpec] = []) {
+            self.isThisMachine = isThisMachine
+            self.files = files
+            self.absent = absent
+            self.present = present
+        }
     }
 
     /// What must be there before the app is.
-    struct GivenFile: Hashable, Sendable {
-        var kind: FileKind
-        var name: String
-        var content: SecretBytes
+    package struct GivenFile: Hashable, Sendable {
+        package var kind: FileKind
+        package var name: String
+        package var content: SecretBytes
         /// Other apps may have it, too: what the cluster says there already stays.
-        var isShared = false
+        package var isShared = false
+
+        package init(kind: FileKind, name: String, content: SecretBytes, isShared: Bool = false) {
+            self.kind = kind
+            self.name = name
+            self.content = content
+            self.isShared = isShared
+        }
     }
 
     /// Another value where another file is mounted under the same name: then the container is made anew.
     static let filesLabel = "hivemind.mounted-files"
 
-    private(set) var app: String
-    private(set) var services: [ServiceSpec] = []
-    private(set) var files: [GivenFile] = []
+    package private(set) var app: String
+    package private(set) var services: [ServiceSpec] = []
+    package private(set) var files: [GivenFile] = []
     /// Secrets and configs of the project whose content cannot be had now.
-    private(set) var unreadFiles: [GivenFile] = []
+    package private(set) var unreadFiles: [GivenFile] = []
     /// Images that are made of the project's own directories.
-    private(set) var builds: [ImageBuild] = []
+    package private(set) var builds: [ImageBuild] = []
     /// Those of them that are built each time.
-    private(set) var rebuilt: Set<String> = []
+    package private(set) var rebuilt: Set<String> = []
     /// By service.
-    private(set) var pull: [String: PullPolicy] = [:]
+    package private(set) var pull: [String: PullPolicy] = [:]
     /// Directories of this machine that are mounted and not there yet.
-    private(set) var directories: [String] = []
+    package private(set) var directories: [String] = []
     /// Volumes of the project's own, and those it takes from elsewhere.
-    private(set) var volumes: [String] = []
-    private(set) var externalVolumes: [String] = []
+    package private(set) var volumes: [String] = []
+    package private(set) var externalVolumes: [String] = []
     /// Domains that lead to its services.
-    private(set) var routes: [ProjectRoute] = []
+    package private(set) var routes: [ProjectRoute] = []
     /// In the order of the file.
-    private(set) var findings: [KeyFinding] = []
+    package private(set) var findings: [KeyFinding] = []
 
-    var refused: [KeyFinding] { findings.filter { $0.verdict == .refused } }
+    package var refused: [KeyFinding] { findings.filter { $0.verdict == .refused } }
 
-    init(_ project: Project, on ground: Ground) {
+    package init(_ project: Project, on ground: Ground) {
         app = ObjectName.make(project.name)
         var names: [String: String] = [:]
         for service in project.services {
@@ -158,7 +173,7 @@ struct ProjectPlan: Sendable {
     /// - Parameters:
     ///   - chosen: as they are called in the file.
     ///   - replicas: of those that are to have another number than the file says.
-    func part(_ chosen: Set<String>, of project: Project, replicas: [String: Int]) -> ProjectPlan {
+    package func part(_ chosen: Set<String>, of project: Project, replicas: [String: Int]) -> ProjectPlan {
         var part = self
         let mine = zip(project.services, services).filter { chosen.contains($0.0.name) }.map { given, spec in
             var spec = spec

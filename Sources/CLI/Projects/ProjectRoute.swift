@@ -1,20 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
 internal import Compose
 internal import JSONTree
-internal import Model
+package import Model
+internal import Parse
 
 /// A domain that leads to a service, as `x-hivemind: {routes: [...]}` of the service in a Compose file says it.
-struct ProjectRoute: Hashable, Sendable {
-    var address: WebAddress
-    var spec: WebRouteSpec
+package struct ProjectRoute: Hashable, Sendable {
+    package var address: WebAddress
+    package var spec: WebRouteSpec
+
+    package init(address: WebAddress, spec: WebRouteSpec) {
+        self.address = address
+        self.spec = spec
+    }
 }
 
 /// The routes of one service, with a word on each; and on what other proxies would read of it.
-struct RouteMapping: Sendable {
-    private(set) var routes: [ProjectRoute] = []
-    private(set) var findings: [KeyFinding] = []
+package struct RouteMapping: Sendable {
+    package private(set) var routes: [ProjectRoute] = []
+    package private(set) var findings: [KeyFinding] = []
 
-    static let key = "x-hivemind"
+    package static let key = "x-hivemind"
     private let service: Project.Service
     /// For an entry that says nothing else.
     private let standard: WebRouteSpec

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
 internal import Compose
 internal import Model
+internal import Parse
 
 /// Volumes of a project by what they are called here: those it declares, and those that take the place of paths with nothing in them.
 /// Pure.
@@ -130,7 +132,7 @@ extension ProjectVolumes {
 
 extension Project.Volume {
     /// What it is called here: of `data-{replica}` each replica has its own.
-    var nameHere: String {
+    package var nameHere: String {
         // What is wrong with such a name is said where it is mounted.
         ReplicaVolumes.isOwn(realName) ? realName.lowercased().replacing("_", with: "-") : ObjectName.make(realName)
     }

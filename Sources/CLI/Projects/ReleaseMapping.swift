@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
 internal import Compose
 internal import JSONTree
 internal import Model
+internal import Parse
 
 /// How releases of one service come in, connections to it, and its checks, as far as Compose has no word for it:
 /// `x-hivemind: {before_release: …}` and its like.

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIClient
+package import Model
 
 /// How services share the requests of a route, as `--weight web=80 --weight web-next=20` says it, and a Compose file.
-enum RouteWeights {
+package enum RouteWeights {
     /// - Parameter weights: by what gets them, as `APP`, `APP/SERVICE` or `APP:PORT`; all of them anew.
     /// - Throws: `CLIError` of wrong use.
-    static func set(_ weights: [(goal: String, weight: Int)], of spec: inout WebRouteSpec) throws(CLIError) {
+    package static func set(_ weights: [(goal: String, weight: Int)], of spec: inout WebRouteSpec) throws(CLIError) {
         var own: Int?, shares: [WebShare] = []
         for (text, weight) in weights {
             let share = try share(text, weight)
@@ -28,7 +29,7 @@ enum RouteWeights {
     }
 
     /// `web-next=20`
-    static func parsed(_ text: String) throws(CLIError) -> (goal: String, weight: Int) {
+    package static func parsed(_ text: String) throws(CLIError) -> (goal: String, weight: Int) {
         let parts = text.split(separator: "=", omittingEmptySubsequences: false)
         guard parts.count == 2, let weight = Int(parts[1]) else {
             throw .usage("--weight `\(text)` is no app with a number", hint: "--weight web=80 --weight web-next=20")

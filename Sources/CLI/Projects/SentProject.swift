@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import Compose
 internal import Model
 internal import Synchronization
 
 /// A Compose file that came alone, from a browser for instance: what lies beside it is not to be had, and what needs that is refused.
 /// Pure, and it looks at no file of the machine it runs on.
-enum SentProject {
+package enum SentProject {
     /// Where the file is taken to lie. No name of a project can be made of it: the file has one, or whoever sends it.
     private static let directory = "/____"
     private static let file = "\(directory)/compose.yaml"
@@ -16,9 +17,9 @@ enum SentProject {
     /// Read in all: services may name the same file again and again.
     private static let readBytesMax = 16 << 20
 
-    typealias Finding = ComposeCheckView.Finding
+    package typealias Finding = ComposeCheckView.Finding
 
-    static func check(_ request: ComposeCheckRequest, volumes: Set<String>) -> ComposeCheckView {
+    package static func check(_ request: ComposeCheckRequest, volumes: Set<String>) -> ComposeCheckView {
         var compose = ComposeRequest(environment: [:], currentDirectory: directory)
         compose.files = [file]
         compose.projectName = request.name

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
 internal import Compose
 internal import Model
+internal import Parse
 
 /// One service of a project as a service of an app, with a word on every key that says something.
 struct ServiceMapping: Sendable {

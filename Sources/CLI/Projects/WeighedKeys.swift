@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
+package import APIModel
 internal import Compose
 internal import Model
+internal import Parse
 
 /// Keys of a service that ask for what is done anyway by some of their values, and by others for something else.
 enum WeighedKeys {
@@ -66,13 +69,13 @@ enum WeighedKeys {
 
 extension Project.Service {
     /// What `pull_policy` comes to. Those that name a time ask each time.
-    var pull: PullPolicy {
+    package var pull: PullPolicy {
         let word = pullPolicy ?? "missing"
         return word == "build" ? .missing : PullPolicy(rawValue: word) ?? .always
     }
 
     /// As `logging` says it for the drivers that write files; nil when it says none.
-    func logSize() throws(CLIError) -> Int64? {
+    package func logSize() throws(CLIError) -> Int64? {
         guard ["json-file", "local"].contains(self["logging"]?["driver"]?.text ?? "local") else { return nil }
         let options = self["logging"]?["options"]
         return try DockerLogOptions.size(maxSize: options?["max-size"]?.text, maxFile: options?["max-file"]?.text)

@@ -1,8 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import AppCommands
 internal import ArgumentParser
+internal import ClusterCommands
+internal import Console
+internal import ContainerCommands
+internal import DaemonVerbs
 internal import Glibc
 internal import HTTPClient
 internal import Model
+internal import MonitoringCommands
+internal import NetworkCommands
+internal import StorageCommands
 
 struct Hivemind: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

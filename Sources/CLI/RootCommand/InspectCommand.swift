@@ -1,6 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import AppCommands
 internal import ArgumentParser
+internal import ClusterCommands
+internal import CommandSupport
+internal import Console
 internal import Model
+internal import StorageCommands
 
 struct InspectCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import Console
 internal import FoundationEssentials
 internal import Model
 

@@ -1,5 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import AppCommands
 internal import ArgumentParser
+internal import ClusterCommands
+internal import Console
+internal import NetworkCommands
+internal import Parse
 
 /// What the argument parser found wrong, in our form.
 enum UsageError {

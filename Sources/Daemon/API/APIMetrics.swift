@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+package import DaemonSupport
 internal import Synchronization
 
 /// Numbers of the API itself.
-final class APIMetrics: Sendable {
+package final class APIMetrics: Sendable {
     private struct Counts {
         /// By hundreds of the status.
         var answers = [UInt64](repeating: 0, count: 6)
@@ -12,7 +13,9 @@ final class APIMetrics: Sendable {
 
     private let counts = Mutex(Counts())
     /// What requests took, one by one, for whoever wants that.
-    let traces = TraceQueue()
+    package let traces = TraceQueue()
+
+    package init() {}
 
     func answered(status: Int, microseconds: UInt64) {
         counts.withLock {
@@ -22,19 +25,19 @@ final class APIMetrics: Sendable {
     }
 
     /// Answers so far, and what they took together.
-    struct Totals: Hashable, Sendable {
-        var answers: UInt64 = 0
+    package struct Totals: Hashable, Sendable {
+        package var answers: UInt64 = 0
         var microseconds: UInt64 = 0
 
         /// What an answer took on average since then; nil without any.
-        func meanMilliseconds(since before: Totals) -> Double? {
+        package func meanMilliseconds(since before: Totals) -> Double? {
             guard answers > before.answers, microseconds >= before.microseconds else { return nil }
             let time = Double(microseconds - before.microseconds)
             return time / Double(answers - before.answers) / 1000
         }
     }
 
-    var totals: Totals {
+    package var totals: Totals {
         counts.withLock { counts in
             Totals(answers: counts.answers.reduce(0, +), microseconds: counts.microseconds)
         }
@@ -53,7 +56,7 @@ final class APIMetrics: Sendable {
     func streamEnded() { counts.withLock { $0.streams -= 1 } }
 
     /// Prometheus text.
-    var text: String {
+    package var text: String {
         let counts = counts.withLock { $0 }
         var text = "# HELP hivemind_api_requests_total Answers of the API by their status.\n"
         text += "# TYPE hivemind_api_requests_total counter\n"

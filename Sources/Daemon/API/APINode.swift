@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
-internal import Store
+package import Model
+package import Store
 
 /// The parts of a node that the API server needs for every request. Route handlers capture everything else themselves.
-protocol APINode: Sendable {
+package protocol APINode: Sendable {
     /// The last applied entry: what is read from now on is at least that new.
     var appliedIndex: UInt64 { get }
     /// For how long this node has known no leader; nil while it knows one.
@@ -26,7 +26,7 @@ protocol APINode: Sendable {
 }
 
 /// Verifies the tokens that a node gives to its containers.
-protocol TaskAuthenticator: Sendable {
+package protocol TaskAuthenticator: Sendable {
     /// - Parameters:
     ///   - text: the value of the `Authorization` header.
     ///   - isOpen: true for a stream that has already started. Its token may have expired since.

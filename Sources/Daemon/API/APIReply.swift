@@ -1,23 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import HTTPTypes
+package import HTTPTypes
 internal import HummingbirdCore
-internal import Model
-internal import NIOCore
+package import Model
+package import NIOCore
 
 /// What a handler answers.
-struct APIReply: Sendable {
-    enum Body: Sendable {
+package struct APIReply: Sendable {
+    package enum Body: Sendable {
         case empty
         case bytes(ByteBuffer)
         /// Made while it is sent.
         case stream(any BodySource)
     }
 
-    var status: HTTPResponse.Status
-    var headers = HTTPFields()
-    var body = Body.empty
+    package var status: HTTPResponse.Status
+    package var headers = HTTPFields()
+    package var body = Body.empty
 
-    init(_ status: HTTPResponse.Status, index: UInt64? = nil) {
+    package init(_ status: HTTPResponse.Status, index: UInt64? = nil) {
         self.status = status
         if let index { headers[.hivemindIndex] = String(index) }
     }
@@ -25,7 +25,7 @@ struct APIReply: Sendable {
     /// - Parameters:
     ///   - index: for `Hivemind-Index`.
     ///   - version: for `ETag`.
-    static func json(
+    package static func json(
         _ value: some Encodable, _ status: HTTPResponse.Status = .ok, index: UInt64? = nil, version: UInt64? = nil
     ) throws -> APIReply {
         var reply = APIReply(status, index: index)
@@ -35,14 +35,14 @@ struct APIReply: Sendable {
         return reply
     }
 
-    static func text(_ text: String, type: String) -> APIReply {
+    package static func text(_ text: String, type: String) -> APIReply {
         var reply = APIReply(.ok)
         reply.headers[.contentType] = type
         reply.body = .bytes(ByteBuffer(string: text))
         return reply
     }
 
-    static func problem(_ problem: Problem) -> APIReply {
+    package static func problem(_ problem: Problem) -> APIReply {
         var reply = APIReply(HTTPResponse.Status(code: problem.status))
         reply.headers[.contentType] = "application/problem+json"
         // A Problem is text and a number: it has no value JSON cannot hold.
@@ -50,7 +50,7 @@ struct APIReply: Sendable {
         return reply
     }
 
-    func location(_ path: String?) -> APIReply {
+    package func location(_ path: String?) -> APIReply {
         var copy = self
         if let path { copy.headers[.location] = path }
         return copy
@@ -60,7 +60,7 @@ struct APIReply: Sendable {
 extension HTTPField.Name {
     static let hivemindIndex = hivemind("Hivemind-Index")
     static let hivemindLeaderless = hivemind("Hivemind-Leaderless-Milliseconds")
-    static let lastEventID = hivemind("Last-Event-ID")
+    package static let lastEventID = hivemind("Last-Event-ID")
     static let requestID = hivemind("X-Request-Id")
     static let traceParent = hivemind("traceparent")
 

@@ -1,30 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import FoundationEssentials
-internal import HTTPTypes
-internal import Model
-internal import NIOCore
-internal import Store
+package import HTTPTypes
+package import Model
+package import NIOCore
+package import Store
 
 /// A request as handlers see it: names and query decoded, body read.
-struct APIRequest: Sendable {
-    let id: String
-    let metrics: APIMetrics
-    let caller: Caller
+package struct APIRequest: Sendable {
+    package let id: String
+    package let metrics: APIMetrics
+    package let caller: Caller
     /// From the path.
-    let names: [String: String]
-    let query: [String: String]
-    let headers: HTTPFields
+    package let names: [String: String]
+    package let query: [String: String]
+    package let headers: HTTPFields
     /// `?consistency=`
-    let consistency: ReadConsistency?
+    package let consistency: ReadConsistency?
     /// Nil when the request has none.
-    var idempotencyKey: String?
+    package var idempotencyKey: String?
     /// Nil for a write that is to be made.
-    var dryRun: DryRun?
+    package var dryRun: DryRun?
     /// Nobody on the way can read it.
-    var isEncrypted = false
-    var body = ByteBuffer()
+    package var isEncrypted = false
+    package var body = ByteBuffer()
     /// Where the uploaded archive is; it is deleted after the handler.
-    var archive: String?
+    package var archive: String?
 
     init(
         id: String, metrics: APIMetrics, caller: Caller, names: [String: String], query: String?,
@@ -72,10 +73,10 @@ struct APIRequest: Sendable {
 
 extension APIRequest {
     /// Whether the caller may know of an object. For objects whose namespace is only known once they were found.
-    func isVisible(_ namespace: String) -> Bool { caller.namespace.map { $0 == namespace } ?? true }
+    package func isVisible(_ namespace: String) -> Bool { caller.namespace.map { $0 == namespace } ?? true }
 
     /// - Throws: `forbidden`.
-    func permit(_ verb: Authorization.Verb, _ kind: Authorization.Kind) throws(Problem) {
+    package func permit(_ verb: Authorization.Verb, _ kind: Authorization.Kind) throws(Problem) {
         try Authorization.judge(caller, verb, kind, namespace: query["namespace"])
     }
 }
@@ -100,31 +101,31 @@ extension APIRequest {
 // MARK: Names and query
 
 extension APIRequest {
-    var name: String { names["name"] ?? "" }
+    package var name: String { names["name"] ?? "" }
 
     /// `?namespace=`, nil for all.
-    func namespaceFilter() throws(Problem) -> String? {
+    package func namespaceFilter() throws(Problem) -> String? {
         guard let namespace = query["namespace"] else { return nil }
         try Validation.name(namespace, kind: "namespace")
         return namespace
     }
 
     /// The name of the path in `?namespace=` or the default one.
-    func key(_ kind: String) throws(Problem) -> ObjectKey {
+    package func key(_ kind: String) throws(Problem) -> ObjectKey {
         let key = ObjectKey(namespace: try namespaceFilter() ?? ObjectKey.defaultNamespace, name: name)
         try Validation.name(key.name, kind: kind)
         return key
     }
 
     /// `?app=`
-    func app() throws(Problem) -> String? {
+    package func app() throws(Problem) -> String? {
         guard let app = query["app"] else { return nil }
         try Validation.name(app, kind: "app")
         return app
     }
 
     /// Absent is false, present without value is true.
-    func flag(_ name: String) throws(Problem) -> Bool {
+    package func flag(_ name: String) throws(Problem) -> Bool {
         switch query[name] {
         case nil, "false", "0": return false
         case "true", "1", "": return true
@@ -140,7 +141,7 @@ extension APIRequest {
 
 extension APIRequest {
     /// `If-Match: "<version>"` or `If-None-Match: *`; anything else of the two headers is refused.
-    func condition() throws(Problem) -> Precondition {
+    package func condition() throws(Problem) -> Precondition {
         let match = headers[.ifMatch], noneMatch = headers[.ifNoneMatch]
         switch (match, noneMatch) {
         case (nil, nil): return .none
@@ -174,13 +175,13 @@ extension APIRequest {
 // MARK: Body
 
 extension APIRequest {
-    var hasBody: Bool { body.readableBytes > 0 }
+    package var hasBody: Bool { body.readableBytes > 0 }
 
     /// Decodes the body as the type that the endpoint declares.
-    func json<Body, Reply>(for endpoint: Endpoint<Body, Reply>) throws(Problem) -> Body { try json(Body.self) }
+    package func json<Body, Reply>(for endpoint: Endpoint<Body, Reply>) throws(Problem) -> Body { try json(Body.self) }
 
     /// - Throws: `badRequest` naming the field and what is wrong with it.
-    func json<Value: Decodable>(_ type: Value.Type) throws(Problem) -> Value {
+    package func json<Value: Decodable>(_ type: Value.Type) throws(Problem) -> Value {
         guard body.readableBytes > 0 else {
             throw Problem(.badRequest, "the request has no body", hint: "send a JSON object")
         }

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import Glibc
 internal import HummingbirdCore
-internal import Logging
+package import Logging
 internal import Model
-internal import NIOCore
+package import NIOCore
 internal import NIOPosix
 internal import ServiceLifecycle
 internal import Synchronization
@@ -12,15 +13,15 @@ internal import Synchronization
 ///
 /// Serves until graceful shutdown: new connections are refused then, log streams end at once, other requests have
 /// `limits.drain` to be answered.
-struct APIServer: Service {
-    let socketPath: String
-    let dataDirectory: String
-    let routes: RouteTable
-    let node: any APINode
+package struct APIServer: Service {
+    package let socketPath: String
+    package let dataDirectory: String
+    package let routes: RouteTable
+    package let node: any APINode
     let eventLoopGroup: any EventLoopGroup
     let logger: Logger
-    let limits: RequestLimits
-    let metrics: APIMetrics
+    package let limits: RequestLimits
+    package let metrics: APIMetrics
     let authentication: Authentication
     /// Called once, when clients can connect.
     let onListening: @Sendable () async -> Void
@@ -28,7 +29,7 @@ struct APIServer: Service {
     /// - Parameters:
     ///   - socketPath: absolute, at most 107 bytes; `<socketPath>.lock` is made beside it and stays.
     ///   - dataDirectory: uploads are stored in `spool` below it while their request lasts.
-    init(
+    package init(
         socketPath: String, dataDirectory: String, routes: RouteTable, node: any APINode,
         eventLoopGroup: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton, logger: Logger,
         limits: RequestLimits = RequestLimits(), metrics: APIMetrics = APIMetrics(),
@@ -48,7 +49,7 @@ struct APIServer: Service {
     }
 
     /// - Throws: `APIServerError` when the socket is another daemon's or cannot be made.
-    func run() async throws {
+    package func run() async throws {
         // Containers see the directory of theirs: one that held the lock would keep the daemon from starting again.
         let lock = try SocketLock(
             socketPath: socketPath, lockPath: isForContainers ? "\(dataDirectory)/api.lock" : nil)

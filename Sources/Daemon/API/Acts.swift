@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
+internal import DaemonSupport
 internal import HTTPTypes
-internal import Model
-internal import Store
+package import Model
+package import Store
 
 extension Authorization {
     /// What a request is in the record of who changed or entered what; nil for one that only reads.
@@ -32,7 +34,7 @@ extension Authorization {
     }
 
     /// Of a session into a running container.
-    static func entering(_ task: TaskView, by caller: Caller, for purpose: SessionPurpose) -> Act {
+    package static func entering(_ task: TaskView, by caller: Caller, for purpose: SessionPurpose) -> Act {
         let what: String =
             switch purpose {
             case .run: "exec"
@@ -53,7 +55,7 @@ extension Act {
 
     /// Keeps the entry of the log that it wrote, if that may have made releases: all else answers with an index that may be
     /// somebody else's deploy.
-    mutating func note(_ reply: APIReply) {
+    package mutating func note(_ reply: APIReply) {
         guard Self.releasing.contains(kind), let index = reply.headers[.hivemindIndex].flatMap({ UInt64($0) }) else {
             return
         }

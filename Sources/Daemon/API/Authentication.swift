@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Crypto
+package import DaemonSupport
 internal import FoundationEssentials
-internal import HTTPTypes
-internal import HummingbirdCore
+package import HTTPTypes
+package import HummingbirdCore
 internal import Logging
-internal import Model
-internal import NIOCore
+package import Model
+package import NIOCore
 internal import NIOSSL
+internal import Replication
 internal import Store
 
 /// Finds out who asks, before anything else of a request is looked at.
-enum Authentication: Sendable {
+package enum Authentication: Sendable {
     /// The kernel decided who may open the socket.
     case socket
     /// Over TLS: by a certificate of the cluster, or a token.
@@ -20,10 +22,10 @@ enum Authentication: Sendable {
     /// Containers of this node, over a socket that is mounted into them: by the token of their task.
     case container(any TaskAuthenticator, RateLimitedLogger)
 
-    static let header = "Bearer "
+    package static let header = "Bearer "
 
     /// - Throws: `unauthenticated`, saying whether the token is absent, malformed, unknown or expired.
-    func caller(_ headers: HTTPFields, _ node: any APINode, _ channel: any Channel) async throws -> Caller {
+    package func caller(_ headers: HTTPFields, _ node: any APINode, _ channel: any Channel) async throws -> Caller {
         switch self {
         case .socket: return .root
         case .remote:
@@ -65,10 +67,10 @@ enum Authentication: Sendable {
     }
 
     /// What is sent can be read by nobody on the way.
-    var isEncrypted: Bool { if case .remote = self { true } else { false } }
+    package var isEncrypted: Bool { if case .remote = self { true } else { false } }
 
     /// Checks the caller again while a stream is sent; nil for a caller whose right never ends.
-    func watch(
+    package func watch(
         _ headers: HTTPFields, _ node: any APINode, _ channel: any Channel
     ) -> (@Sendable () async throws -> Void)? {
         if case .socket = self { return nil }
@@ -82,7 +84,7 @@ enum Authentication: Sendable {
 
     // MARK: - Tokens
 
-    static func caller(_ text: String, _ node: any APINode) async throws -> Caller {
+    package static func caller(_ text: String, _ node: any APINode) async throws -> Caller {
         guard text.utf8.count <= header.utf8.count + APIToken.textBytesMax,
             text.prefix(header.count).lowercased() == header.lowercased(),
             let token = APIToken(String(text.dropFirst(header.count)))
@@ -106,7 +108,7 @@ enum Authentication: Sendable {
         return Caller(row)
     }
 
-    static func digest(of token: APIToken) -> [UInt8] { Array(SHA256.hash(data: Data(token.secret))) }
+    package static func digest(of token: APIToken) -> [UInt8] { Array(SHA256.hash(data: Data(token.secret))) }
 
     // MARK: - Certificates
 
@@ -127,7 +129,7 @@ enum Authentication: Sendable {
     // MARK: - Log
 
     /// Logs a refusal for the cluster's operator, without the secret that was shown.
-    func note(_ problem: Problem, _ request: Request, _ channel: any Channel) {
+    package func note(_ problem: Problem, _ request: Request, _ channel: any Channel) {
         let rateLimitedLog: RateLimitedLogger
         switch self {
         case .socket: return

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+package import Model
 
 /// Who may do what: the role that reading and writing take, for each kind of object.
-enum Authorization {
-    typealias Verb = EndpointAccess.Verb
-    typealias Kind = EndpointAccess.Kind
+package enum Authorization {
+    package typealias Verb = EndpointAccess.Verb
+    package typealias Kind = EndpointAccess.Kind
 
     /// What a token that is bound to a namespace can do with a kind.
     enum Reach: Sendable {
@@ -47,7 +48,7 @@ enum Authorization {
 
     /// - Parameter namespace: that the request names; nil for all, or for none in particular.
     /// - Throws: `forbidden`, saying what would be needed.
-    static func judge(_ caller: Caller, _ route: Route, namespace: String?) throws(Problem) {
+    package static func judge(_ caller: Caller, _ route: Route, namespace: String?) throws(Problem) {
         guard let (verb, kind) = route.endpoint.access.subject else { return }
         var caller = caller
         // What a session is for stands in its body: `SessionRoutes` asks for the right to that.
@@ -55,7 +56,7 @@ enum Authorization {
         try judge(caller, verb, kind, namespace: namespace)
     }
 
-    static func judge(_ caller: Caller, _ verb: Verb, _ kind: Kind, namespace: String?) throws(Problem) {
+    package static func judge(_ caller: Caller, _ verb: Verb, _ kind: Kind, namespace: String?) throws(Problem) {
         let need = need(verb, kind)
         guard caller.role >= need.role else {
             throw Problem(
@@ -95,7 +96,7 @@ extension Authorization {
     /// Whoever is bound to a namespace must not leave it through the machine: no directories and devices of the node, no
     /// capabilities beyond what every container has.
     /// Nobody gives a container more than they have.
-    static func judge(_ caller: Caller, _ spec: AppSpec) throws(Problem) {
+    package static func judge(_ caller: Caller, _ spec: AppSpec) throws(Problem) {
         if let role = spec.services.compactMap(\.identity).max(), role > caller.role {
             throw Problem(
                 .forbidden, "\(caller) is \(caller.role.phrase) and may not make a container \(role.phrase)",
@@ -164,7 +165,7 @@ extension Authorization {
 extension Authorization {
     /// Whoever may not mount a directory of the node may not have files written or read there either, nor have the node speak with
     /// its neighbours: who shows no certificate that the world believes may be one of them.
-    static func judge(_ caller: Caller, backupsIn place: String, _ bucket: BucketAccess?) throws(Problem) {
+    package static func judge(_ caller: Caller, backupsIn place: String, _ bucket: BucketAccess?) throws(Problem) {
         guard let own = caller.namespace else { return }
         let hint = "ask an operator who is not bound to a namespace"
         guard place.hasPrefix(BucketPlace.scheme) else {
@@ -241,7 +242,7 @@ extension Authorization {
     ]
 
     /// - Throws: `badRequest` for an unknown word.
-    static func verb(_ text: String) throws(Problem) -> Verb {
+    package static func verb(_ text: String) throws(Problem) -> Verb {
         guard let verb = verbs[text] else {
             throw Problem(
                 .badRequest, "unknown verb \(Validation.shown(text))",
@@ -251,7 +252,7 @@ extension Authorization {
     }
 
     /// Singular or plural.
-    static func kind(_ text: String) throws(Problem) -> Kind {
+    package static func kind(_ text: String) throws(Problem) -> Kind {
         let known = Kind.allCases.filter { $0 != .other }
         guard let kind = known.first(where: { text == $0.rawValue || text == $0.rawValue + "s" }) else {
             throw Problem(

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import Model
 
 /// Which interval it is, the same for all streams: they wake together, and ask the same question.
-struct Beat {
-    var number: Int64
+package struct Beat {
+    package var number: Int64
     /// Until the next one has begun.
-    var left: Duration
+    package var left: Duration
 
-    init(every interval: Duration) {
+    package init(every interval: Duration) {
         let length: Int64 = max(1, Int64(interval / .milliseconds(1)))
         let now: Int64 = Clock.monotonic()
         number = now / length

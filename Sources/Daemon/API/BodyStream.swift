@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import HummingbirdCore
 internal import Model
-internal import NIOCore
+package import NIOCore
 internal import ServiceLifecycle
 internal import Synchronization
 
 /// A body made while it is sent.
-protocol BodySource: Sendable {
+package protocol BodySource: Sendable {
     var contentType: String { get }
     /// Nothing may be written for a long time, and the end is the client's to choose.
     var isEndless: Bool { get }
@@ -19,8 +19,8 @@ protocol BodySource: Sendable {
 }
 
 extension BodySource {
-    var resumes: Bool { false }
-    var heartbeat: ByteBuffer? { nil }
+    package var resumes: Bool { false }
+    package var heartbeat: ByteBuffer? { nil }
 }
 
 /// Sends the body of one source until it ends, the client goes away, may not have it any more, or shutdown begins.
@@ -98,7 +98,7 @@ extension BodyStream {
 ///
 /// Unchecked because only one task at a time touches it: of two that write, a source and its heartbeat or two parts of
 /// a source without one, that whose turn it is, and their parent after both have ended.
-final class BodyStreamWriter: @unchecked Sendable {
+package final class BodyStreamWriter: @unchecked Sendable {
     private struct Turn {
         var isTaken = false
         /// Who waits for the end of the other's write.
@@ -125,7 +125,7 @@ final class BodyStreamWriter: @unchecked Sendable {
         self.stall = stall.map { TimeAmount($0) }
     }
 
-    func write(_ buffer: ByteBuffer) async throws {
+    package func write(_ buffer: ByteBuffer) async throws {
         await takeTurn()
         defer { endTurn() }
         try await send(isWebSocket ? WebSocket.messages(of: buffer) : [buffer])

@@ -1,21 +1,34 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 
 /// Who asks.
-struct Caller: Hashable, Sendable {
-    enum Kind: String, Sendable { case socket, certificate, token, task, anybody }
+package struct Caller: Hashable, Sendable {
+    package enum Kind: String, Sendable { case socket, certificate, token, task, anybody }
 
-    var kind: Kind
+    package var kind: Kind
     /// Of the token or the node.
-    var name: String
+    package var name: String
     /// Id of the token, or of the task.
-    var token: String?
-    var role: APIRole
+    package var token: String?
+    package var role: APIRole
     /// Nil: all.
-    var namespace: String?
-    var expiresAt: Timestamp?
+    package var namespace: String?
+    package var expiresAt: Timestamp?
     /// Rights of its role that it does not have.
-    var without: [APIRight] = []
+    package var without: [APIRight] = []
+
+    package init(
+        kind: Kind, name: String, token: String? = nil, role: APIRole, namespace: String? = nil,
+        expiresAt: Timestamp? = nil, without: [APIRight] = []
+    ) {
+        self.kind = kind
+        self.name = name
+        self.token = token
+        self.role = role
+        self.namespace = namespace
+        self.expiresAt = expiresAt
+        self.without = without
+    }
 
     /// Whoever may open the socket.
     static let root = Caller(kind: .socket, name: "root", role: .admin)
@@ -25,12 +38,12 @@ struct Caller: Hashable, Sendable {
 
 extension Caller {
     /// For people who look at what was done.
-    var label: String { kind == .token && name.isEmpty ? token ?? "" : name }
+    package var label: String { kind == .token && name.isEmpty ? token ?? "" : name }
 }
 
 extension Caller: CustomStringConvertible {
     /// For refusals and logs.
-    var description: String {
+    package var description: String {
         switch kind {
         case .socket: "whoever opened the socket"
         case .anybody: "anybody"

@@ -4,22 +4,22 @@ internal import NIOCore
 internal import ServiceLifecycle
 
 /// How long requests may take.
-struct RequestLimits: Sendable {
+package struct RequestLimits: Sendable {
     /// From the end of the head to the answer.
     var ordinary: Duration = .seconds(60)
     /// Pulling and importing images.
-    var image: Duration = .seconds(30 * 60)
+    package var image: Duration = .seconds(30 * 60)
     /// A connection without a request ends after this time, also one that does not finish its handshake or the head of
     /// a request.
-    var idle: Duration = .seconds(75)
+    package var idle: Duration = .seconds(75)
     /// What is left for requests once shutdown began.
     var drain: Duration = .seconds(5)
     /// An event stream tells its position at least this often.
-    var bookmark: Duration = .seconds(5)
+    package var bookmark: Duration = .seconds(5)
     /// Between two words of an event stream about how far the same job is.
-    var progress: Duration = .seconds(1)
+    package var progress: Duration = .seconds(1)
     /// Between two words to an open web page about what changes without an entry of the log, such as who leads.
-    var overview: Duration = .seconds(10)
+    package var overview: Duration = .seconds(10)
     /// An event stream ends when its client takes nothing for so long. The client can come back and go on after its
     /// last event.
     var stall: Duration = .seconds(60)
@@ -35,6 +35,29 @@ struct RequestLimits: Sendable {
     var reserveBytes: Int64 = 512 << 20
     /// Connections served at once; more wait in the backlog of the socket. A browser with the page open keeps up to six.
     var connectionsMax = 4096
+
+    package init(
+        ordinary: Duration = .seconds(60), image: Duration = .seconds(30 * 60), idle: Duration = .seconds(75),
+        drain: Duration = .seconds(5), bookmark: Duration = .seconds(5), progress: Duration = .seconds(1),
+        overview: Duration = .seconds(10), stall: Duration = .seconds(60), streamsMax: Int = 512,
+        recheck: Duration = .seconds(2), jsonBytesMax: Int = 4 << 20, archiveBytesMax: Int64 = 32 << 30,
+        reserveBytes: Int64 = 512 << 20, connectionsMax: Int = 4096
+    ) {
+        self.ordinary = ordinary
+        self.image = image
+        self.idle = idle
+        self.drain = drain
+        self.bookmark = bookmark
+        self.progress = progress
+        self.overview = overview
+        self.stall = stall
+        self.streamsMax = streamsMax
+        self.recheck = recheck
+        self.jsonBytesMax = jsonBytesMax
+        self.archiveBytesMax = archiveBytesMax
+        self.reserveBytes = reserveBytes
+        self.connectionsMax = connectionsMax
+    }
 }
 
 /// Runs `operation` and answers with `timeout` at the deadline, whether or not it reacts to cancellation. An operation

@@ -1,16 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import HTTPTypes
-internal import Model
+package import Model
 
 /// `?dry_run=true`: the handler runs as ever up to its first write, which is tried instead of made and ends it.
-struct DryRun: Sendable {
+package struct DryRun: Sendable {
     /// Thrown by the write, so that nothing that follows it is done.
-    struct Ended: Error {
+    package struct Ended: Error {
         var changes: [DryRunView.Item]
+
+        package init(changes: [DryRunView.Item]) {
+            self.changes = changes
+        }
     }
 
     /// Whether a route accepts `?dry_run=true`.
-    enum Support: Hashable, Sendable {
+    package enum Support: Hashable, Sendable {
         /// For a handler that only reads before its first write, and decides nothing after it.
         case supported
         case rejected(hint: String)
@@ -19,10 +23,10 @@ struct DryRun: Sendable {
             hint: "this does more than one change of the cluster's state; leave it out to make the change")
     }
 
-    @TaskLocal static var current: DryRun?
+    @TaskLocal package static var current: DryRun?
 
     /// `?without=`: apps that count as deleted, for the steps that follow a deletion.
-    var gone: [ObjectKey]
+    package var gone: [ObjectKey]
 
     private static let goneMax = 256
 
@@ -30,7 +34,7 @@ struct DryRun: Sendable {
 
     /// Nil for a request that does not ask for one, or only reads.
     /// - Throws: `badRequest` where the route is not prepared for it.
-    static func asked(by request: APIRequest, of route: Route) throws(Problem) -> DryRun? {
+    package static func asked(by request: APIRequest, of route: Route) throws(Problem) -> DryRun? {
         guard route.method != .get, route.reads == nil, try request.flag("dry_run") else { return nil }
         if case .rejected(let hint) = route.dryRun {
             throw Problem(.badRequest, "dry_run is not possible here: nothing was changed", hint: hint)
@@ -43,7 +47,7 @@ struct DryRun: Sendable {
         return DryRun(gone: names.map { ObjectKey(namespace: namespace, name: $0) })
     }
 
-    func answer(_ route: Route, _ request: APIRequest) async throws -> APIReply {
+    package func answer(_ route: Route, _ request: APIRequest) async throws -> APIReply {
         var changes: [DryRunView.Item] = []
         do {
             // One that comes to its end found nothing to write.

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Logging
-internal import Model
+package import Logging
+package import Model
 
 extension Problem {
     /// What a client is told of `error`. An error nobody classified is logged in full.
-    static func from(_ error: any Error, logger: Logger) -> Problem {
+    package static func from(_ error: any Error, logger: Logger) -> Problem {
         switch error {
         case let problem as Problem:
             return problem

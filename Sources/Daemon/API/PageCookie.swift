@@ -1,23 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import HTTPTypes
-internal import Model
+internal import DaemonSupport
+package import HTTPTypes
+package import Model
 
 /// The half of a login that no script can read, and that no other site has sent.
-enum PageCookie {
+package enum PageCookie {
     /// The other half, from the page's own scripts.
-    static let proof = "X-Hivemind-Page"
+    package static let proof = "X-Hivemind-Page"
 
-    static let stranger = Problem(
+    package static let stranger = Problem(
         .forbidden, "the request does not come from the page of this node",
         hint: "open the page, or send a token in the place of the cookie")
 
-    static func text(_ value: String, until: Timestamp, _ request: APIRequest, _ sessions: PageSessions) -> String {
+    package static func text(_ value: String, until: Timestamp, _ request: APIRequest, _ sessions: PageSessions)
+        -> String
+    {
         let seconds = max(0, until - Clock.now()) / 1000
         return "\(sessions.cookieName)=\(value); Path=/; HttpOnly; SameSite=Strict; Max-Age=\(seconds)"
             + (request.isEncrypted ? "; Secure" : "")
     }
 
-    static func value(_ headers: HTTPFields, _ sessions: PageSessions) -> String? {
+    package static func value(_ headers: HTTPFields, _ sessions: PageSessions) -> String? {
         for line in headers[values: .cookie] {
             for pair in line.split(separator: ";") {
                 let halves = pair.split(separator: "=", maxSplits: 1).map { $0.drop { $0 == " " } }
@@ -30,7 +33,7 @@ enum PageCookie {
 
 extension HTTPField.Name {
     /// - Precondition: it is a legal field name.
-    static let pageProof: Self = {
+    package static let pageProof: Self = {
         guard let name = Self(PageCookie.proof) else { preconditionFailure("invalid field name `\(PageCookie.proof)`") }
         return name
     }()

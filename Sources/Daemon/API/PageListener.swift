@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import HummingbirdCore
-internal import Logging
+package import Logging
 internal import Model
 internal import NIOCore
 internal import NIOPosix
@@ -9,9 +10,9 @@ internal import Synchronization
 
 /// The page, and the API below it, for browsers of this machine: on 127.0.0.1, from the first time somebody asks for it. Whoever
 /// comes has to be logged in there as well.
-final class PageListener: Service {
+package final class PageListener: Service {
     /// Another free one when somebody has it.
-    static let port = 4480
+    package static let port = 4480
     private static let startLimit = Duration.seconds(5)
 
     private let dataDirectory: String
@@ -23,17 +24,17 @@ final class PageListener: Service {
     /// Known once the services are made.
     private let served = Mutex<(routes: RouteTable, node: any APINode)?>(nil)
 
-    init(dataDirectory: String, metrics: APIMetrics, log: Logger) {
+    package init(dataDirectory: String, metrics: APIMetrics, log: Logger) {
         self.dataDirectory = dataDirectory
         self.metrics = metrics
         self.log = log
         (wanted, wantedInput) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
     }
 
-    func serve(_ routes: RouteTable, node: any APINode) { served.withLock { $0 = (routes, node) } }
+    package func serve(_ routes: RouteTable, node: any APINode) { served.withLock { $0 = (routes, node) } }
 
     /// - Returns: the port, as soon as browsers can connect.
-    func open() async throws -> Int {
+    package func open() async throws -> Int {
         wantedInput.yield()
         let end = Clock.monotonic() + Int64(Self.startLimit / .milliseconds(1))
         while Clock.monotonic() < end {
@@ -43,7 +44,7 @@ final class PageListener: Service {
         throw Problem(.timeout, "the page is not served yet", hint: "try again; the daemon's log says more")
     }
 
-    func run() async throws {
+    package func run() async throws {
         for await _ in wanted.cancelOnGracefulShutdown() {
             guard let (routes, node) = served.withLock({ $0 }) else { continue }
             for port in [Self.port, 0] {

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import HTTPTypes
 internal import Model
 
 /// An endpoint of the API with its handler, and the settings that only the server needs.
-struct Route: Sendable {
+package struct Route: Sendable {
     /// What the request's body is.
-    enum Body: Sendable {
+    package enum Body: Sendable {
         /// Ignored.
         case none
         /// Read whole before the handler runs.
@@ -19,16 +20,16 @@ struct Route: Sendable {
     }
 
     /// What becomes of the next piece of the body, at once; an empty one is its end, also where it broke off.
-    typealias Take = @Sendable (APIRequest, [UInt8]) async throws -> Void
+    package typealias Take = @Sendable (APIRequest, [UInt8]) async throws -> Void
 
-    enum Part: Hashable, Sendable {
+    package enum Part: Hashable, Sendable {
         case text(String)
         case name(String)
         /// Everything that is left, for names with slashes.
         case rest(String)
     }
 
-    let endpoint: EndpointDescription
+    package let endpoint: EndpointDescription
     let parts: [Part]
     /// Takes as long as images take.
     var isImageWork: Bool
@@ -38,11 +39,28 @@ struct Route: Sendable {
     var endsByItself: Bool
     /// Whether `If-Match` and `If-None-Match` have a meaning for this write.
     var takesCondition: Bool
-    var dryRun: DryRun.Support
+    package var dryRun: DryRun.Support
     /// False for a request that requires write access but changes nothing. The audit log leaves it out.
     var isAudited: Bool
-    var take: Take?
+    package var take: Take?
     var handler: @Sendable (APIRequest) async throws -> APIReply
+
+    package init(
+        endpoint: EndpointDescription, parts: [Part], isImageWork: Bool, reads: ReadConsistency? = nil,
+        endsByItself: Bool, takesCondition: Bool, dryRun: DryRun.Support, isAudited: Bool, take: Take? = nil,
+        handler: @escaping @Sendable (APIRequest) async throws -> APIReply
+    ) {
+        self.endpoint = endpoint
+        self.parts = parts
+        self.isImageWork = isImageWork
+        self.reads = reads
+        self.endsByItself = endsByItself
+        self.takesCondition = takesCondition
+        self.dryRun = dryRun
+        self.isAudited = isAudited
+        self.take = take
+        self.handler = handler
+    }
 
     var method: HTTPRequest.Method {
         switch endpoint.method {
@@ -54,7 +72,7 @@ struct Route: Sendable {
         }
     }
 
-    var body: Body {
+    package var body: Body {
         if take != nil { return .pieces }
         return switch endpoint.body {
         case .nothing: .none
@@ -67,8 +85,8 @@ struct Route: Sendable {
     /// Open to anybody, also without a token.
     var isPublic: Bool { endpoint.access.subject == nil }
     /// The permission that the route requires. A public route counts as a read of no known kind.
-    var verb: Authorization.Verb { endpoint.access.subject?.verb ?? .read }
-    var kind: Authorization.Kind { endpoint.access.subject?.kind ?? .other }
+    package var verb: Authorization.Verb { endpoint.access.subject?.verb ?? .read }
+    package var kind: Authorization.Kind { endpoint.access.subject?.kind ?? .other }
 
     static func parts(of pattern: String) -> [Part] {
         pattern.split(separator: "/").map { part in
@@ -79,7 +97,7 @@ struct Route: Sendable {
     }
 
     /// Names found in the path; nil when the path does not match.
-    func match(_ path: [String]) -> [String: String]? {
+    package func match(_ path: [String]) -> [String: String]? {
         var names: [String: String] = [:]
         for (index, part) in parts.enumerated() {
             guard index < path.count else { return nil }
@@ -97,7 +115,7 @@ struct Route: Sendable {
 
 extension Route {
     /// A route that replies with the JSON type of its endpoint.
-    init<Request, Reply: Encodable>(
+    package init<Request, Reply: Encodable>(
         _ endpoint: Endpoint<Request, Reply>, isImageWork: Bool = false, endsByItself: Bool = false,
         reads: ReadConsistency? = nil, takesCondition: Bool = false, dryRun: DryRun.Support = .unsupported,
         isAudited: Bool = true,
@@ -110,7 +128,7 @@ extension Route {
     }
 
     /// A route that replies with no body, a stream or bytes.
-    init<Request, Reply: UntypedReply>(
+    package init<Request, Reply: UntypedReply>(
         _ endpoint: Endpoint<Request, Reply>, isImageWork: Bool = false, endsByItself: Bool = false,
         reads: ReadConsistency? = nil, takesCondition: Bool = false, dryRun: DryRun.Support = .unsupported,
         isAudited: Bool = true, take: Take? = nil,
@@ -124,7 +142,7 @@ extension Route {
 }
 
 /// Marks the replies of endpoints that have no JSON type.
-protocol UntypedReply {}
+package protocol UntypedReply {}
 
 extension NoBody: UntypedReply {}
 extension RawBody: UntypedReply {}

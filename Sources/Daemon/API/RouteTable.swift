@@ -1,23 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import HTTPTypes
-internal import Model
+package import HTTPTypes
+package import Model
 
 /// All operations. A lookup compares with those that have the second word of its path, `apps` in `/v1/apps/web`.
-struct RouteTable: Sendable {
+package struct RouteTable: Sendable {
     /// The format of errors below one path, for clients that cannot read a `Problem`.
-    struct ErrorFormat: Sendable {
+    package struct ErrorFormat: Sendable {
         var pathPrefix: String
         /// The JSON type, for the OpenAPI document.
-        var body: any (Decodable & Sendable).Type
-        var reply: @Sendable (Problem) -> APIReply
+        package var body: any (Decodable & Sendable).Type
+        package var reply: @Sendable (Problem) -> APIReply
+
+        package init(
+            pathPrefix: String, body: any (Decodable & Sendable).Type, reply: @escaping @Sendable (Problem) -> APIReply
+        ) {
+            self.pathPrefix = pathPrefix
+            self.body = body
+            self.reply = reply
+        }
     }
 
-    let routes: [Route]
-    let errorFormats: [ErrorFormat]
+    package let routes: [Route]
+    package let errorFormats: [ErrorFormat]
     /// For each second word the places in `routes` of all that may match, ascending; under nil for any other path.
     private let candidates: [String?: [Int]]
 
-    init(routes: [Route], errorFormats: [ErrorFormat] = []) {
+    package init(routes: [Route], errorFormats: [ErrorFormat] = []) {
         self.routes = routes
         self.errorFormats = errorFormats
         let words = routes.map { route -> String? in
@@ -30,7 +38,7 @@ struct RouteTable: Sendable {
     }
 
     /// - Throws: `badRequest` for a path that cannot be decoded, `notFound`, `methodNotAllowed` with what is allowed.
-    func find(_ method: HTTPRequest.Method, path: String) throws(RouteFault) -> (Route, [String: String]) {
+    package func find(_ method: HTTPRequest.Method, path: String) throws(RouteFault) -> (Route, [String: String]) {
         var decoded: [String] = []
         for part in path.split(separator: "/", omittingEmptySubsequences: true) {
             guard let text = percentDecoded(part) else {
@@ -71,20 +79,20 @@ struct RouteTable: Sendable {
 
 extension RouteTable {
     /// `/v1/apps/{name}` for a path that has a route, without the names in it.
-    func pattern(_ method: HTTPRequest.Method, path: String) -> String {
+    package func pattern(_ method: HTTPRequest.Method, path: String) -> String {
         (try? find(method, path: path))?.0.endpoint.path ?? "-"
     }
 
-    func errorFormat(at path: String) -> ErrorFormat? { errorFormats.first { path.hasPrefix($0.pathPrefix) } }
+    package func errorFormat(at path: String) -> ErrorFormat? { errorFormats.first { path.hasPrefix($0.pathPrefix) } }
 
     /// The reply to a failed request, in the format that clients of its path can read.
-    func refusal(_ problem: Problem, at path: String) -> APIReply {
+    package func refusal(_ problem: Problem, at path: String) -> APIReply {
         errorFormat(at: path)?.reply(problem) ?? .problem(problem)
     }
 }
 
-struct RouteFault: Error {
-    var problem: Problem
+package struct RouteFault: Error {
+    package var problem: Problem
     /// Methods for the `Allow` header.
     var allow: String?
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import Glibc
 internal import Model
 
@@ -7,9 +8,9 @@ internal import Model
 /// Binding replaces a socket file that exists, so without the lock a second daemon would take the first one's clients.
 /// The kernel gives the lock back when its holder dies. The lock file stays: removing it would let two
 /// daemons hold locks on two files of one name.
-struct SocketLock: ~Copyable {
+package struct SocketLock: ~Copyable {
     /// The kernel allows no more.
-    static let pathBytesMax = 107
+    package static let pathBytesMax = 107
 
     private let lock: FileLock
 
@@ -22,7 +23,7 @@ struct SocketLock: ~Copyable {
     deinit { withExtendedLifetime(lock) {} }
 
     /// Ends it; written down so that it cannot end earlier.
-    consuming func release() {}
+    package consuming func release() {}
 
     private static func locked(_ path: String, _ lockPath: String) throws(APIServerError) -> FileLock {
         guard path.hasPrefix("/") else {

@@ -1,27 +1,46 @@
 // SPDX-License-Identifier: Apache-2.0
+package import DaemonSupport
 internal import HummingbirdCore
-internal import Logging
+package import Logging
 internal import Model
-internal import NIOCore
+package import NIOCore
 internal import NIOPosix
 internal import NIOSSL
+package import Replication
 internal import ServiceLifecycle
 
 /// The API over TLS on TCP: for whoever shows a token, or a certificate of the cluster.
-struct TLSListener: Service {
-    let address: PeerAddress
-    let dataDirectory: String
-    let routes: RouteTable
-    let node: any APINode
-    let certificates: PeerCertificates
+package struct TLSListener: Service {
+    package let address: PeerAddress
+    package let dataDirectory: String
+    package let routes: RouteTable
+    package let node: any APINode
+    package let certificates: PeerCertificates
     let eventLoopGroup: any EventLoopGroup
     let logger: Logger
-    let limits: RequestLimits
-    let metrics: APIMetrics
+    package let limits: RequestLimits
+    package let metrics: APIMetrics
     /// Called once with the port, when clients can connect.
     var onListening: @Sendable (Int) async -> Void = { _ in }
 
-    func run() async throws {
+    package init(
+        address: PeerAddress, dataDirectory: String, routes: RouteTable, node: any APINode,
+        certificates: PeerCertificates, eventLoopGroup: any EventLoopGroup, logger: Logger, limits: RequestLimits,
+        metrics: APIMetrics, onListening: @escaping @Sendable (Int) async -> Void = { _ in }
+    ) {
+        self.address = address
+        self.dataDirectory = dataDirectory
+        self.routes = routes
+        self.node = node
+        self.certificates = certificates
+        self.eventLoopGroup = eventLoopGroup
+        self.logger = logger
+        self.limits = limits
+        self.metrics = metrics
+        self.onListening = onListening
+    }
+
+    package func run() async throws {
         let host: String = address.host
         if HostAddresses.lacks(host) {
             // The rest of the node runs meanwhile.

@@ -1,24 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Glibc
-internal import Logging
-internal import Model
-internal import Orchestrator
+package import Logging
+package import Model
+package import Orchestrator
+package import Secrets
 internal import ServiceLifecycle
 internal import Synchronization
 
 /// The effect rooms of one node, real or simulated.
-struct Effects: Sendable {
-    var runtime: any Runtime
-    var networking: any Networking
-    var volumes: any VolumeDriver
-    var names: any NameService
+package struct Effects: Sendable {
+    package var runtime: any Runtime
+    package var networking: any Networking
+    package var volumes: any VolumeDriver
+    package var names: any NameService
+
+    package init(runtime: any Runtime, networking: any Networking, volumes: any VolumeDriver, names: any NameService) {
+        self.runtime = runtime
+        self.networking = networking
+        self.volumes = volumes
+        self.names = names
+    }
 }
 
 /// Carries out actions on this node and reports what came of them.
 ///
 /// Values go from one room to the next: a volume's path becomes a mount, an attachment's namespace a field of the
 /// container. Nothing is decided here.
-final class Agent: Service {
+package final class Agent: Service {
     private let effects: Effects
     private let files: GivenFiles
     private let log: Logger
@@ -37,7 +45,7 @@ final class Agent: Service {
     private static let startsAtOnce = 8
     private static let firstLookMilliseconds: Int64 = 200
 
-    init(
+    package init(
         effects: Effects, files: GivenFiles, log: Logger, report: @escaping @Sendable (Observation) -> Void
     ) {
         self.effects = effects
@@ -49,9 +57,9 @@ final class Agent: Service {
         slots = Slots(Self.startsAtOnce)
     }
 
-    func perform(_ action: Action) { input.yield(action) }
+    package func perform(_ action: Action) { input.yield(action) }
 
-    func run() async throws {
+    package func run() async throws {
         await withDiscardingTaskGroup { group in
             group.addTask { await self.followEvents() }
             group.addTask { await self.followRefusals() }

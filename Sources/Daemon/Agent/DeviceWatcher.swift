@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ContainerRuntime
-internal import Logging
-internal import Model
+package import Logging
+package import Model
+package import Replication
 internal import ServiceLifecycle
-internal import Store
+package import Store
 
 /// A runtime whose containers can have devices of the node.
-protocol DeviceFinding: Sendable {
+package protocol DeviceFinding: Sendable {
     func devices() async -> [NodeDevice]
     /// Why containers cannot have some that the node has; nil when they can.
     func hiddenDevices() async -> Reason?
@@ -15,19 +16,27 @@ protocol DeviceFinding: Sendable {
 extension ContainerdRuntime: DeviceFinding {}
 
 /// Tells the cluster which platform and devices this node has, whenever that has changed.
-struct DeviceWatcher: Service {
+package struct DeviceWatcher: Service {
     /// Two looks and the way through the log stay below half a minute.
-    static let interval = Duration.seconds(10)
+    package static let interval = Duration.seconds(10)
     /// Until the state knows this node and its feature level keeps devices.
     static let firstInterval = Duration.seconds(1)
 
-    let node: NodeID
-    let core: CoreOwner
-    let state: StateMachine
-    let runtime: any DeviceFinding
-    let log: Logger
+    package let node: NodeID
+    package let core: CoreOwner
+    package let state: StateMachine
+    package let runtime: any DeviceFinding
+    package let log: Logger
 
-    func run() async throws {
+    package init(node: NodeID, core: CoreOwner, state: StateMachine, runtime: any DeviceFinding, log: Logger) {
+        self.node = node
+        self.core = core
+        self.state = state
+        self.runtime = runtime
+        self.log = log
+    }
+
+    package func run() async throws {
         await cancelWhenGracefulShutdown {
             var sightings = DeviceSightings()
             while true {

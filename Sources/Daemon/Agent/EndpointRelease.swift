@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Logging
+package import ClusterMembership
+package import Logging
 internal import Model
 internal import Orchestrator
 internal import ServiceLifecycle
@@ -8,7 +9,7 @@ internal import ServiceLifecycle
 /// stop.
 ///
 /// Without it a node that is behind would send requests to a container that has just been stopped.
-final class EndpointRelease: Service {
+package final class EndpointRelease: Service {
     /// Between two questions. Short at first: most nodes need only some milliseconds.
     static let pauses = [5, 10, 20, 40, 80, 160].map { Duration.milliseconds($0) }
     static let questionDeadline = Duration.seconds(1)
@@ -20,7 +21,7 @@ final class EndpointRelease: Service {
     private let wanted: AsyncStream<UInt64>
     private let wantedInput: AsyncStream<UInt64>.Continuation
 
-    init(duties: LeaderDuties?, log: Logger, released: @escaping @Sendable (UInt64) -> Void) {
+    package init(duties: LeaderDuties?, log: Logger, released: @escaping @Sendable (UInt64) -> Void) {
         self.duties = duties
         self.released = released
         self.log = log
@@ -29,11 +30,11 @@ final class EndpointRelease: Service {
     }
 
     /// Any thread; never blocks.
-    func want(_ index: UInt64) {
+    package func want(_ index: UInt64) {
         if duties == nil { released(index) } else { wantedInput.yield(index) }
     }
 
-    func run() async throws {
+    package func run() async throws {
         await cancelWhenGracefulShutdown { [self] in
             for await index in wanted {
                 // Given up together with the tasks that wait for it: they are stopped after a bounded time all the same.

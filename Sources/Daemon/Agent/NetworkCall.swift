@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 internal import Orchestrator
 internal import Raft
+package import Replication
 internal import Store
 
 /// Calls about a node's network.
-enum NetworkCall: NodeCall {
+package enum NetworkCall: NodeCall {
     /// The addresses its links have.
     case addresses
     /// The ways from it to all others, tried out.
@@ -19,24 +20,38 @@ enum NetworkCall: NodeCall {
     /// What its name server was asked in vain.
     case lookups
 
-    struct Answer: Codable, Sendable {
-        var addresses: [TaskID: IPv4Address]?
-        var paths: [PathDiagnosis]?
-        var obstacles: [Reason]?
-        var trial: TrafficTrial?
-        var ports: [PublishedPort]?
-        var connected: [IPv4Address]?
-        var lookups: NameLookups?
+    package struct Answer: Codable, Sendable {
+        package var addresses: [TaskID: IPv4Address]?
+        package var paths: [PathDiagnosis]?
+        package var obstacles: [Reason]?
+        package var trial: TrafficTrial?
+        package var ports: [PublishedPort]?
+        package var connected: [IPv4Address]?
+        package var lookups: NameLookups?
+
+        package init(
+            addresses: [TaskID: IPv4Address]? = nil, paths: [PathDiagnosis]? = nil, obstacles: [Reason]? = nil,
+            trial: TrafficTrial? = nil, ports: [PublishedPort]? = nil, connected: [IPv4Address]? = nil,
+            lookups: NameLookups? = nil
+        ) {
+            self.addresses = addresses
+            self.paths = paths
+            self.obstacles = obstacles
+            self.trial = trial
+            self.ports = ports
+            self.connected = connected
+            self.lookups = lookups
+        }
     }
 }
 
 extension NetworkCall {
     /// For a probe's packets to come back.
-    static let probeLimit = Duration.milliseconds(1_500)
+    package static let probeLimit = Duration.milliseconds(1_500)
     /// For each check that a node runs alone.
     private static let trialLimit = Duration.milliseconds(500)
 
-    static func register(
+    package static func register(
         with calls: NodeCalls, networking: any Networking, names: any NameService, repair: NetworkRepair
     ) {
         calls.register(Self.self) { [own = calls.own, state = calls.state] call, _ in

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Logging
-internal import Model
+internal import DaemonSupport
+package import Logging
+package import Model
 internal import ServiceLifecycle
 internal import Synchronization
 
 /// Repairs the network of this node twice a second, and keeps what stops the traffic of its containers.
-final class NetworkRepair: Service {
+package final class NetworkRepair: Service {
     /// What somebody removed is back within two seconds.
-    static let interval = Duration.milliseconds(500)
+    package static let interval = Duration.milliseconds(500)
 
     private let networking: any Networking
     private let names: any NameService
@@ -17,7 +18,7 @@ final class NetworkRepair: Service {
     /// By which other nodes know this one; nil for a node that is alone.
     private let address: String?
 
-    init(networking: any Networking, names: any NameService, address: String?, isSimulated: Bool, log: Logger) {
+    package init(networking: any Networking, names: any NameService, address: String?, isSimulated: Bool, log: Logger) {
         self.isSimulated = isSimulated
         self.address = address
         self.names = names
@@ -26,14 +27,14 @@ final class NetworkRepair: Service {
     }
 
     /// What the last look found, after an address that is missing now.
-    var obstacles: [Reason] {
+    package var obstacles: [Reason] {
         let known: [Reason] = found.withLock { $0 }
         guard let missing = missingAddress else { return known }
         return [missing] + known
     }
 
     /// Nil while the machine has the address that other nodes know it by.
-    var missingAddress: Reason? {
+    package var missingAddress: Reason? {
         guard let address, HostAddresses.lacks(address) else { return nil }
         return Reason(
             .networkFailed, "this machine does not have the address \(address), which its cluster knows it by",
@@ -42,7 +43,7 @@ final class NetworkRepair: Service {
                 + "`hivemind admin backup` and `hivemind admin restore --advertise ADDRESS`")
     }
 
-    func run() async throws {
+    package func run() async throws {
         await cancelWhenGracefulShutdown { [self] in
             var fault: String?
             var resolvers = HostResolvers()

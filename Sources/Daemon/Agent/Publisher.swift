@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Logging
-internal import Model
+package import Logging
+package import Model
 internal import ServiceLifecycle
 internal import Synchronization
 
 /// Brings names and balancing rules to the newest tables, one after the other, and says when they are in force.
 ///
 /// Tables that arrive while one is being programmed replace each other: only the newest counts.
-final class Publisher: Service {
+package final class Publisher: Service {
     /// Ports that another program has are tried again so often.
     static let retryInterval = Duration.seconds(10)
 
@@ -23,7 +23,7 @@ final class Publisher: Service {
     private let refused = Mutex<[PublishedPort]>([])
 
     /// - Parameter hasSharedIPv6: whether the containers of all nodes are reached by IPv6; `refresh` when that changes.
-    init(
+    package init(
         networking: any Networking, names: any NameService, log: Logger,
         retryInterval: Duration = Publisher.retryInterval,
         hasSharedIPv6: @escaping @Sendable () -> Bool, done: @escaping @Sendable (UInt64) -> Void
@@ -38,17 +38,17 @@ final class Publisher: Service {
     }
 
     /// Ports that could not be published because a program of the host listens there.
-    var refusedPorts: [PublishedPort] { refused.withLock { $0 } }
+    package var refusedPorts: [PublishedPort] { refused.withLock { $0 } }
 
-    func publish(_ names: NameTable, _ balancing: BalancingTable) {
+    package func publish(_ names: NameTable, _ balancing: BalancingTable) {
         latest.withLock { $0 = (names, balancing) }
         changed.yield()
     }
 
     /// Publishes the same again: what else counts has changed.
-    func refresh() { changed.yield() }
+    package func refresh() { changed.yield() }
 
-    func run() async throws {
+    package func run() async throws {
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await self.publishChanges() }
             group.addTask { await self.retryRefused() }

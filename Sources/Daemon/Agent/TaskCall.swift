@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 internal import Raft
+package import Replication
 
 /// Calls about a node's containers and devices.
-enum TaskCall: NodeCall {
+package enum TaskCall: NodeCall {
     /// Why containers cannot have devices that it has. From feature level 5 on.
     case hiddenDevices
     /// A signal for a container of a task there. From feature level 5 on.
@@ -12,26 +13,41 @@ enum TaskCall: NodeCall {
     case usage(Set<TaskID>)
     case processes(TaskID)
 
-    struct Answer: Codable, Sendable {
-        var obstacles: [Reason]?
+    package struct Answer: Codable, Sendable {
+        package var obstacles: [Reason]?
         /// Of `signal`: whether there was a process to get it.
-        var isSignalled: Bool?
-        var usage: [TaskUsage]?
-        var processes: [TaskProcess]?
+        package var isSignalled: Bool?
+        package var usage: [TaskUsage]?
+        package var processes: [TaskProcess]?
+
+        package init(
+            obstacles: [Reason]? = nil, isSignalled: Bool? = nil, usage: [TaskUsage]? = nil,
+            processes: [TaskProcess]? = nil
+        ) {
+            self.obstacles = obstacles
+            self.isSignalled = isSignalled
+            self.usage = usage
+            self.processes = processes
+        }
     }
 }
 
-struct SignalCall: Codable, Sendable {
-    var container: ContainerID
+package struct SignalCall: Codable, Sendable {
+    package var container: ContainerID
     /// Normalised.
-    var name: String
+    package var name: String
+
+    package init(container: ContainerID, name: String) {
+        self.container = container
+        self.name = name
+    }
 }
 
 extension TaskCall {
     /// CPU usage is measured over this time.
-    static let usageInterval = Duration.seconds(1)
+    package static let usageInterval = Duration.seconds(1)
 
-    static func register(with calls: NodeCalls, runtime: any Runtime) {
+    package static func register(with calls: NodeCalls, runtime: any Runtime) {
         calls.register(Self.self) { call, _ in
             switch call {
             case .hiddenDevices:

@@ -1,24 +1,41 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Logging
-internal import Model
+package import ClusterMembership
+internal import DaemonSupport
+package import Images
+package import Logging
+package import Model
 internal import Orchestrator
+package import Replication
 internal import ServiceLifecycle
-internal import Store
+package import Store
 
 /// Looks for what people should know: the leader for the whole cluster, each node for its own disk.
-struct AlertWatcher: Service {
-    static let interval = Duration.seconds(5)
+package struct AlertWatcher: Service {
+    package static let interval = Duration.seconds(5)
 
-    let node: NodeID
-    let core: CoreOwner
-    let state: StateMachine
-    let disk: NodeDisk
+    package let node: NodeID
+    package let core: CoreOwner
+    package let state: StateMachine
+    package let disk: NodeDisk
     /// Nil in a cluster that is a list of peers.
-    var duties: LeaderDuties?
-    let notifier: Notifier
-    let log: Logger
+    package var duties: LeaderDuties?
+    package let notifier: Notifier
+    package let log: Logger
 
-    func run() async throws {
+    package init(
+        node: NodeID, core: CoreOwner, state: StateMachine, disk: NodeDisk, duties: LeaderDuties? = nil,
+        notifier: Notifier, log: Logger
+    ) {
+        self.node = node
+        self.core = core
+        self.state = state
+        self.disk = disk
+        self.duties = duties
+        self.notifier = notifier
+        self.log = log
+    }
+
+    package func run() async throws {
         await cancelWhenGracefulShutdown {
             var plan = AlertPlan(), filling = DiskFilling()
             var reading = Duration.zero
@@ -32,7 +49,7 @@ struct AlertWatcher: Service {
     }
 
     /// Reading thousands of services takes a second or more: a cluster in which nothing happens is not to be kept busy by that.
-    static func pause(after reading: Duration) -> Duration { min(max(interval, reading * 10), .seconds(30)) }
+    package static func pause(after reading: Duration) -> Duration { min(max(interval, reading * 10), .seconds(30)) }
 
     /// - Returns: how long it took to read the whole cluster; zero for a node that does not lead.
     private func look(_ plan: inout AlertPlan, _ filling: inout DiskFilling) async throws -> Duration {

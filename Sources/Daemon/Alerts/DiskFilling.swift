@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+internal import DaemonSupport
 internal import Model
 internal import Store
 

@@ -1,36 +1,55 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Logging
+internal import DaemonSupport
+package import Logging
 internal import Model
+package import Replication
 internal import ServiceLifecycle
-internal import Store
+package import Store
 
 /// Tells whoever asked for it how jobs ended, each once. The leader does, and notes in the state how far everybody is: whoever leads
 /// next goes on there.
-struct JobMessenger: Service {
-    static let interval = Duration.seconds(1)
+package struct JobMessenger: Service {
+    package static let interval = Duration.seconds(1)
     /// For each target at a time.
     static let endsMax = 20
 
-    let core: CoreOwner
-    let state: StateMachine
-    let notifier: Notifier
-    let log: Logger
+    package let core: CoreOwner
+    package let state: StateMachine
+    package let notifier: Notifier
+    package let log: Logger
+
+    package init(core: CoreOwner, state: StateMachine, notifier: Notifier, log: Logger) {
+        self.core = core
+        self.state = state
+        self.notifier = notifier
+        self.log = log
+    }
 
     /// What the state does not say yet.
-    struct Memory: Sendable {
+    package struct Memory: Sendable {
         /// The last end that each target was told of.
         var told: [String: JobEndPlace] = [:]
         /// Up to this entry everybody has heard everything.
         var quietThrough: UInt64 = 0
+
+        package init(told: [String: JobEndPlace] = [:], quietThrough: UInt64 = 0) {
+            self.told = told
+            self.quietThrough = quietThrough
+        }
     }
 
     /// What one target has yet to hear.
-    struct News: Sendable {
-        var target: NotifyTargetRow
+    package struct News: Sendable {
+        package var target: NotifyTargetRow
         var ends: [JobEnd]
+
+        package init(target: NotifyTargetRow, ends: [JobEnd]) {
+            self.target = target
+            self.ends = ends
+        }
     }
 
-    func run() async throws {
+    package func run() async throws {
         await cancelWhenGracefulShutdown {
             var memory = Memory()
             while true {
@@ -79,7 +98,7 @@ struct JobMessenger: Service {
     }
 
     /// Pure.
-    static func news(in view: StateView, beyond memory: Memory) throws -> [News] {
+    package static func news(in view: StateView, beyond memory: Memory) throws -> [News] {
         var news: [News] = []
         for listener in try view.jobListeners() {
             let quiet = JobEndPlace(index: memory.quietThrough, sub: Int(Int32.max))

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
-internal import Model
+package import Model
 
 /// A message of plain text, as RFC 5322 and MIME write it. Pure.
-struct MailMessage: Hashable, Sendable {
+package struct MailMessage: Hashable, Sendable {
     private static let subjectCharactersMax = 180
 
-    var subject: String
-    var body: String
+    package var subject: String
+    package var body: String
     /// The same message has the same one whenever it is sent: mailboxes show it once.
-    var id: UInt64
+    package var id: UInt64
     /// The message this one belongs to.
     var answered: UInt64?
 
@@ -44,7 +44,7 @@ struct MailMessage: Hashable, Sendable {
     }
 
     /// With its headers, and `\r\n` at the end of each line.
-    func text(from: String, to: [String], at time: Timestamp) -> [UInt8] {
+    package func text(from: String, to: [String], at time: Timestamp) -> [UInt8] {
         let domain = from.split(separator: "@").last ?? "localhost"
         func name(_ id: UInt64) -> String { "<\(String(id, radix: 16)).hivemind@\(domain)>" }
         var lines = [
@@ -75,7 +75,7 @@ struct MailMessage: Hashable, Sendable {
     }
 
     /// One line of any text: what is not ASCII as RFC 2047 encodes it.
-    static func header(_ text: String) -> String {
+    package static func header(_ text: String) -> String {
         var clean = String(
             String.UnicodeScalarView(text.unicodeScalars.map { $0.value < 32 || $0.value == 127 ? " " : $0 }))
         if clean.count > subjectCharactersMax { clean = clean.prefix(subjectCharactersMax) + "…" }

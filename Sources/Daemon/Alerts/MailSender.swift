@@ -1,30 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
+internal import DaemonSupport
 internal import FoundationEssentials
 internal import Glibc
-internal import Model
+package import Model
 internal import NIOSSL
 
 /// Hands messages to a mail server, as RFC 5321 has it.
-struct MailSender: Sendable {
+package struct MailSender: Sendable {
     /// Some servers let everybody wait before they greet.
-    static let limit = Duration.seconds(20)
+    package static let limit = Duration.seconds(20)
 
     /// Whose certificates are believed; nil for the system's.
     var roots: NIOSSLTrustRoots?
-    var limit = Self.limit
+    package var limit = Self.limit
 
     /// What a server says to a command.
-    struct Reply: Hashable, Sendable {
-        var code: Int
+    package struct Reply: Hashable, Sendable {
+        package var code: Int
         /// After the code, a line each.
         var lines: [String]
 
-        var text: String { "\(code) \(lines.joined(separator: " "))" }
+        package var text: String { "\(code) \(lines.joined(separator: " "))" }
     }
 
     /// - Returns: what the server said when it took the message.
     /// - Throws: `Problem`, with the words of a server that does not.
-    func send(_ message: MailMessage, by target: MailTarget, now: Timestamp) async throws -> Reply {
+    package func send(_ message: MailMessage, by target: MailTarget, now: Timestamp) async throws -> Reply {
         let connection = try await OutgoingConnection.open(
             host: target.host, port: target.port, within: min(limit, .seconds(10)))
         let talk = MailConversation(connection: connection, host: target.host)
@@ -57,7 +59,7 @@ struct MailSender: Sendable {
     }
 
     /// A line that begins with a dot would end the message. What follows the last line end is its end.
-    static func data(_ text: [UInt8]) -> [UInt8] {
+    package static func data(_ text: [UInt8]) -> [UInt8] {
         var data: [UInt8] = []
         var isAtStart = true
         for byte in text {

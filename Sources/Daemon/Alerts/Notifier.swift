@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
+internal import DaemonSupport
 internal import FoundationEssentials
 internal import HTTPClient
-internal import Logging
-internal import Model
-internal import Store
+package import Logging
+package import Model
+package import Secrets
+package import Store
 
 /// Tells people of alerts, each once when it begins and once when it is over, and how jobs ended. Only the leader does.
-final class Notifier: Sendable {
+package final class Notifier: Sendable {
     private static let limit = Duration.seconds(10)
 
     private let state: StateMachine
@@ -15,7 +18,7 @@ final class Notifier: Sendable {
     private let mail: MailSender
     private let deliveries: Deliveries
 
-    init(state: StateMachine, seal: ClusterSeal, mail: MailSender = MailSender(), log: Logger) {
+    package init(state: StateMachine, seal: ClusterSeal, mail: MailSender = MailSender(), log: Logger) {
         self.state = state
         self.seal = seal
         self.mail = mail
@@ -43,29 +46,29 @@ final class Notifier: Sendable {
     }
 
     /// What a webhook gets.
-    struct Message: Encodable, Sendable {
-        enum Subject: Sendable {
+    package struct Message: Encodable, Sendable {
+        package enum Subject: Sendable {
             case alert(AlertView)
             case job(JobEndView)
         }
 
         /// `alert.began` or `alert.ended`; `job.completed`, `job.failed` or `job.cancelled`
-        var event: String
-        var subject: Subject
+        package var event: String
+        package var subject: Subject
 
-        init(event: String, alert: AlertView) {
+        package init(event: String, alert: AlertView) {
             self.event = event
             subject = .alert(alert)
         }
 
-        init(_ job: JobEndView) {
+        package init(_ job: JobEndView) {
             event = "job.\(job.state.rawValue)"
             subject = .job(job)
         }
 
         private enum CodingKeys: String, CodingKey { case event, alert, job }
 
-        func encode(to encoder: any Encoder) throws {
+        package func encode(to encoder: any Encoder) throws {
             var container = encoder.container(keyedBy: CodingKeys.self)
             try container.encode(event, forKey: .event)
             switch subject {
@@ -98,7 +101,7 @@ final class Notifier: Sendable {
     }
 
     /// Of those who take nothing.
-    func alerts(known: [AlertRow], now: Timestamp) async throws -> [Alert] {
+    package func alerts(known: [AlertRow], now: Timestamp) async throws -> [Alert] {
         deliveries.alerts(of: try await state.read { try $0.notifyTargets() }, known: known, now: now)
     }
 
@@ -106,7 +109,9 @@ final class Notifier: Sendable {
     /// - Parameter address: nil for the one that the target has sealed.
     /// - Throws: `Problem` when it is not taken.
     @discardableResult
-    func sendTrial(_ message: Message, to target: NotifyTargetRow, at address: Secret? = nil) async throws -> Answer {
+    package func sendTrial(_ message: Message, to target: NotifyTargetRow, at address: Secret? = nil) async throws
+        -> Answer
+    {
         do {
             let answer = try await send(message, to: target, at: address ?? self.address(of: target))
             deliveries.forgive(target.name)
@@ -117,11 +122,16 @@ final class Notifier: Sendable {
     }
 
     /// What was said to a message that was taken.
-    struct Answer: Hashable, Sendable {
+    package struct Answer: Hashable, Sendable {
         /// Of HTTP or SMTP.
-        var status: Int
+        package var status: Int
         /// Of a mail server.
-        var text: String?
+        package var text: String?
+
+        package init(status: Int, text: String? = nil) {
+            self.status = status
+            self.text = text
+        }
     }
 
     private func address(of target: NotifyTargetRow) throws -> Secret {
@@ -213,7 +223,7 @@ extension JobEndView {
 }
 
 extension AlertView {
-    init(_ row: AlertRow) {
+    package init(_ row: AlertRow) {
         self.init(
             id: row.alert.id, rule: row.alert.rule, kind: row.alert.kind,
             namespace: row.alert.namespace.isEmpty ? nil : row.alert.namespace, name: row.alert.name,

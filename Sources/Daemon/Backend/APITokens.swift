@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
+internal import DaemonSupport
 internal import FoundationEssentials
+internal import HTTPAPI
 internal import Model
-internal import Store
+internal import Replication
+package import Store
 
 /// Tokens for the API, and whom certificates name.
 extension NodeBackend {
@@ -10,12 +14,12 @@ extension NodeBackend {
     static let apiTokenNameBytesMax = 64
 
     /// As this node knows it: nobody else is needed.
-    func apiToken(_ id: String) async throws -> APITokenRow? {
+    package func apiToken(_ id: String) async throws -> APITokenRow? {
         try await state.read { try $0.apiToken(id) }
     }
 
     /// Name of the node of this cluster that is named by one of the alternative names of a certificate.
-    func node(named names: [String]) async throws -> String? {
+    package func node(named names: [String]) async throws -> String? {
         try await state.read { [identity] view in
             let clusters = [identity.clusterID, identity.formerClusterID].compactMap { $0 }
             return try view.nodes().first { node in
@@ -24,7 +28,7 @@ extension NodeBackend {
         }
     }
 
-    func createAPIToken(_ request: APITokenRequest) async throws -> APITokenView {
+    package func createAPIToken(_ request: APITokenRequest) async throws -> APITokenView {
         guard let own = membership.api else {
             throw Problem(
                 .conflict, "this node does not serve the API on TCP, so that a token would be of no use",
@@ -107,11 +111,11 @@ extension NodeBackend {
         return life
     }
 
-    func apiTokens() async throws -> ItemList<APITokenView> {
+    package func apiTokens() async throws -> ItemList<APITokenView> {
         try await list { try $0.apiTokens().map { APITokenView($0) } }
     }
 
-    func revokeAPIToken(_ id: String) async throws -> UInt64 {
+    package func revokeAPIToken(_ id: String) async throws -> UInt64 {
         try await catchUp()
         guard try await state.read({ try $0.apiToken(id) }) != nil else {
             throw Problem(

@@ -1,35 +1,36 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Logging
+package import Logging
 internal import Model
+package import Replication
 internal import ServiceLifecycle
-internal import Store
+package import Store
 internal import Synchronization
 
 /// Writes into the log who asked for what, a second's acts at a time: a thousand writes of one program are one line.
-final class ActRecorder: Service {
+package final class ActRecorder: Service {
     /// In one entry, and waiting for it.
     static let actsMax = 200
     /// From so many on, those that differ in nothing but the name are one.
     static let namesMax = 20
-    static let interval = Duration.seconds(1)
+    package static let interval = Duration.seconds(1)
 
     private let core: CoreOwner
     private let log: Logger
     private let waiting = Mutex<[Act]>([])
     private let hasLeft = Mutex<Bool>(false)
 
-    init(core: CoreOwner, log: Logger) {
+    package init(core: CoreOwner, log: Logger) {
         self.core = core
         self.log = log
     }
 
-    func record(_ act: Act) { waiting.withLock { Self.add(act, to: &$0) } }
+    package func record(_ act: Act) { waiting.withLock { Self.add(act, to: &$0) } }
 
     /// The node has left its cluster: there is no log any more that its acts belong in.
-    func end() { hasLeft.withLock { $0 = true } }
+    package func end() { hasLeft.withLock { $0 = true } }
 
     /// Pure.
-    static func add(_ act: Act, to acts: inout [Act]) {
+    package static func add(_ act: Act, to acts: inout [Act]) {
         func isLike(_ other: Act) -> Bool {
             (other.actor, other.what, other.kind, other.namespace) == (act.actor, act.what, act.kind, act.namespace)
         }
@@ -47,7 +48,7 @@ final class ActRecorder: Service {
         for index in alike.dropFirst().reversed() { acts.remove(at: index) }
     }
 
-    func run() async throws {
+    package func run() async throws {
         await cancelWhenGracefulShutdown { [self] in
             while true {
                 // The last ones are written when the node stops, too, if somebody still takes them.

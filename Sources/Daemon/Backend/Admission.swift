@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
+package import ClusterMembership
+internal import DaemonSupport
 internal import Logging
-internal import Model
+package import Model
 internal import Raft
+internal import Replication
 internal import Store
 
 /// Answers to machines that want to join, and to nodes that want to come back.
 extension NodeBackend {
     /// For a machine that wants to know whether it could join.
-    func preflight(_ question: PreflightQuestion) async throws -> PreflightAnswer {
+    package func preflight(_ question: PreflightQuestion) async throws -> PreflightAnswer {
         _ = try duties()
         // This node's state may not know the newest token yet, or still have a node that was removed.
         try await catchUp()
@@ -76,7 +80,7 @@ extension NodeBackend {
     }
 
     /// Lets a machine join. The leader decides, whichever node was asked.
-    func admit(_ application: JoinApplication) async throws -> JoinWelcome {
+    package func admit(_ application: JoinApplication) async throws -> JoinWelcome {
         guard let welcome = try await duties().ask(.admit(application)).welcome else {
             throw Problem(.internal, "the leader let the machine in without a welcome")
         }
@@ -84,7 +88,7 @@ extension NodeBackend {
     }
 
     /// Empty until this node lets others in: a node that founds a cluster makes its authority a moment earlier.
-    func authorities() async throws -> AuthorityView {
+    package func authorities() async throws -> AuthorityView {
         if let lone = membership.loneAuthority { return AuthorityView(authorities: [try lone.certificateText]) }
         guard membership.duties != nil else { return AuthorityView(authorities: []) }
         return AuthorityView(
@@ -92,12 +96,12 @@ extension NodeBackend {
     }
 
     /// A new certificate for a node whose own has expired. The leader decides, whichever node was asked.
-    func renew(_ proof: IdentityProof) async throws -> JoinWelcome {
+    package func renew(_ proof: IdentityProof) async throws -> JoinWelcome {
         try await duties().takeBack(proof)
     }
 
     /// For a node of the cluster that this one was recovered from.
-    func succession(of cluster: String, node id: NodeID) async throws -> SuccessionView {
+    package func succession(of cluster: String, node id: NodeID) async throws -> SuccessionView {
         let (meta, nodes) = try await state.read { (try $0.meta(), try $0.nodes()) }
         let membership = meta.configuration.membership
         guard self.membership.cluster?.isFixed == false, !cluster.isEmpty, cluster == meta.previousClusterID,

@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
+internal import Alerts
+internal import DaemonSupport
 internal import FoundationEssentials
 internal import Model
 internal import Store
@@ -6,11 +9,11 @@ internal import Store
 /// Alerts, and who is told of them.
 extension NodeBackend {
     /// - Parameter all: also those that are over.
-    func alerts(all: Bool) async throws -> ItemList<AlertView> {
+    package func alerts(all: Bool) async throws -> ItemList<AlertView> {
         try await list { try $0.alerts().filter { all || $0.endedAt == nil }.map { AlertView($0) } }
     }
 
-    func answerAlert(_ request: AlertAnswerRequest, by actor: String) async throws -> AlertView {
+    package func answerAlert(_ request: AlertAnswerRequest, by actor: String) async throws -> AlertView {
         let until = request.silenceMilliseconds.map { Clock.now() + $0 }
         try await write(.answerAlert(AnswerAlert(id: request.id, actor: actor, silencedUntil: until)))
         guard let row = try await state.read({ try $0.alerts() }).first(where: { $0.alert.id == request.id }) else {
@@ -19,7 +22,7 @@ extension NodeBackend {
         return AlertView(row)
     }
 
-    func alertRules() async throws -> ItemList<AlertRuleView> {
+    package func alertRules() async throws -> ItemList<AlertRuleView> {
         try await list { state -> [AlertRuleView] in
             let off = try state.alertRulesOff()
             return AlertRule.allCases.map { AlertRuleView($0, enabled: !off.contains($0.rawValue)) }
@@ -27,16 +30,16 @@ extension NodeBackend {
     }
 
     /// - Returns: the commit index.
-    func switchAlertRule(_ rule: AlertRule, isOn: Bool) async throws -> UInt64 {
+    package func switchAlertRule(_ rule: AlertRule, isOn: Bool) async throws -> UInt64 {
         try await write(.switchAlertRule(SwitchAlertRule(rule: rule.rawValue, isOn: isOn))).index
     }
 
-    func notifyTargets() async throws -> ItemList<NotifyTargetView> {
+    package func notifyTargets() async throws -> ItemList<NotifyTargetView> {
         try await list { try $0.notifyTargets().map { NotifyTargetView($0) } }
     }
 
     /// Says hello there first: an address that takes nothing is refused.
-    func putNotifyTarget(_ name: String, _ request: NotifyRequest) async throws -> Written<NotifyTargetView> {
+    package func putNotifyTarget(_ name: String, _ request: NotifyRequest) async throws -> Written<NotifyTargetView> {
         let (host, address) = try Self.address(of: request)
         guard request.events?.isEmpty != true else {
             throw Problem(.badRequest, "events: nothing is left to tell", hint: "say alerts, jobs or both")
@@ -70,7 +73,7 @@ extension NodeBackend {
 
     /// Sends a word there now.
     /// - Throws: `notFound`; `conflict` and `timeout` when it is not taken.
-    func testNotifyTarget(_ name: String) async throws -> NotifyTestView {
+    package func testNotifyTarget(_ name: String) async throws -> NotifyTestView {
         guard let target = try await state.read({ try $0.notifyTargets() }).first(where: { $0.name == name }) else {
             throw Problem(
                 .notFound, "nobody called \(Validation.shown(name)) is told of alerts", hint: "see `hivemind notify ls`"
@@ -92,7 +95,7 @@ extension NodeBackend {
                 since: Clock.now(), endedAt: nil, ackedBy: nil, silencedUntil: nil))
     }
 
-    func removeNotifyTarget(_ name: String) async throws -> UInt64 {
+    package func removeNotifyTarget(_ name: String) async throws -> UInt64 {
         try await write(.removeNotifyTarget(NotifyTargetChange(name: name))).index
     }
 }

@@ -1,24 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+package import Model
 internal import Orchestrator
 internal import Store
 
 /// Stopping and starting apps, their releases, and going back to one.
 extension NodeBackend {
     /// Its tasks end; all else stays for `startApp`.
-    func stopApp(_ key: ObjectKey, idempotencyKey: String?) async throws -> Written<AppView> {
+    package func stopApp(_ key: ObjectKey, idempotencyKey: String?) async throws -> Written<AppView> {
         let (index, _) = try await write(.stopApp(AppChange(app: key)), idempotencyKey: idempotencyKey)
         return Written(value: try await app(key), created: false, index: index, operation: nil)
     }
 
     /// With an operation where its release has yet to show that it works.
-    func startApp(_ key: ObjectKey, idempotencyKey: String?) async throws -> Written<AppView> {
+    package func startApp(_ key: ObjectKey, idempotencyKey: String?) async throws -> Written<AppView> {
         let (index, effect) = try await write(.startApp(AppChange(app: key)), idempotencyKey: idempotencyKey)
         return try await written(key, index, effect)
     }
 
     /// One service of it; the others go on.
-    func changeService(
+    package func changeService(
         _ name: String, of key: ObjectKey, _ action: ServiceAction, idempotencyKey: String?
     ) async throws -> Written<AppView> {
         let (index, effect) = try await write(
@@ -28,14 +29,15 @@ extension NodeBackend {
 
     /// Its tasks run on.
     /// - Throws: `conflict` where that name is taken, or a release is coming in.
-    func renameApp(_ key: ObjectKey, to name: String, idempotencyKey: String?) async throws -> Written<AppView> {
+    package func renameApp(_ key: ObjectKey, to name: String, idempotencyKey: String?) async throws -> Written<AppView>
+    {
         let (index, _) = try await write(.renameApp(RenameApp(app: key, name: name)), idempotencyKey: idempotencyKey)
         let view = try await app(ObjectKey(namespace: key.namespace, name: name))
         return Written(value: view, created: false, index: index, operation: nil)
     }
 
     /// The newest first.
-    func releases(_ key: ObjectKey, withSpecs: Bool) async throws -> ItemList<ReleaseView> {
+    package func releases(_ key: ObjectKey, withSpecs: Bool) async throws -> ItemList<ReleaseView> {
         let (rows, guide, index) = try await state.read { state in
             guard try state.app(key) != nil else { throw Self.unknownApp(key) }
             return (try state.releases(of: key), try state.rolloutGuide(of: key), try state.meta().appliedIndex)
@@ -54,7 +56,7 @@ extension NodeBackend {
     /// - Parameters:
     ///   - release: nil for the one before the present one that worked.
     ///   - judge: throws where whoever asks may not deploy what the release was.
-    func rollBackApp(
+    package func rollBackApp(
         _ key: ObjectKey, to release: Int?, idempotencyKey: String?,
         judge: @Sendable (AppSpec) throws -> Void
     ) async throws -> Written<AppView> {
@@ -73,7 +75,7 @@ extension NodeBackend {
     }
 
     /// With an operation where something goes on.
-    func guideRollout(
+    package func guideRollout(
         _ key: ObjectKey, _ step: RolloutRequest.Step, idempotencyKey: String?
     ) async throws -> Written<AppView> {
         let (index, effect) = try await write(

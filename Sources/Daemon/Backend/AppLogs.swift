@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Logs
+package import Model
 internal import Orchestrator
 internal import Store
 
 /// What tasks print, on whichever node they run.
 extension NodeBackend {
     /// - Throws: `notFound` for an unknown app, service or task before the first line.
-    func logs(_ key: ObjectKey, _ filter: LogFilter) async throws -> LogLines {
+    package func logs(_ key: ObjectKey, _ filter: LogFilter) async throws -> LogLines {
         guard let picture = try await state.read({ try AppPicture($0, key) }) else { throw Self.unknownApp(key) }
         if let service = filter.service {
             guard picture.services.contains(where: { $0.name == service }) else {
@@ -24,7 +25,7 @@ extension NodeBackend {
     }
 
     /// - Throws: `notFound` for a target that does not exist, before the first line.
-    func logs(_ selection: LogSelection) async throws -> LogLines {
+    package func logs(_ selection: LogSelection) async throws -> LogLines {
         if let address = selection.requests?.address { try await requireRoute(address, namespace: selection.namespace) }
         let unknown = try await state.read { view in
             try selection.targets.first { try !$0.isThere(in: view, namespace: selection.namespace) }

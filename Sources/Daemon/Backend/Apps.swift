@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+package import Model
+internal import NodeAgent
 internal import Orchestrator
-internal import Store
+package import Store
 
 /// Apps and their rollouts.
 extension NodeBackend {
-    func apps(namespace: String?) async throws -> ItemList<AppView> {
+    package func apps(namespace: String?) async throws -> ItemList<AppView> {
         let reasons = PlacementReasons(core)
         return try await list { state in
             var reasons = reasons
@@ -15,7 +17,7 @@ extension NodeBackend {
         }
     }
 
-    func app(_ key: ObjectKey) async throws -> AppView {
+    package func app(_ key: ObjectKey) async throws -> AppView {
         let reasons = PlacementReasons(core)
         let question = SharedReads.At(
             index: try await stateIndex(), question: SharedReads.App(key: key, placement: reasons.known(of: key)))
@@ -38,7 +40,7 @@ extension NodeBackend {
 
     /// Accepts the spec and starts a rollout; returns before the tasks run.
     /// - Parameter canary: how many replicas get the release for now; nil for all.
-    func putApp(
+    package func putApp(
         _ spec: AppSpec, _ condition: Precondition, canary: CanaryShare?, pull: [String: PullPolicy]
     ) async throws -> Written<AppView> {
         try await refuseTakenPorts(of: spec.services)
@@ -46,7 +48,7 @@ extension NodeBackend {
     }
 
     /// Writes an app whose images are chosen.
-    func put(
+    package func put(
         _ chosen: ChosenApp, _ condition: Precondition, canary: CanaryShare? = nil
     ) async throws -> Written<AppView> {
         let key = chosen.spec.key
@@ -64,8 +66,8 @@ extension NodeBackend {
     }
 
     /// A spec with the digests of its images and the volumes that these ask for.
-    struct ChosenApp: Sendable {
-        var spec: AppSpec
+    package struct ChosenApp: Sendable {
+        package var spec: AppSpec
         var doubts: [Reason] = []
     }
 
@@ -214,7 +216,7 @@ extension NodeBackend {
             hint: "stop that program or choose another host port")
     }
 
-    func scaleApp(
+    package func scaleApp(
         _ key: ObjectKey, _ request: ScaleRequest, idempotencyKey: String?
     ) async throws -> Written<AppView> {
         let services = try await state.read { try $0.services(namespace: key.namespace, app: key.name) }
@@ -238,7 +240,7 @@ extension NodeBackend {
         return Written(value: try await app(key), created: false, index: index, operation: nil)
     }
 
-    func restartApp(_ key: ObjectKey, idempotencyKey: String?) async throws -> Written<AppView> {
+    package func restartApp(_ key: ObjectKey, idempotencyKey: String?) async throws -> Written<AppView> {
         let (index, effect) = try await write(.restartApp(AppChange(app: key)), idempotencyKey: idempotencyKey)
         guard case .rollout(let id, _) = effect else {
             return Written(value: try await app(key), created: false, index: index, operation: nil)
@@ -247,11 +249,11 @@ extension NodeBackend {
     }
 
     /// Starts the removal; the app is listed as `deleting` until its last task is gone.
-    func deleteApp(_ key: ObjectKey, _ condition: Precondition) async throws -> UInt64 {
+    package func deleteApp(_ key: ObjectKey, _ condition: Precondition) async throws -> UInt64 {
         try await write(.deleteApp(AppChange(app: key, condition: condition))).index
     }
 
-    func operation(_ id: String) async throws -> OperationView {
+    package func operation(_ id: String) async throws -> OperationView {
         let found = try await state.read { state -> OperationView? in
             guard let rollout = try state.rollout(id: id), let picture = try AppPicture(state, rollout.app) else {
                 return nil

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+package import Model
 internal import Orchestrator
 internal import Store
 
 /// Services whose replicas follow what they use.
 extension NodeBackend {
-    func autoscaling(of key: ObjectKey) async throws -> ItemList<AutoscaleView> {
+    package func autoscaling(of key: ObjectKey) async throws -> ItemList<AutoscaleView> {
         try await list { view in
             guard try view.app(key) != nil else { throw Self.unknownApp(key) }
             let services = try view.services(of: key)
@@ -18,7 +19,7 @@ extension NodeBackend {
         }
     }
 
-    func autoscale(_ key: ObjectKey, _ rule: AutoscaleRequest) async throws -> AutoscaleView {
+    package func autoscale(_ key: ObjectKey, _ rule: AutoscaleRequest) async throws -> AutoscaleView {
         let service = try await scaledService(of: key, named: rule.service)
         if rule.memoryPercent != nil, service.spec.resources.memoryBytes == nil {
             throw Problem(
@@ -60,7 +61,7 @@ extension NodeBackend {
         }
     }
 
-    func endAutoscaling(of key: ObjectKey, service: String?) async throws -> UInt64 {
+    package func endAutoscaling(of key: ObjectKey, service: String?) async throws -> UInt64 {
         let name = try await scaledService(of: key, named: service).name
         return try await write(.putAutoscaler(PutAutoscaler(app: key, service: name, rule: nil))).index
     }

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
+internal import DaemonSupport
 internal import FoundationEssentials
 internal import Model
+internal import Replication
 internal import Store
 
 /// What nodes show one another, and the authority that vouches for it.
 extension NodeBackend {
-    func certificates() async throws -> CertificatesView {
+    package func certificates() async throws -> CertificatesView {
         _ = try duties()
         let (meta, nodes, authorities, rows) = try await state.read { view in
             (try view.meta(), try view.nodes(), try view.authorities(), try view.certificates())
@@ -49,7 +52,7 @@ extension NodeBackend {
     }
 
     /// Asks nodes to renew their certificates; answers with those they still use.
-    func renewCertificates(_ request: CertificateRenewRequest) async throws -> CertificatesView {
+    package func renewCertificates(_ request: CertificateRenewRequest) async throws -> CertificatesView {
         _ = try duties()
         try await catchUp()
         var nodes: [NodeID] = []
@@ -64,7 +67,7 @@ extension NodeBackend {
 
     /// Begins to exchange the authority.
     /// - Throws: `conflict` while it is exchanged already.
-    func rotateAuthority() async throws -> CertificatesView {
+    package func rotateAuthority() async throws -> CertificatesView {
         _ = try await duties().ask(.rotateAuthority)
         _ = try await readBarrier(.linearizable)
         return try await certificates()

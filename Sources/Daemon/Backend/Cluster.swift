@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
+internal import DaemonSupport
 internal import FoundationEssentials
 internal import Model
+internal import NodeAgent
 internal import Orchestrator
 internal import Raft
+internal import Replication
 internal import Store
 
 /// This node and the cluster: how they are, who leads, settings of the cluster.
 extension NodeBackend {
-    func status() async throws -> StatusView {
+    package func status() async throws -> StatusView {
         let info = await effects.runtime.info()
         let status = core.status
         let counts = try await sharedReads.counts.answer(to: try await stateIndex()) { [self] in
@@ -72,7 +76,7 @@ extension NodeBackend {
     }
 
     /// As this node knows it; never waits for another member.
-    func cluster() async throws -> ClusterView {
+    package func cluster() async throws -> ClusterView {
         let status = core.status
         let (nodes, meta, settings) = try await state.read { (try $0.nodes(), try $0.meta(), try $0.settings()) }
         // Only the leader knows how far the others are; without one these fields stay empty.
@@ -105,7 +109,7 @@ extension NodeBackend {
             overlayPort: Int(settings.overlayPort), encryption: settings.encryption)
     }
 
-    func patchCluster(_ patch: ClusterPatch) async throws -> ClusterView {
+    package func patchCluster(_ patch: ClusterPatch) async throws -> ClusterView {
         guard patch.downAfter != nil || patch.overlayPort != nil else {
             throw Problem(
                 .badRequest, "nothing is to be changed", hint: "give `down_after`, for example 10s, or `overlay_port`")
@@ -164,7 +168,7 @@ extension NodeBackend {
 
     /// Hands leadership to the member of that name or id, nil for the voter that is furthest, and waits for the result.
     /// - Throws: `notFound` for no member, `conflict` for one that does not vote, `timeout`, `noLeader`.
-    func transferLeader(to member: String?) async throws -> LeaderView {
+    package func transferLeader(to member: String?) async throws -> LeaderView {
         let before = core.status
         let membership = before.consensus.configuration?.membership ?? Membership(voters: [core.member])
         var target: MemberID?

@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
+internal import ClusterMembership
+internal import DaemonSupport
 internal import FoundationEssentials
 internal import Model
 internal import Raft
+internal import Replication
 internal import Store
 internal import X509
 
@@ -9,7 +13,7 @@ internal import X509
 extension NodeBackend {
     // MARK: - Founding
 
-    func initializeCluster(_ request: ClusterInitRequest) async throws -> ClusterInitView {
+    package func initializeCluster(_ request: ClusterInitRequest) async throws -> ClusterInitView {
         guard membership.cluster == nil else {
             throw Problem(
                 .conflict, "this node belongs to cluster `\(identity.clusterID)` already",
@@ -101,7 +105,7 @@ extension NodeBackend {
 
     // MARK: - Joining
 
-    func joinCluster(_ request: ClusterJoinRequest) async throws -> ClusterJoinView {
+    package func joinCluster(_ request: ClusterJoinRequest) async throws -> ClusterJoinView {
         let token = try JoinToken(request.token)
         if let cluster = membership.cluster {
             if membership.isRemoved() {
@@ -154,7 +158,7 @@ extension NodeBackend {
     }
 
     /// What keeps this machine from joining; changes nothing.
-    func checkJoin(_ request: ClusterJoinRequest) async throws -> ClusterJoinCheckView {
+    package func checkJoin(_ request: ClusterJoinRequest) async throws -> ClusterJoinCheckView {
         let token = try JoinToken(request.token)
         guard membership.cluster == nil else {
             throw Problem(
@@ -196,7 +200,7 @@ extension NodeBackend {
 
     // MARK: - Leaving
 
-    func leaveCluster() async throws {
+    package func leaveCluster() async throws {
         guard let cluster = membership.cluster, !cluster.isFixed else {
             throw Problem(
                 .conflict, "this node came to no cluster by a token",

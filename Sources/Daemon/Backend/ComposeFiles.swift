@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
+internal import DaemonSupport
 internal import Model
 internal import Synchronization
 
@@ -37,12 +39,12 @@ final class ComposeDesk: Sendable {
 extension NodeBackend {
     /// What a Compose file would become; changes nothing.
     /// - Throws: `busy`.
-    func checkCompose(_ request: ComposeCheckRequest, namespace: String) async throws -> ComposeCheckView {
+    package func checkCompose(_ request: ComposeCheckRequest, namespace: String) async throws -> ComposeCheckView {
         let volumes = Set(try await volumes(namespace: namespace).items.map(\.name))
         return try await composeDesk.check(request, volumes: volumes)
     }
 
-    func checkModel(_ request: ServedModelCheckRequest) async throws -> ServedModelReport {
+    package func checkModel(_ request: ServedModelCheckRequest) async throws -> ServedModelReport {
         try await composeDesk.reading { [readModel] in readModel(request) }
     }
 }

@@ -1,21 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
-internal import Store
+package import APIModel
+package import Model
+package import Store
 
 /// Small versioned documents.
 extension NodeBackend {
-    func configs(namespace: String?, prefix: String) async throws -> ItemList<ConfigView> {
+    package func configs(namespace: String?, prefix: String) async throws -> ItemList<ConfigView> {
         try await list { try $0.configs(namespace: namespace, prefix: prefix) }
     }
 
-    func config(_ key: ObjectKey) async throws -> ConfigView {
+    package func config(_ key: ObjectKey) async throws -> ConfigView {
         guard let config = try await reader.read({ try $0.config(key) }) else {
             throw Problem(.notFound, "no config `\(key)`", hint: "`hivemind config ls` shows what there is")
         }
         return config
     }
 
-    func putConfig(
+    package func putConfig(
         _ key: ObjectKey, _ data: String, _ condition: Precondition
     ) async throws -> Written<ConfigView> {
         let (index, effect) = try await write(
@@ -29,7 +30,7 @@ extension NodeBackend {
         return Written(value: view, created: effect == .created, index: index, operation: operation)
     }
 
-    func deleteConfig(_ key: ObjectKey, _ condition: Precondition) async throws -> UInt64 {
+    package func deleteConfig(_ key: ObjectKey, _ condition: Precondition) async throws -> UInt64 {
         try await write(.deleteConfig(DeleteConfig(config: key, condition: condition))).index
     }
 }

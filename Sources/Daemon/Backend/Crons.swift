@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+internal import DaemonSupport
+package import Model
 internal import Store
 
 /// Schedules, which make jobs.
 extension NodeBackend {
-    func crons(namespace: String?) async throws -> ItemList<CronView> {
+    package func crons(namespace: String?) async throws -> ItemList<CronView> {
         try await list { state in try state.crons(namespace: namespace).map { try Self.view($0, state) } }
     }
 
-    func cron(_ key: ObjectKey) async throws -> CronView {
+    package func cron(_ key: ObjectKey) async throws -> CronView {
         guard let view = try await state.read({ state in try state.cron(key).map { try Self.view($0, state) } }) else {
             throw Problem(.notFound, "no schedule `\(key)`", hint: "`hivemind cron ls` shows what there is")
         }
@@ -24,7 +26,7 @@ extension NodeBackend {
             lastState: last?.state, createdAt: row.createdAt, version: row.version, spec: row.spec)
     }
 
-    func putCron(_ key: ObjectKey, _ request: CronRequest) async throws -> Written<CronView> {
+    package func putCron(_ key: ObjectKey, _ request: CronRequest) async throws -> Written<CronView> {
         let schedule: Schedule
         do throws(Schedule.Fault) { schedule = try Schedule(request.schedule) } catch {
             throw Problem(.badRequest, "the schedule \(error.message)", hint: error.hint)
@@ -47,7 +49,7 @@ extension NodeBackend {
         return Written(value: try await cron(key), created: effect == .created, index: index)
     }
 
-    func pauseCron(_ key: ObjectKey, _ paused: Bool) async throws -> Written<CronView> {
+    package func pauseCron(_ key: ObjectKey, _ paused: Bool) async throws -> Written<CronView> {
         let row = try await state.read { try $0.cron(key) }
         var next: Timestamp?
         if !paused, let row, let schedule = try? Schedule(row.schedule), let rule = ZoneRule(row.zoneRule) {
@@ -57,8 +59,9 @@ extension NodeBackend {
         return Written(value: try await cron(key), created: false, index: index)
     }
 
-    func triggerCron(_ key: ObjectKey, idempotencyKey: String?, change: JobSpecChange) async throws -> Written<JobView>
-    {
+    package func triggerCron(_ key: ObjectKey, idempotencyKey: String?, change: JobSpecChange) async throws -> Written<
+        JobView
+    > {
         if let made = try await job(madeBy: idempotencyKey, in: key.namespace) { return made }
         let view = try await cron(key)
         return try await enqueue(
@@ -66,7 +69,7 @@ extension NodeBackend {
             idempotencyKey: idempotencyKey)
     }
 
-    func deleteCron(_ key: ObjectKey) async throws -> UInt64 {
+    package func deleteCron(_ key: ObjectKey) async throws -> UInt64 {
         try await write(.deleteCron(CronChange(cron: key))).index
     }
 }

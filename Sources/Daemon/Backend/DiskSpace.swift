@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
+internal import Images
 internal import Model
 internal import Store
 
@@ -7,12 +9,12 @@ extension NodeBackend {
     /// Volumes are gone through file by file.
     private static let measuringDeadline = Duration.seconds(30)
 
-    func diskUse() async throws -> NodesList<NodeDiskView> {
+    package func diskUse() async throws -> NodesList<NodeDiskView> {
         try await askEverybody(ImageCall.disk, \.disk) { try await $0.view() }
     }
 
     /// What nobody needs, neither now nor for going back to an earlier release.
-    func leftovers(withVolumes: Bool) async throws -> NodesList<LeftoverView> {
+    package func leftovers(withVolumes: Bool) async throws -> NodesList<LeftoverView> {
         let found = try await askEverybody(ImageCall.leftovers(withVolumes: withVolumes), \.leftovers) {
             try await $0.leftovers(withVolumes: withVolumes)
         }
@@ -20,7 +22,7 @@ extension NodeBackend {
     }
 
     /// - Returns: what was removed, or should have been.
-    func prune(_ request: PruneRequest) async throws -> NodesList<LeftoverView> {
+    package func prune(_ request: PruneRequest) async throws -> NodesList<LeftoverView> {
         try await catchUp()
         let names = Set(request.items.filter { $0.kind == .image }.map(\.name))
         var removed = NodesList<LeftoverView>(items: [], index: appliedIndex)

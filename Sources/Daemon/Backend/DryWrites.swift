@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
+internal import HTTPAPI
 internal import Model
 internal import Store
 

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
-internal import Orchestrator
+package import APIModel
+package import Model
+package import Orchestrator
 internal import Store
 
 /// Whom apps may call.
 extension NodeBackend {
-    func egressPolicies(namespace: String?) async throws -> ItemList<EgressPolicyView> {
+    package func egressPolicies(namespace: String?) async throws -> ItemList<EgressPolicyView> {
         try await list { view in
             let reachability = try Reachability(view)
             return try view.egressPolicies(namespace: namespace).map { try Self.view($0, reachability, view) }
@@ -13,7 +14,7 @@ extension NodeBackend {
     }
 
     /// - Throws: `conflict` when there is one of this name that says something else.
-    func putEgressPolicy(_ key: ObjectKey, _ spec: EgressPolicySpec) async throws -> Written<EgressPolicyView> {
+    package func putEgressPolicy(_ key: ObjectKey, _ spec: EgressPolicySpec) async throws -> Written<EgressPolicyView> {
         if let open = try await serviceOfNode(spec.from, in: key.namespace) {
             throw Problem(
                 .conflict,
@@ -45,7 +46,7 @@ extension NodeBackend {
         return Written(value: view, created: effect == .created, index: index)
     }
 
-    func setEgressDefault(_ namespace: String, denies: Bool) async throws -> UInt64 {
+    package func setEgressDefault(_ namespace: String, denies: Bool) async throws -> UInt64 {
         try await write(.changeEgress(.setDefault(namespace: namespace, denies: denies))).index
     }
 
@@ -78,7 +79,7 @@ extension NodeBackend {
     }
 
     /// What keeps services of an app from calling others, for `why`.
-    static func limits(of app: ObjectKey, _ reachability: Reachability) -> [WhyView.Item] {
+    package static func limits(of app: ObjectKey, _ reachability: Reachability) -> [WhyView.Item] {
         reachability.members.filter { $0.app == app }.compactMap { member in
             guard let others = reachability.openings(of: member) else { return nil }
             let outside: [String] = (reachability.ranges(of: member) ?? []).map(\.text)
@@ -97,5 +98,5 @@ extension NodeBackend {
 
 extension OutsideRange {
     /// `10.0.0.0/8`, `10.0.0.0/8 to 80/tcp`
-    var text: String { port.map { "\(range) to \($0)" } ?? "\(range)" }
+    package var text: String { port.map { "\(range) to \($0)" } ?? "\(range)" }
 }

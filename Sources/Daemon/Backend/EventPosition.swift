@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import Model
 
 /// A place in the stream of events.
-struct EventPosition: Hashable, Sendable, CustomStringConvertible {
-    var index: UInt64
+package struct EventPosition: Hashable, Sendable, CustomStringConvertible {
+    package var index: UInt64
     /// Last event of the entry that was seen; nil when all were.
-    var sub: Int?
+    package var sub: Int?
 
-    init(index: UInt64, sub: Int? = nil) {
+    package init(index: UInt64, sub: Int? = nil) {
         self.index = index
         self.sub = sub
     }
 
     /// `57` or `57.2`, as the stream writes its ids.
-    init?(_ text: String) {
+    package init?(_ text: String) {
         let parts = text.split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false)
         guard let index = UInt64(parts[0]), index <= UInt64(Int64.max) else { return nil }
         self.index = index
@@ -23,20 +24,20 @@ struct EventPosition: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    var description: String { sub.map { "\(index).\($0)" } ?? "\(index)" }
+    package var description: String { sub.map { "\(index).\($0)" } ?? "\(index)" }
 }
 
-struct EventPage: Sendable {
+package struct EventBatch: Sendable {
     /// All events after the position asked for, up to and including `end`.
-    var events: [EventView]
+    package var events: [EventView]
     /// Where to go on: up to here nothing is missing.
-    var end: EventPosition
+    package var end: EventPosition
     /// More is there already.
-    var hasMore: Bool
+    package var hasMore: Bool
 }
 
 extension EventPosition: Comparable {
-    static func < (left: Self, right: Self) -> Bool {
+    package static func < (left: Self, right: Self) -> Bool {
         left.index != right.index ? left.index < right.index : (left.sub ?? .max) < (right.sub ?? .max)
     }
 }

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
+internal import DaemonSupport
 internal import FoundationEssentials
 internal import Model
 internal import Orchestrator
@@ -9,10 +11,10 @@ internal import Store
 extension NodeBackend {
     /// The next events in order, without their objects. A position above the applied index gives an empty page.
     /// - Throws: `compacted` when events after `position` are no longer kept.
-    func events(after position: EventPosition, limit: Int) async throws -> EventPage {
+    package func events(after position: EventPosition, limit: Int) async throws -> EventBatch {
         // What a stream asks every second while nothing happens.
         if position.sub == nil, position.index == core.proposals.appliedIndex {
-            return EventPage(events: [], end: position, hasMore: false)
+            return EventBatch(events: [], end: position, hasMore: false)
         }
         let question = SharedReads.At(
             index: try await stateIndex(), question: SharedReads.Events(position: position, limit: limit))
@@ -21,7 +23,7 @@ extension NodeBackend {
         }
     }
 
-    private func readEvents(after position: EventPosition, limit: Int) async throws -> EventPage {
+    private func readEvents(after position: EventPosition, limit: Int) async throws -> EventBatch {
         let found = try await state.read {
             try $0.events(after: position.index, sub: position.sub, limit: limit)
         }
@@ -45,7 +47,7 @@ extension NodeBackend {
                     type: steps[event].map { Self.word(for: $0) })
             }
             let applied = core.proposals.appliedIndex
-            return EventPage(
+            return EventBatch(
                 events: views, end: through < position.index ? position : EventPosition(index: through),
                 hasMore: through < applied)
         }
@@ -57,7 +59,7 @@ extension NodeBackend {
     }
 
     /// What the event is about, if its version is still the event's.
-    func object(of event: EventView) async throws -> EventView.Object? {
+    package func object(of event: EventView) async throws -> EventView.Object? {
         let question = SharedReads.At(index: try await stateIndex(), question: event)
         return try await sharedReads.objects.answer(to: question) { [self] in try await readObject(of: event) }
     }
@@ -103,13 +105,13 @@ extension NodeBackend {
     }
 
     /// Waits until this node has applied more than `index`, at most as long as `limit`.
-    func waitForIndex(beyond index: UInt64, limit: Duration) async throws {
+    package func waitForIndex(beyond index: UInt64, limit: Duration) async throws {
         let end = Clock.monotonic() + max(0, Int64(limit / .milliseconds(1)))
         try await core.proposals.watch(for: index + 1, deadline: end)
     }
 
-    func isReady() async -> Bool { core.status.isCaughtUp && core.status.isAdopted }
+    package func isReady() async -> Bool { core.status.isCaughtUp && core.status.isAdopted }
 
     /// For the `Hivemind-Index` header.
-    func appliedIndex() async -> UInt64 { core.status.appliedIndex }
+    package func appliedIndex() async -> UInt64 { core.status.appliedIndex }
 }

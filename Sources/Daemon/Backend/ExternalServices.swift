@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+package import Model
 internal import Store
 
 /// Names that lead out of the cluster.
 extension NodeBackend {
-    func externalServices(namespace: String?) async throws -> ItemList<ExternalServiceView> {
+    package func externalServices(namespace: String?) async throws -> ItemList<ExternalServiceView> {
         try await list { try $0.externalServices(namespace: namespace).map { ExternalServiceView($0) } }
     }
 
     /// - Throws: `conflict` when an app is called so.
-    func putExternalService(_ key: ObjectKey, _ place: ExternalPlace) async throws -> Written<ExternalServiceView> {
+    package func putExternalService(_ key: ObjectKey, _ place: ExternalPlace) async throws -> Written<
+        ExternalServiceView
+    > {
         let (index, effect) = try await write(.putExternalService(PutExternalService(service: key, place: place)))
         guard let row = try await state.read({ try $0.externalService(key) }) else {
             throw Problem(.notFound, "external service `\(key)` was taken away meanwhile", hint: "create it again")
@@ -17,7 +20,7 @@ extension NodeBackend {
         return Written(value: ExternalServiceView(row), created: effect == .created, index: index)
     }
 
-    func removeExternalService(_ key: ObjectKey) async throws -> UInt64 {
+    package func removeExternalService(_ key: ObjectKey) async throws -> UInt64 {
         try await write(.removeExternalService(ExternalServiceChange(service: key))).index
     }
 }

@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import ContainerRuntime
-internal import Model
+internal import Images
+package import Model
 internal import Orchestrator
 internal import Store
 
 /// Images of this node.
 extension NodeBackend {
     /// Of this node.
-    func images() async throws -> ItemList<ImageSummary> {
+    package func images() async throws -> ItemList<ImageSummary> {
         do { return ownImages(try await effects.runtime.images()) } catch { throw problem(for: error) }
     }
 
-    func pullImage(_ reference: String) async throws -> ImageSummary {
+    package func pullImage(_ reference: String) async throws -> ImageSummary {
         do {
             let resolved = try await effects.runtime.resolve(image: reference)
             try await effects.runtime.pull(image: reference, digest: resolved.digest)
@@ -24,7 +26,7 @@ extension NodeBackend {
     }
 
     /// Images on their way to this node, or to all nodes that answer.
-    func imagePulls(everywhere: Bool) async throws -> ItemList<PullProgress> {
+    package func imagePulls(everywhere: Bool) async throws -> ItemList<PullProgress> {
         func named(_ pulls: [PullProgress], _ node: String) -> [PullProgress] {
             pulls.map { pull in
                 var pull = pull
@@ -42,14 +44,14 @@ extension NodeBackend {
         return ItemList(items: pulls, index: core.status.appliedIndex)
     }
 
-    func importImages(archive path: String, name: String?) async throws -> ItemList<ImageSummary> {
+    package func importImages(archive path: String, name: String?) async throws -> ItemList<ImageSummary> {
         do { return ownImages(try await effects.runtime.importImages(archive: path, name: name)) } catch {
             throw problem(for: error)
         }
     }
 
     /// Those of the digests whose blobs this node has: an archive may leave out such layers.
-    func blobs(_ digests: [String]) async throws -> ItemList<String> {
+    package func blobs(_ digests: [String]) async throws -> ItemList<String> {
         var held: [String] = []
         do {
             for digest in digests {
@@ -60,20 +62,20 @@ extension NodeBackend {
         return ItemList(items: held, index: core.status.appliedIndex)
     }
 
-    func tagImage(_ reference: String, as target: String) async throws -> ImageSummary {
+    package func tagImage(_ reference: String, as target: String) async throws -> ImageSummary {
         do { return ownImages([try await effects.runtime.tagImage(reference, as: target)]).items[0] } catch {
             throw problem(for: error, absent: .notFound)
         }
     }
 
-    func describe(image reference: String) async throws -> ImageDetails {
+    package func describe(image reference: String) async throws -> ImageDetails {
         do { return try await effects.runtime.describe(image: reference) } catch {
             throw problem(for: error, absent: .notFound)
         }
     }
 
     /// - Throws: before the first byte, when one of them is not all there.
-    func archive(of references: [String]) async throws -> ImageArchiveStream {
+    package func archive(of references: [String]) async throws -> ImageArchiveStream {
         do {
             let runtime = effects.runtime
             return ImageArchiveStream(parts: try await runtime.archive(of: references)) { digest, offset, count in
@@ -82,14 +84,14 @@ extension NodeBackend {
         } catch { throw problem(for: error, absent: .notFound) }
     }
 
-    func push(image reference: String, to target: String?) async throws -> PushedImage {
+    package func push(image reference: String, to target: String?) async throws -> PushedImage {
         do { return try await effects.runtime.push(image: reference, to: target) } catch {
             throw problem(for: error, absent: .notFound)
         }
     }
 
     /// Images on their way from this node to registries.
-    func imagePushes() async -> ItemList<PullProgress> {
+    package func imagePushes() async -> ItemList<PullProgress> {
         let pushes = await effects.runtime.pushes().map { push in
             var push = push
             push.node = identity.name
@@ -107,7 +109,7 @@ extension NodeBackend {
         return ItemList(items: items, index: core.status.appliedIndex)
     }
 
-    func removeImage(_ reference: String) async throws {
+    package func removeImage(_ reference: String) async throws {
         let name = (try? ImageReference(reference))?.description ?? reference
         func needs(_ spec: ServiceSpec) -> Bool { (try? ImageReference(spec.image))?.description == name }
         let (services, jobs) = try await state.read { (try $0.services(), try $0.comingJobs()) }
@@ -126,8 +128,8 @@ extension NodeBackend {
 }
 
 /// The parts of an image archive, and a way to read its blobs.
-struct ImageArchiveStream: Sendable {
-    let parts: [ImageArchivePart]
+package struct ImageArchiveStream: Sendable {
+    package let parts: [ImageArchivePart]
     /// Bytes of a blob from an offset on; nil when it is not there.
-    let read: @Sendable (_ digest: String, _ offset: Int64, _ count: Int) async throws -> [UInt8]?
+    package let read: @Sendable (_ digest: String, _ offset: Int64, _ count: Int) async throws -> [UInt8]?
 }

@@ -1,21 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import Model
 
 /// Installations of models as jobs, `NAME.install`. Each is a view of its model: it has no row, and is there as long as that is.
-enum Installations {
+package enum Installations {
     /// With the command that begins it in our own words.
-    static func own(_ job: JobView, _ model: WeightsView) -> JobView {
+    package static func own(_ job: JobView, _ model: WeightsView) -> JobView {
         var job = job
         job.spec.service.command = ["hivemind", "model", "install", model.model]
         return job
     }
 
-    static func job(_ model: WeightsView, index: UInt64) -> JobView {
+    package static func job(_ model: WeightsView, index: UInt64) -> JobView {
         own(JobView(installing: model, index: index), model)
     }
 
     /// Why it is as it is: what each volume that lacks files does or waits for.
-    static func why(_ model: WeightsView) -> WhyView {
+    package static func why(_ model: WeightsView) -> WhyView {
         let job = JobView(installing: model, index: 0)
         var answer = "job `\(job.id)` is \(job.state.rawValue)"
         if let reason = job.reason { answer += ": \(reason.message)" }

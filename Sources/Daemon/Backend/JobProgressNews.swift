@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
-internal import Store
+package import APIModel
+package import Logs
+package import Model
+package import Store
 
 /// How far jobs are, for lists and events.
 extension NodeBackend {
     /// Running jobs that say something else of how far they are than what is known, with that. It is looked at every second, and
     /// only while somebody asks.
-    func progressedJobs(since known: [ObjectKey: JobProgress], namespace: String?) async throws -> [JobView] {
+    package func progressedJobs(since known: [ObjectKey: JobProgress], namespace: String?) async throws -> [JobView] {
         let news = await jobProgress.current().filter { key, progress in
             (namespace == nil || key.namespace == namespace) && known[key] != progress
         }
@@ -27,7 +29,7 @@ extension NodeBackend {
     }
 
     /// - Parameter said: nil when it has not said how far it is.
-    static func view(_ row: JobRow, _ state: StateView, saying said: JobProgress?) throws -> JobView {
+    package static func view(_ row: JobRow, _ state: StateView, saying said: JobProgress?) throws -> JobView {
         var job = try view(row, state)
         if row.state == .running, let said { (job.progress, job.progressText) = (said.percent, said.text) }
         return job

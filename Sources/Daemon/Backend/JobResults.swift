@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import Model
 
 extension JobResults {
     static let mark = "::result "
 
     /// - Parameter lines: of each task in the order it wrote them.
-    mutating func take(_ lines: [AppLogLine]) {
+    package mutating func take(_ lines: [AppLogLine]) {
         for line in lines {
             if let notice = line.notice {
                 if !notices.contains(notice) { notices.append(notice) }

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+internal import Logs
+package import Model
 internal import Orchestrator
-internal import Store
+package import Store
 
 /// Jobs: what runs to its end.
 extension NodeBackend {
@@ -9,7 +11,8 @@ extension NodeBackend {
     /// - Parameters:
     ///   - name: of the job or its schedule.
     ///   - limit: of them, at most.
-    func jobs(namespace: String?, name: String?, state: JobState?, limit: Int) async throws -> ItemList<JobView> {
+    package func jobs(namespace: String?, name: String?, state: JobState?, limit: Int) async throws -> ItemList<JobView>
+    {
         let said = await jobProgress.current()
         let reasons = PlacementReasons(core)
         return try await list { view in
@@ -19,7 +22,7 @@ extension NodeBackend {
     }
 
     /// By its id, or the newest of that name.
-    func job(_ key: ObjectKey) async throws -> JobView {
+    package func job(_ key: ObjectKey) async throws -> JobView {
         let reasons = PlacementReasons(core)
         let found = try await state.read { state -> JobView? in
             // By its id, else the newest of that name.
@@ -41,7 +44,7 @@ extension NodeBackend {
         return view
     }
 
-    static func view(_ row: JobRow, _ state: StateView) throws -> JobView {
+    package static func view(_ row: JobRow, _ state: StateView) throws -> JobView {
         let tasks = row.startedAt == nil ? [] : try state.tasks(app: row.key)
         let wanted = tasks.filter { $0.goal == .run }
         return JobView(
@@ -119,7 +122,7 @@ extension NodeBackend {
         return last.flatMap { JobProgress($0.text) }
     }
 
-    func results(ofJob key: ObjectKey) async throws -> JobResults {
+    package func results(ofJob key: ObjectKey) async throws -> JobResults {
         let found = try await job(key)
         let id = ObjectKey(namespace: found.namespace, name: found.id)
         var results = JobResults(job: found.id, state: found.state, copies: found.copies.total, items: [])
@@ -145,14 +148,16 @@ extension NodeBackend {
 
     /// What a request that is repeated made the first time. By now that job itself may stand in the way of another.
     /// - Parameter namespace: what others have made with the same key is theirs.
-    func job(madeBy idempotencyKey: String?, in namespace: String) async throws -> Written<JobView>? {
+    package func job(madeBy idempotencyKey: String?, in namespace: String) async throws -> Written<JobView>? {
         guard let idempotencyKey, let made = try await state.read({ try $0.job(madeBy: idempotencyKey) }),
             made.job.key.namespace == namespace
         else { return nil }
         return Written(value: try await job(made.job.key), created: true, index: made.index)
     }
 
-    func runJob(_ request: JobRequest, namespace: String, idempotencyKey: String?) async throws -> Written<JobView> {
+    package func runJob(_ request: JobRequest, namespace: String, idempotencyKey: String?) async throws -> Written<
+        JobView
+    > {
         if let made = try await job(madeBy: idempotencyKey, in: namespace) { return made }
         var spec = request.spec
         spec.after = try await followed(spec.after ?? [], in: namespace)
@@ -194,7 +199,7 @@ extension NodeBackend {
         return Written(value: view, created: true, index: index)
     }
 
-    func cancelJob(_ key: ObjectKey) async throws -> Written<JobView> {
+    package func cancelJob(_ key: ObjectKey) async throws -> Written<JobView> {
         let id = try await id(of: key)
         let reason = Reason(.stopped, "it was cancelled")
         let (index, _) = try await write(.endJob(EndJob(job: id, state: .cancelled, reason: reason)))
@@ -202,7 +207,9 @@ extension NodeBackend {
     }
 
     /// Another job with the same spec, but for `change`.
-    func retryJob(_ key: ObjectKey, idempotencyKey: String?, change: JobSpecChange) async throws -> Written<JobView> {
+    package func retryJob(_ key: ObjectKey, idempotencyKey: String?, change: JobSpecChange) async throws -> Written<
+        JobView
+    > {
         if let made = try await job(madeBy: idempotencyKey, in: key.namespace) { return made }
         let id = try await id(of: key)
         guard let row = try await state.read({ try $0.job(id) }) else {
@@ -218,7 +225,7 @@ extension NodeBackend {
             idempotencyKey: idempotencyKey)
     }
 
-    func removeJob(_ key: ObjectKey) async throws -> UInt64 {
+    package func removeJob(_ key: ObjectKey) async throws -> UInt64 {
         try await write(.removeJob(JobChange(job: try await id(of: key)))).index
     }
 
@@ -228,4 +235,4 @@ extension NodeBackend {
 }
 
 /// Throws where the job is not to run so.
-typealias JobSpecChange = @Sendable (JobSpec) throws -> JobSpec
+package typealias JobSpecChange = @Sendable (JobSpec) throws -> JobSpec

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import Crypto
+internal import DaemonSupport
 internal import FoundationEssentials
 internal import Model
 internal import Store
@@ -8,7 +10,7 @@ internal import Store
 extension NodeBackend {
     static let tokenLifeMax = Duration.seconds(365 * 86_400)
 
-    func createJoinToken(_ request: JoinTokenRequest) async throws -> JoinTokenView {
+    package func createJoinToken(_ request: JoinTokenRequest) async throws -> JoinTokenView {
         _ = try duties()
         guard let pin = NodeRow.Pin(rawValue: request.role ?? "auto") else {
             throw Problem(.badRequest, "unknown role `\(request.role ?? "")`", hint: "voter or observer")
@@ -36,7 +38,7 @@ extension NodeBackend {
     }
 
     /// - Parameter id: nil for the only one there is.
-    func rotateJoinToken(_ id: String?) async throws -> JoinTokenView {
+    package func rotateJoinToken(_ id: String?) async throws -> JoinTokenView {
         _ = try duties()
         try await catchUp()
         let now = Clock.now()
@@ -76,7 +78,7 @@ extension NodeBackend {
         return token
     }
 
-    func joinTokens() async throws -> ItemList<JoinTokenView> {
+    package func joinTokens() async throws -> ItemList<JoinTokenView> {
         let now = Clock.now()
         return try await state.read { view in
             ItemList(
@@ -85,7 +87,7 @@ extension NodeBackend {
         }
     }
 
-    func revokeJoinToken(_ id: String) async throws -> UInt64 {
+    package func revokeJoinToken(_ id: String) async throws -> UInt64 {
         try await catchUp()
         guard try await state.read({ try $0.joinToken(id) }) != nil else {
             throw Problem(.notFound, "no join token `\(id)`", hint: "`hivemind cluster token ls` shows them")

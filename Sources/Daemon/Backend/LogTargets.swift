@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
+internal import DaemonSupport
+internal import LogShipper
 internal import Model
 internal import Store
 
@@ -8,7 +11,7 @@ extension NodeBackend {
     /// A target may take its time.
     private static let trialDeadline = Duration.seconds(15)
 
-    func logTargets() async throws -> ItemList<LogTargetView> {
+    package func logTargets() async throws -> ItemList<LogTargetView> {
         let own = identity.id
         let (rows, nodes, index) = try await state.read {
             (try $0.logTargets(), try $0.nodes(), try $0.meta().appliedIndex)
@@ -26,7 +29,7 @@ extension NodeBackend {
     }
 
     /// Sends a line there first: an address that takes nothing is refused.
-    func putLogTarget(_ name: String, _ request: LogTargetRequest) async throws -> Written<LogTargetView> {
+    package func putLogTarget(_ name: String, _ request: LogTargetRequest) async throws -> Written<LogTargetView> {
         let address = try request.check()
         try await core.require(.level5)
         let settings = LogTargetSettings(url: request.url, headers: request.headers ?? [])
@@ -41,12 +44,12 @@ extension NodeBackend {
         return Written(value: LogTargetView(row, nodes: [], silent: nil), created: effect == .created, index: index)
     }
 
-    func removeLogTarget(_ name: String) async throws -> UInt64 {
+    package func removeLogTarget(_ name: String) async throws -> UInt64 {
         try await write(.removeLogTarget(LogTargetChange(name: name))).index
     }
 
     /// Every node sends a line: each has a way of its own to the target.
-    func testLogTarget(_ name: String) async throws -> NodesList<LogTargetTrial> {
+    package func testLogTarget(_ name: String) async throws -> NodesList<LogTargetTrial> {
         let own = identity.id
         let (nodes, index) = try await state.read { (try $0.nodes(), try $0.meta().appliedIndex) }
         async let here = logTargetDesk.greet(name)

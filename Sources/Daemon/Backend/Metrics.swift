@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+internal import DaemonSupport
+package import Model
+internal import NodeMetrics
 internal import Store
 
 /// The state as SQL sees it, and numbers for scrapers.
 extension NodeBackend {
-    func query(_ sql: String, withSecrets: Bool) async throws -> QueryView {
+    package func query(_ sql: String, withSecrets: Bool) async throws -> QueryView {
         try await state.query(sql, withSecrets: withSecrets)
     }
 
-    func metrics() async -> String {
+    package func metrics() async -> String {
         let status = core.status
         let counts = try? await state.read { state in
             Dictionary(grouping: try state.tasks(), by: \.status.state.rawValue).mapValues(\.count)

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import Model
-internal import Store
+package import NodeMetrics
+package import Store
 
 /// The history of what containers and nodes use: each node has its own.
 extension NodeBackend {
@@ -8,7 +10,7 @@ extension NodeBackend {
 
     /// Of all nodes that answer.
     /// - Throws: `notFound` when what is asked about is not known.
-    func metrics(_ query: MetricQuery) async throws -> MetricsRangeView {
+    package func metrics(_ query: MetricQuery) async throws -> MetricsRangeView {
         let nodes = try await state.read { try $0.nodes() }
         async let here = history.series(query, of: identity.id, state)
         let answers = try await calls.askOthers(MetricsCall.metrics(query), deadline: Self.historyDeadline)
@@ -39,7 +41,7 @@ extension NodeBackend {
     }
 
     /// Tasks that tell numbers of their own, by the labels of their services.
-    func scrapeTargets(namespace: String?) async throws -> [ScrapeTarget] {
+    package func scrapeTargets(namespace: String?) async throws -> [ScrapeTarget] {
         let (tasks, nodes) = try await state.read { (try $0.tasks(namespace: namespace), try $0.nodes()) }
         return ScrapeTarget.all(tasks, nodes)
     }
@@ -49,7 +51,7 @@ extension ScrapeTarget {
     private static let portLabel = "prometheus.io/port", pathLabel = "prometheus.io/path"
 
     /// Those that run, of services with a label for the port. A label that is not a port counts as none.
-    static func all(_ tasks: [TaskRow], _ nodes: [NodeRow]) -> [ScrapeTarget] {
+    package static func all(_ tasks: [TaskRow], _ nodes: [NodeRow]) -> [ScrapeTarget] {
         let nodes = Dictionary(nodes.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
         return tasks.compactMap { task in
             let spec = task.ownSpec
@@ -67,8 +69,8 @@ extension ScrapeTarget {
 }
 
 /// A container that tells numbers of its own, as Prometheus finds it.
-struct ScrapeTarget: Hashable, Codable, Sendable {
+package struct ScrapeTarget: Hashable, Codable, Sendable {
     /// `address:port`
-    var targets: [String]
-    var labels: [String: String]
+    package var targets: [String]
+    package var labels: [String: String]
 }

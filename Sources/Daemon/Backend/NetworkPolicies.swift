@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+package import Model
 internal import Orchestrator
 internal import Store
 
 /// Network policies, and who may call whom.
 extension NodeBackend {
-    func networkPolicies(namespace: String?) async throws -> ItemList<NetworkPolicyView> {
+    package func networkPolicies(namespace: String?) async throws -> ItemList<NetworkPolicyView> {
         try await list { view in
             let reachability = try Reachability(view)
             return try view.networkPolicies(namespace: namespace).map { try Self.view($0, reachability, view) }
@@ -13,7 +14,7 @@ extension NodeBackend {
     }
 
     /// - Throws: `conflict` when there is one of this name that says something else.
-    func putNetworkPolicy(
+    package func putNetworkPolicy(
         _ key: ObjectKey, _ spec: NetworkPolicySpec
     ) async throws -> Written<NetworkPolicyView> {
         if let open = try await serviceOfNode(spec.to, in: key.namespace) {
@@ -36,15 +37,15 @@ extension NodeBackend {
     }
 
     /// Also one for calls of an app.
-    func removeNetworkPolicy(_ key: ObjectKey) async throws -> UInt64 {
+    package func removeNetworkPolicy(_ key: ObjectKey) async throws -> UInt64 {
         try await write(.removeNetworkPolicy(NetworkPolicyChange(policy: key))).index
     }
 
-    func setNetworkDefault(_ namespace: String, denies: Bool) async throws -> UInt64 {
+    package func setNetworkDefault(_ namespace: String, denies: Bool) async throws -> UInt64 {
         try await write(.setNetworkDefault(SetNetworkDefault(namespace: namespace, denies: denies))).index
     }
 
-    func networkMatrix(namespace: String?) async throws -> NetworkMatrixView {
+    package func networkMatrix(namespace: String?) async throws -> NetworkMatrixView {
         try await state.read { view in
             let reachability = try Reachability(view)
             // Nobody calls a job, and there are many that ended.

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import Model
+internal import NodeAgent
 internal import Orchestrator
+internal import Replication
 internal import Store
 
 /// Addresses, and what lies between nodes.
 extension NodeBackend {
-    func networks() async throws -> ItemList<NetworkView> {
+    package func networks() async throws -> ItemList<NetworkView> {
         try await list { view in
             let meta = try view.meta()
             let nodes = try view.nodes()
@@ -27,7 +30,7 @@ extension NodeBackend {
     }
 
     /// The way from every node to every other one, tried out now.
-    func diagnoseNetwork() async throws -> NetworkDoctorView {
+    package func diagnoseNetwork() async throws -> NetworkDoctorView {
         let answers = try await calls.askAll(NetworkCall.probe, deadline: NetworkCall.probeLimit * 2)
         let names = Dictionary(answers.map { ($0.node.id, $0.node.name) }, uniquingKeysWith: { first, _ in first })
         var (paths, silent): ([NetworkDoctorView.Path], [SilentNode]) = ([], [])
@@ -87,7 +90,7 @@ extension NodeBackend {
 
     /// Looks twice and reports what was wrong both times: while a task starts or ends, state and kernel differ for a
     /// moment.
-    func checkAddresses() async throws -> AddressCheckView {
+    package func checkAddresses() async throws -> AddressCheckView {
         var view = try await lookAtAddresses()
         guard !view.findings.isEmpty else { return view }
         try await Task.sleep(for: .seconds(1))

@@ -1,28 +1,41 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
+package import Alerts
+package import ClusterMembership
 internal import ContainerRuntime
+internal import DaemonSupport
 internal import FoundationEssentials
-internal import Logging
-internal import Model
+package import HTTPAPI
+package import LogShipper
+package import Logging
+package import Logs
+package import Model
+package import NodeAgent
+package import NodeMetrics
 internal import Orchestrator
 internal import Raft
-internal import Store
+package import Replication
+package import Secrets
+package import Store
 internal import Synchronization
+package import VolumeData
+package import WebRouting
 
 /// What the API's routes do, one file for each noun: reads go to this node's state, writes through the log, images and logs to
 /// the runtime.
 ///
 /// Every refusal is thrown as a `Problem`; any other error becomes `internal` and is logged.
-final class NodeBackend: Sendable {
-    let state: StateMachine
-    let core: CoreOwner
-    let effects: Effects
+package final class NodeBackend: Sendable {
+    package let state: StateMachine
+    package let core: CoreOwner
+    package let effects: Effects
     let publisher: Publisher
     let networkRepair: NetworkRepair
-    let identity: NodeIdentity
-    let members: Members
-    let membership: NodeMembership
+    package let identity: NodeIdentity
+    package let members: Members
+    package let membership: NodeMembership
     let webObstacles: WebObstacles
-    let calls: NodeCalls
+    package let calls: NodeCalls
     let localLogs: LocalLogs
     let nodeVolumes: NodeVolumes
     let seal: ClusterSeal
@@ -30,15 +43,15 @@ final class NodeBackend: Sendable {
     let history: MetricStore
     let notifier: Notifier
     let logTargetDesk: LogTargetDesk
-    let page = PageSessions()
+    package let page = PageSessions()
     let pageListener: PageListener
     let composeDesk: ComposeDesk
     let jobProgress: JobProgressBoard
     let installationBoard = ProgressBoard<[JobView]>(empty: [], interval: .milliseconds(500))
     let readModel: ServedModelReader
-    let sessions = OpenSessions()
+    package let sessions = OpenSessions()
     let sharedReads = SharedReads()
-    let log: Logger
+    package let log: Logger
     /// For reads of a few rows.
     let reader: StateReader
     let startedAt = ContinuousClock.now
@@ -46,7 +59,7 @@ final class NodeBackend: Sendable {
     /// A write that is not agreed by then is answered with "in doubt".
     static let writeDeadline = Duration.seconds(15)
 
-    init(
+    package init(
         state: StateMachine, core: CoreOwner, effects: Effects, publisher: Publisher, networkRepair: NetworkRepair,
         identity: NodeIdentity, members: Members, membership: NodeMembership,
         webObstacles: WebObstacles, calls: NodeCalls, logs: LocalLogs, jobProgress: LocalJobProgress,
@@ -81,7 +94,7 @@ final class NodeBackend: Sendable {
 
     // MARK: - Reading and writing
 
-    func list<Item: Codable & Hashable & Sendable>(
+    package func list<Item: Codable & Hashable & Sendable>(
         _ read: @escaping @Sendable (StateView) throws -> [Item]
     ) async throws -> ItemList<Item> {
         try await state.read { state in ItemList(items: try read(state), index: try state.meta().appliedIndex) }
@@ -91,22 +104,22 @@ final class NodeBackend: Sendable {
     /// - Returns: the entry that took effect, and what it did.
     /// - Throws: `Problem`, also what the state says when it refuses the change.
     @discardableResult
-    func write(
+    package func write(
         _ change: Change, idempotencyKey: String? = nil
     ) async throws -> (index: UInt64, effect: Applied.Effect) {
         if let run = DryRun.current { throw try await tried(change, run) }
         return try await core.propose(change, request: idempotencyKey, deadline: Self.writeDeadline)
     }
 
-    var leaderlessMilliseconds: Int64? { core.consensus.leaderlessMilliseconds }
+    package var leaderlessMilliseconds: Int64? { core.consensus.leaderlessMilliseconds }
 
-    var appliedIndex: UInt64 { core.proposals.appliedIndex }
+    package var appliedIndex: UInt64 { core.proposals.appliedIndex }
 
     /// Waits until what is read here afterwards is as current as asked. Nothing to wait for with `.local`.
     /// - Returns: the entry through which a state is as current as asked; 0 when any is.
     /// - Throws: `noLeader` when nobody confirmed it in bounded time; `busy`.
     @discardableResult
-    func readBarrier(_ consistency: ReadConsistency) async throws -> UInt64 {
+    package func readBarrier(_ consistency: ReadConsistency) async throws -> UInt64 {
         switch consistency {
         case .local: return 0
         case .leader where core.status.consensus.isReady:
@@ -130,7 +143,7 @@ final class NodeBackend: Sendable {
     }
 
     /// - Throws: `conflict` on a node that lets nobody in.
-    func duties() throws(Problem) -> LeaderDuties {
+    package func duties() throws(Problem) -> LeaderDuties {
         guard let duties = membership.duties else {
             throw Problem(
                 .conflict, "this node lets nobody in",
@@ -142,7 +155,7 @@ final class NodeBackend: Sendable {
     }
 
     /// What an effect room threw, as the API says it.
-    func problem(for error: any Error, absent: Problem.Code = .imageNotFound) -> any Error {
+    package func problem(for error: any Error, absent: Problem.Code = .imageNotFound) -> any Error {
         if error is CancellationError || error is Problem { return error }
         return Problem(classifying: error, absent: absent)
     }

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+internal import HTTPAPI
+package import Model
+internal import NodeAgent
 internal import Orchestrator
 internal import Raft
 internal import Store
 
 /// Nodes, and what is said about them.
 extension NodeBackend {
-    func nodes() async throws -> ItemList<NodeView> {
+    package func nodes() async throws -> ItemList<NodeView> {
         let info = await effects.runtime.info()
         let own = identity.id
         let leader = leaderName(core.status)
@@ -40,7 +43,7 @@ extension NodeBackend {
         }
     }
 
-    func node(_ nameOrID: String) async throws -> NodeView {
+    package func node(_ nameOrID: String) async throws -> NodeView {
         guard var node = try await nodes().items.first(where: { $0.name == nameOrID || $0.id.raw == nameOrID }) else {
             throw Problem(.notFound, "no node `\(nameOrID)`", hint: "`hivemind node ls` shows what there is")
         }
@@ -76,7 +79,7 @@ extension NodeBackend {
         }
     }
 
-    func patchNode(_ nameOrID: String, _ patch: NodePatch) async throws -> NodeView {
+    package func patchNode(_ nameOrID: String, _ patch: NodePatch) async throws -> NodeView {
         let node = try await nodeRow(nameOrID)
         var change = SetNode(node: node.id, labels: patch.labels ?? [:])
         if let text = patch.availability {
@@ -112,7 +115,7 @@ extension NodeBackend {
         return node
     }
 
-    func removeNode(_ nameOrID: String) async throws -> UInt64 {
+    package func removeNode(_ nameOrID: String) async throws -> UInt64 {
         // An old state may still give the name to a node that was removed.
         try await catchUp()
         let node = try await nodeRow(nameOrID)

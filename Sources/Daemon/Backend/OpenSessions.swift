@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+internal import DaemonSupport
+package import HTTPAPI
+package import Model
 
 /// Sessions that clients of this node have open. Each is its opener's alone, and ends with the stream of its output.
-actor OpenSessions {
+package actor OpenSessions {
     static let sessionsMax = 256
     /// For the stream of its output to begin.
     static let patience = Duration.seconds(15)
@@ -18,7 +20,7 @@ actor OpenSessions {
     /// Takes it over.
     /// - Returns: its id, which nobody can guess.
     /// - Throws: `busy`; the session is closed then.
-    func add(_ session: any ContainerSession, of owner: Caller) async throws(Problem) -> String {
+    package func add(_ session: any ContainerSession, of owner: Caller) async throws(Problem) -> String {
         guard entries.count < Self.sessionsMax else {
             await session.close()
             throw Problem(
@@ -35,7 +37,7 @@ actor OpenSessions {
     }
 
     /// For whoever reads the output, once.
-    func begin(_ id: String, _ caller: Caller) throws(Problem) -> any ContainerSession {
+    package func begin(_ id: String, _ caller: Caller) throws(Problem) -> any ContainerSession {
         let session = try find(id, caller)
         guard entries[id]?.isRead == false else {
             throw Problem(.conflict, "the output of this session is read already", hint: "open another session")
@@ -44,7 +46,7 @@ actor OpenSessions {
         return session
     }
 
-    func find(_ id: String, _ caller: Caller) throws(Problem) -> any ContainerSession {
+    package func find(_ id: String, _ caller: Caller) throws(Problem) -> any ContainerSession {
         // That there is one is nobody else's to know.
         guard let entry = entries[id], entry.owner == caller else {
             throw Problem(
@@ -53,7 +55,7 @@ actor OpenSessions {
         return entry.session
     }
 
-    func close(_ id: String) async { await entries.removeValue(forKey: id)?.session.close() }
+    package func close(_ id: String) async { await entries.removeValue(forKey: id)?.session.close() }
 
     private func closeUnread(_ id: String) async {
         if entries[id]?.isRead == false { await close(id) }

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
+internal import DaemonSupport
+package import HTTPAPI
 internal import Model
 
 /// Links into the web page.
 extension NodeBackend {
     /// A link that logs its reader in once, as whoever asks for it.
-    func pageLink(for caller: Caller) async throws -> PageLinkView {
+    package func pageLink(for caller: Caller) async throws -> PageLinkView {
         // A browser of this machine needs no certificate; whoever asks over TCP has a way to that address.
         guard caller.kind != .task else {
             throw Problem(.forbidden, "a container cannot log in to the page", hint: "run `hivemind ui` on a node")

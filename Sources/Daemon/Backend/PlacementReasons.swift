@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import Model
 internal import Orchestrator
+internal import Replication
 internal import Store
 
 /// Why missing replicas have no node. The leader knows it from its last attempt to place them; other nodes work it out.

@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import ContainerRuntime
-internal import Model
+internal import DaemonSupport
+internal import Images
+package import Model
 internal import Orchestrator
-internal import Store
+internal import Secrets
+package import Store
 internal import Synchronization
 
 /// What a deploy would do, and deploys that do just that.
@@ -11,7 +15,7 @@ extension NodeBackend {
     ///   - given: see `PutAppRequest`.
     ///   - id: of an earlier plan, which must still hold; nil for none.
     /// - Throws: what the deploy itself would be refused for, but for images: the plan says of each where it is.
-    func planApp(_ spec: AppSpec, given: [String: String], expecting id: String?, pull: [String: PullPolicy])
+    package func planApp(_ spec: AppSpec, given: [String: String], expecting id: String?, pull: [String: PullPolicy])
         async throws -> AppPlanView
     {
         try await refuseTakenPorts(of: spec.services)
@@ -59,7 +63,7 @@ extension NodeBackend {
     }
 
     /// - Throws: `preconditionFailed` when something is not as it was when the plan was made.
-    func putApp(
+    package func putApp(
         _ spec: AppSpec, _ condition: Precondition, plan id: String, given: [String: String], pull: [String: PullPolicy]
     ) async throws -> Written<AppView> {
         try await catchUp()

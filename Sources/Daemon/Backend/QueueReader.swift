@@ -1,17 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
-internal import Orchestrator
+package import Model
+package import Orchestrator
+internal import Replication
 internal import Store
 
 /// Runs the command that says how much waits for a service, in a container of its app.
-struct QueueReader: Sendable {
+package struct QueueReader: Sendable {
     /// What has not ended by then is ended.
-    static let limit = Duration.seconds(10)
+    package static let limit = Duration.seconds(10)
 
-    let backend: NodeBackend
+    package let backend: NodeBackend
+
+    package init(backend: NodeBackend) {
+        self.backend = backend
+    }
 
     /// - Parameter task: nil where there is none that it could run in.
-    func read(_ command: [String], in task: TaskID?, of service: String, _ app: ObjectKey) async -> QueueAnswer.Reading
+    package func read(_ command: [String], in task: TaskID?, of service: String, _ app: ObjectKey) async
+        -> QueueAnswer.Reading
     {
         let answer = QueueAnswer(command, in: "\(app.name)/\(service)")
         guard let task else { return answer.absent(service) }
@@ -52,7 +58,7 @@ struct QueueReader: Sendable {
 extension AppPicture {
     /// Where the command of a rule runs: in the first replica that answers, of the service it is to ask.
     /// - Parameter service: the one that is scaled.
-    func place(forCommandOf rule: AutoscaleRequest, _ service: String) -> TaskID? {
+    package func place(forCommandOf rule: AutoscaleRequest, _ service: String) -> TaskID? {
         let name = rule.commandService ?? service
         let fit = tasks.filter {
             $0.service == name && $0.goal == .run && $0.status.state == .running && $0.status.ready && !$0.isPaused

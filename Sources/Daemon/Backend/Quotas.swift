@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+package import Model
 internal import Store
 
 /// How much namespaces may have, and what they have.
 extension NodeBackend {
-    func quotas(namespace: String?) async throws -> ItemList<QuotaView> {
+    package func quotas(namespace: String?) async throws -> ItemList<QuotaView> {
         try await list { view in
             try view.quotas().filter { namespace == nil || $0.namespace == namespace }.map {
                 QuotaView(
@@ -15,7 +16,7 @@ extension NodeBackend {
     }
 
     /// Also of a namespace without one: whoever wants to set it has to know what is there.
-    func quota(of namespace: String) async throws -> QuotaView {
+    package func quota(of namespace: String) async throws -> QuotaView {
         try await state.read { view in
             QuotaView(
                 namespace: namespace, limits: try view.quota(of: namespace)?.limits, use: try view.use(of: namespace),
@@ -23,12 +24,12 @@ extension NodeBackend {
         }
     }
 
-    func putQuota(_ namespace: String, _ limits: NamespaceQuota) async throws -> Written<QuotaView> {
+    package func putQuota(_ namespace: String, _ limits: NamespaceQuota) async throws -> Written<QuotaView> {
         let (index, effect) = try await write(.putQuota(PutQuota(namespace: namespace, limits: limits)))
         return Written(value: try await quota(of: namespace), created: effect == .created, index: index)
     }
 
-    func removeQuota(of namespace: String) async throws -> UInt64 {
+    package func removeQuota(of namespace: String) async throws -> UInt64 {
         try await write(.removeQuota(QuotaChange(namespace: namespace))).index
     }
 }

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
+internal import DaemonSupport
 internal import Model
 internal import Orchestrator
 internal import Store
@@ -7,7 +9,7 @@ internal import Store
 extension NodeBackend {
     /// The moves that would spread tasks more evenly, one after the other.
     /// - Parameter begins: false only lists them.
-    func rebalance(namespace: String?, app: String?, begins: Bool) async throws -> RebalanceView {
+    package func rebalance(namespace: String?, app: String?, begins: Bool) async throws -> RebalanceView {
         let now = Clock.now()
         let key = app.map { ObjectKey(namespace: namespace ?? ObjectKey.defaultNamespace, name: $0) }
         let (moves, names) = try await state.read { state in

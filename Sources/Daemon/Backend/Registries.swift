@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import Model
 internal import Store
 
@@ -8,13 +9,14 @@ extension NodeBackend {
     /// Tokens of some clouds have several KiB.
     static let registrySecretBytesMax = 32 << 10
 
-    func registryLogins() async throws -> ItemList<RegistryLoginView> {
+    package func registryLogins() async throws -> ItemList<RegistryLoginView> {
         try await list { try $0.registryLogins().map { RegistryLoginView($0) } }
     }
 
     /// Stores the login once the registry has accepted it.
     /// - Throws: `registryDenied` when it did not.
-    func putRegistryLogin(_ registry: String, _ request: RegistryLoginRequest) async throws -> RegistryLoginView {
+    package func putRegistryLogin(_ registry: String, _ request: RegistryLoginRequest) async throws -> RegistryLoginView
+    {
         let login = RegistryLogin(username: request.username, secret: request.password)
         try Self.check(login)
         // Checked before the registry is asked: a cluster that cannot store the login needs no answer.
@@ -28,7 +30,7 @@ extension NodeBackend {
         return RegistryLoginView(row)
     }
 
-    func removeRegistryLogin(_ registry: String) async throws -> UInt64 {
+    package func removeRegistryLogin(_ registry: String) async throws -> UInt64 {
         try await catchUp()
         guard try await state.read({ try $0.registryLogin(registry) }) != nil else {
             throw Problem(

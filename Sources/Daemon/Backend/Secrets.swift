@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+internal import HTTPAPI
+package import Model
+internal import Secrets
 internal import Store
 
 /// Secrets: written and never shown.
 extension NodeBackend {
     /// What is known of them but their values.
-    func secrets(namespace: String?) async throws -> ItemList<SecretView> {
+    package func secrets(namespace: String?) async throws -> ItemList<SecretView> {
         try await list { try $0.secrets(namespace: namespace) }
     }
 
-    func secret(_ key: ObjectKey) async throws -> SecretView {
+    package func secret(_ key: ObjectKey) async throws -> SecretView {
         guard let secret = try await state.read({ try $0.secrets(namespace: key.namespace, name: key.name) }).first
         else {
             throw Problem(.notFound, "no secret `\(key)`", hint: "`hivemind secret ls` shows what there is")
@@ -18,7 +21,7 @@ extension NodeBackend {
     }
 
     /// A new version, which the apps that use it are given one task after the other.
-    func putSecret(_ key: ObjectKey, _ data: SecretBytes) async throws -> Written<SecretView> {
+    package func putSecret(_ key: ObjectKey, _ data: SecretBytes) async throws -> Written<SecretView> {
         // Before a key is made for it.
         try await core.require(.level5)
         if let present = try await present(key, data) { return present }
@@ -56,7 +59,7 @@ extension NodeBackend {
     }
 
     /// - Throws: `conflict` while an app uses it.
-    func deleteSecret(_ key: ObjectKey) async throws -> UInt64 {
+    package func deleteSecret(_ key: ObjectKey) async throws -> UInt64 {
         let index = try await write(.deleteSecret(SecretChange(secret: key))).index
         log.notice("a secret is deleted", metadata: ["secret": "\(key)"])
         return index

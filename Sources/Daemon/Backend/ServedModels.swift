@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Model
-internal import Orchestrator
+package import Orchestrator
 internal import Store
 
 extension NodeBackend {
     /// - Parameter name: of the app; nil for all.
-    func servedModels(namespace: String?, name: String?) async throws -> [ServedModel] {
+    package func servedModels(namespace: String?, name: String?) async throws -> [ServedModel] {
         try await state.read { view in
             var name = name
             if let wanted = name, let namespace, try view.app(ObjectKey(namespace: namespace, name: wanted)) == nil {

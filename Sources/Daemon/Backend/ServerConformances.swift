@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import HTTPAPI
+package import Model
+internal import Secrets
 
 extension NodeBackend: APINode {
-    func hasNode(named name: String) async throws -> Bool { try await nodes().items.contains { $0.name == name } }
+    package func hasNode(named name: String) async throws -> Bool {
+        try await nodes().items.contains { $0.name == name }
+    }
 }
 
 extension TaskIdentities: TaskAuthenticator {
-    func caller(_ text: String?, now: Timestamp, isOpen: Bool = false) async throws -> Caller {
+    package func caller(_ text: String?, now: Timestamp, isOpen: Bool = false) async throws -> Caller {
         let (task, holder) = try await verify(text, now: now, isOpen: isOpen)
         // Without the token's end: what it opened is its own with the next token, too.
         return Caller(

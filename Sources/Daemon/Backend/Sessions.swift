@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 internal import Orchestrator
+internal import Replication
+internal import Sessions
 internal import Store
+internal import VolumeData
 
 /// Two-way streams into running tasks, on whichever node they are.
 extension NodeBackend {
     /// Opens a two-way stream into a running task.
     /// - Throws: `notFound`, `conflict` for a task that does not run, `invalidSpec` for a program that cannot be run there.
-    func openSession(_ purpose: SessionPurpose, in id: TaskID) async throws -> any ContainerSession {
+    package func openSession(_ purpose: SessionPurpose, in id: TaskID) async throws -> any ContainerSession {
         let (task, nodes, meta) = try await state.read { (try $0.task(id), try $0.nodes(), try $0.meta()) }
         guard let task else { throw Problem(.notFound, "no task `\(id)`", hint: "`hivemind ps --all` lists them") }
         // Whoever attaches may come when it has ended already: its output waits.
@@ -43,7 +46,9 @@ extension NodeBackend {
     /// All files of a volume as a tar stream, or one that takes their place once all of it has come.
     /// - Returns: also the name of its node.
     /// - Throws: `notFound`; `conflict` for writing while a task mounts it.
-    func openVolume(_ key: ObjectKey, _ purpose: FilePurpose) async throws -> (any ContainerSession, node: String) {
+    package func openVolume(_ key: ObjectKey, _ purpose: FilePurpose) async throws -> (
+        any ContainerSession, node: String
+    ) {
         if purpose == .write { try await state.read { try $0.checkUnused(key) } }
         let node = try await volumeHome(key)
         if node.id == identity.id {

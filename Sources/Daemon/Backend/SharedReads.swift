@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+internal import DaemonSupport
 internal import Model
 internal import Store
 
@@ -27,7 +29,7 @@ struct SharedReads: Sendable {
         var index: UInt64
     }
 
-    let events = SharedAnswers<At<Events>, EventPage>(countMax: 16)
+    let events = SharedAnswers<At<Events>, EventBatch>(countMax: 16)
     let objects = SharedAnswers<At<EventView>, EventView.Object?>(countMax: 256)
     let apps = SharedAnswers<At<App>, AppView?>(countMax: 64)
     /// By the applied index.

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import Model
-internal import Store
+package import Replication
+package import Store
 
 /// Snapshots of the whole state.
 extension NodeBackend {
     /// Of this node, newest first.
-    func snapshots() async throws -> ItemList<SnapshotView> {
+    package func snapshots() async throws -> ItemList<SnapshotView> {
         let all: [(SnapshotView.Kind, SnapshotStore)] = [
             (.log, core.snapshots.store), (.scheduled, core.snapshots.scheduled), (.manual, core.snapshots.manual),
         ]
@@ -16,14 +18,14 @@ extension NodeBackend {
     }
 
     /// Everything the cluster is, as this node has it, made while it is read.
-    func backup() async throws -> BackupStream {
+    package func backup() async throws -> BackupStream {
         let worker = core.snapshots
         let reader = try await worker.run { try worker.fresh() }
         return BackupStream(reader: reader, worker: worker, node: identity.name)
     }
 
     /// Takes one of the state as it is now; running writes are not held up.
-    func takeSnapshot() async throws -> SnapshotView {
+    package func takeSnapshot() async throws -> SnapshotView {
         let worker = core.snapshots
         return try await worker.run {
             SnapshotView(try worker.takeManual(), .manual, in: worker.manual)
@@ -42,8 +44,8 @@ extension SnapshotView {
 }
 
 /// A backup that is being read. Its snapshot is kept until this value is released.
-struct BackupStream: Sendable {
-    let reader: SnapshotReader
-    let worker: SnapshotWorker
-    let node: String
+package struct BackupStream: Sendable {
+    package let reader: SnapshotReader
+    package let worker: SnapshotWorker
+    package let node: String
 }

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+package import Model
+internal import NodeAgent
 internal import Orchestrator
+internal import Replication
 internal import Store
 
 /// What tasks use, wherever they run. Measured when it is asked for.
@@ -10,7 +13,8 @@ extension NodeBackend {
 
     /// What running tasks use, measured now, for about a second.
     /// - Parameter ids: of tasks, or how they begin; nil for all.
-    func stats(namespace: String?, app: String?, tasks ids: [String]?) async throws -> NodesList<TaskStatsView> {
+    package func stats(namespace: String?, app: String?, tasks ids: [String]?) async throws -> NodesList<TaskStatsView>
+    {
         let (tasks, nodes, index) = try await state.read { view in
             let running = try view.tasks(namespace: namespace).filter { task in
                 task.status.state == .running && (app == nil || task.app.name == app)
@@ -46,7 +50,7 @@ extension NodeBackend {
     }
 
     /// - Throws: `conflict` when it does not run, `runtimeUnavailable` when its node does not answer.
-    func processes(of task: TaskID) async throws -> ItemList<TaskProcess> {
+    package func processes(of task: TaskID) async throws -> ItemList<TaskProcess> {
         let (row, nodes, index) = try await state.read {
             (try $0.task(task), try $0.nodes(), try $0.meta().appliedIndex)
         }

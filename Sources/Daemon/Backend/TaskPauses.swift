@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+package import Model
 internal import Store
 
 extension NodeBackend {
     /// Freezes the processes of a task, or lets them go on; its node does so right after.
     /// - Throws: `conflict` when it does not run.
-    func pause(_ id: TaskID, _ paused: Bool) async throws -> Written<TaskView> {
+    package func pause(_ id: TaskID, _ paused: Bool) async throws -> Written<TaskView> {
         guard let task = try await state.read({ try $0.task(id) }) else {
             throw Problem(.notFound, "no task `\(id)`", hint: "`hivemind ps --all` lists them")
         }

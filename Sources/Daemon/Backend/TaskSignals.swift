@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
+internal import NodeAgent
 internal import Orchestrator
+internal import Replication
 internal import Store
 
 extension NodeBackend {
@@ -9,7 +11,7 @@ extension NodeBackend {
     /// To the container of a task, on whichever node.
     /// - Parameter signal: a normalised name.
     /// - Throws: `conflict` when it does not run.
-    func signal(_ id: TaskID, _ signal: String) async throws {
+    package func signal(_ id: TaskID, _ signal: String) async throws {
         let (task, nodes, meta) = try await state.read { (try $0.task(id), try $0.nodes(), try $0.meta()) }
         guard let task else {
             throw Problem(.notFound, "no task `\(id)`", hint: "`hivemind ps --all` lists them")

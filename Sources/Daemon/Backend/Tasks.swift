@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+package import Model
 internal import Orchestrator
 internal import Store
 
 /// Tasks, and the services they are replicas of.
 extension NodeBackend {
-    func services(namespace: String?, app: String?) async throws -> ItemList<ServiceView> {
+    package func services(namespace: String?, app: String?) async throws -> ItemList<ServiceView> {
         let reasons = PlacementReasons(core)
         return try await list { state in
             var reasons = reasons
@@ -22,7 +23,7 @@ extension NodeBackend {
         }
     }
 
-    func service(_ key: ObjectKey, app: String?) async throws -> ServiceView {
+    package func service(_ key: ObjectKey, app: String?) async throws -> ServiceView {
         let matches = try await services(namespace: key.namespace, app: app).items.filter { $0.name == key.name }
         guard let first = matches.first else {
             throw Problem(.notFound, "no service `\(key)`", hint: "`hivemind service ls` shows what there is")
@@ -36,7 +37,7 @@ extension NodeBackend {
     }
 
     /// Without `all`, only tasks that have not ended.
-    func tasks(namespace: String?, app: String?, all: Bool) async throws -> TaskListView {
+    package func tasks(namespace: String?, app: String?, all: Bool) async throws -> TaskListView {
         let reasons = PlacementReasons(core)
         return try await state.read { state in
             // What a node that was removed ran is shown with its name as well.
@@ -75,7 +76,7 @@ extension NodeBackend {
     }
 
     /// By id or a prefix of it that only one task has.
-    func task(_ idOrPrefix: String) async throws -> TaskView {
+    package func task(_ idOrPrefix: String) async throws -> TaskView {
         let (found, nodes, health, incidents) = try await state.read {
             (try $0.tasks(prefix: idOrPrefix), try $0.nodes(), try $0.health(), try $0.incidents())
         }

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import Model
-internal import Store
+package import Store
 
 /// What happened, and who did it.
 extension NodeBackend {
     /// Newest first.
-    func timeline(_ filter: TimelineFilter) async throws -> ItemList<TimelineView> {
+    package func timeline(_ filter: TimelineFilter) async throws -> ItemList<TimelineView> {
         try await list { state in
             try state.timeline(filter).map { row in
                 TimelineView(
@@ -17,5 +18,5 @@ extension NodeBackend {
     }
 
     /// Notes who did what; never waits.
-    func record(_ act: Act) { acts.record(act) }
+    package func record(_ act: Act) { acts.record(act) }
 }

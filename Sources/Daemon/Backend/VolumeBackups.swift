@@ -1,8 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
+internal import DaemonSupport
 internal import FoundationEssentials
-internal import Model
+package import Model
 internal import Orchestrator
+internal import Replication
+internal import Sessions
 internal import Store
+internal import VolumeData
 
 /// Backups of volumes: regular ones, which `VolumeBackupMaker` makes, and those that people ask for. The node that has the volume
 /// does the work.
@@ -11,7 +16,7 @@ extension NodeBackend {
     private static let checkLimit = Duration.seconds(50)
 
     /// - Parameter looks: into directories and buckets; else only the state is asked.
-    func volumeBackups(_ key: ObjectKey, looks: Bool) async throws -> VolumeBackupsView {
+    package func volumeBackups(_ key: ObjectKey, looks: Bool) async throws -> VolumeBackupsView {
         let (row, volume, places, nodes) = try await state.read { view in
             (
                 try view.volumeBackup(of: key), try view.volume(key),
@@ -51,7 +56,7 @@ extension NodeBackend {
     }
 
     /// - Parameter isFirstNow: one is made at once, beside those of the rule.
-    func putVolumeBackups(
+    package func putVolumeBackups(
         _ key: ObjectKey, _ rule: VolumeBackupRule, isFirstNow: Bool
     ) async throws -> Written<VolumeBackupsView> {
         let schedule: Schedule
@@ -91,14 +96,14 @@ extension NodeBackend {
     }
 
     /// The files stay.
-    func endVolumeBackups(_ key: ObjectKey) async throws -> UInt64 {
+    package func endVolumeBackups(_ key: ObjectKey) async throws -> UInt64 {
         try await write(.putVolumeBackup(PutVolumeBackup(volume: key, rule: nil))).index
     }
 
     // MARK: - One at once
 
     /// A session that makes one now. It says how many bytes there are so far, at last what was made.
-    func backUpVolume(
+    package func backUpVolume(
         _ key: ObjectKey, _ order: VolumeBackupOrder
     ) async throws -> (any ContainerSession, node: String) {
         try await catchUp()
@@ -117,7 +122,7 @@ extension NodeBackend {
     }
 
     /// The same for a backup that becomes the files of the volume, or is tried: then it says what came of that.
-    func restoreVolume(
+    package func restoreVolume(
         _ key: ObjectKey, _ request: VolumeRestoreRequest
     ) async throws -> (any ContainerSession, node: String) {
         try await catchUp()

@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+package import Model
+internal import Replication
+internal import Sessions
 internal import Store
+internal import VolumeData
 
 /// Copies of volumes under another name.
 extension NodeBackend {
     /// A session that says nothing but how it ended: then the new volume is there with all files, or not at all.
-    func cloneVolume(
+    package func cloneVolume(
         _ key: ObjectKey, _ request: VolumeCloneRequest
     ) async throws -> (any ContainerSession, node: String) {
         try await catchUp()

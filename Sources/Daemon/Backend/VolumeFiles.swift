@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+package import Model
+internal import Replication
+internal import VolumeData
 
 /// What is in volumes, on whichever node they are.
 extension NodeBackend {
     private static let listLimit = Duration.seconds(20)
 
     /// - Parameter path: of a directory or file, from the volume's root.
-    func volumeFiles(_ key: ObjectKey, _ path: String) async throws -> VolumeFilesView {
+    package func volumeFiles(_ key: ObjectKey, _ path: String) async throws -> VolumeFilesView {
         let node = try await volumeHome(key)
         do {
             let answer = try await calls.ask(

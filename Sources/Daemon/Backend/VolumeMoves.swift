@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+internal import DaemonSupport
+package import Model
 internal import Orchestrator
 internal import Store
 
 /// Volumes on their way to other nodes.
 extension NodeBackend {
     /// Begins to move a volume, and what the same tasks mount, to another node.
-    func moveVolume(_ key: ObjectKey, _ request: VolumeMoveRequest) async throws -> Written<VolumeMoveView> {
+    package func moveVolume(_ key: ObjectKey, _ request: VolumeMoveRequest) async throws -> Written<VolumeMoveView> {
         try await catchUp()
         let target = try await nodeRow(request.to)
         try Self.check(target, as: "node `\(target.name)`", hint: "name another node: hivemind node ls")
@@ -94,7 +96,7 @@ extension NodeBackend {
     }
 
     /// The one that is under way, or the last one.
-    func volumeMove(_ key: ObjectKey) async throws -> VolumeMoveView {
+    package func volumeMove(_ key: ObjectKey) async throws -> VolumeMoveView {
         let (row, nodes) = try await state.read { (try $0.volumeMove(of: key), try $0.nodes()) }
         guard let row else {
             throw Problem(
@@ -108,7 +110,7 @@ extension NodeBackend {
     }
 
     /// - Throws: `conflict` when it is decided already where the volume is.
-    func cancelVolumeMove(_ key: ObjectKey) async throws -> VolumeMoveView {
+    package func cancelVolumeMove(_ key: ObjectKey) async throws -> VolumeMoveView {
         let reason = Reason(.stopped, "the move was broken off")
         // Its phase may change at the same moment.
         for _ in 0..<5 {

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+package import Model
 internal import Store
+internal import VolumeData
 
 /// Other names for volumes.
 extension NodeBackend {
     private static let renameDeadline = Duration.seconds(10)
 
     /// What uses it runs on. Asked again, it finishes what was broken off.
-    func renameVolume(_ key: ObjectKey, to name: String) async throws -> Written<VolumeView> {
+    package func renameVolume(_ key: ObjectKey, to name: String) async throws -> Written<VolumeView> {
         try await catchUp()
         let new = ObjectKey(namespace: key.namespace, name: name)
         let (volume, nodes) = try await state.read { view in

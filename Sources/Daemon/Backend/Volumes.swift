@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import Logging
-internal import Model
+package import Model
 internal import Store
+internal import VolumeData
 
 /// Volumes: their rows in the state, their data on one node.
 extension NodeBackend {
-    func volumes(namespace: String?) async throws -> ItemList<VolumeView> {
+    package func volumes(namespace: String?) async throws -> ItemList<VolumeView> {
         let (rows, index) = try await state.read {
             (try $0.volumes(namespace: namespace), try $0.meta().appliedIndex)
         }
         return ItemList(items: try await volumeViews(rows, measured: false), index: index)
     }
 
-    func volume(_ key: ObjectKey) async throws -> VolumeView {
+    package func volume(_ key: ObjectKey) async throws -> VolumeView {
         guard var view = try await volumeView(key, measured: true) else {
             throw Problem(.notFound, "no volume `\(key)`", hint: "`hivemind volume ls` shows what there is")
         }
@@ -73,12 +75,12 @@ extension NodeBackend {
     }
 
     /// `created` is false when it existed.
-    func putVolume(_ key: ObjectKey) async throws -> Written<VolumeView> {
+    package func putVolume(_ key: ObjectKey) async throws -> Written<VolumeView> {
         let (index, effect) = try await write(.putVolume(PutVolume(volume: key, node: identity.id)))
         return Written(value: try await volume(key), created: effect == .created, index: index, operation: nil)
     }
 
-    func deleteVolume(_ key: ObjectKey) async throws -> UInt64 {
+    package func deleteVolume(_ key: ObjectKey) async throws -> UInt64 {
         let index = try await write(.deleteVolume(VolumeChange(volume: key))).index
         // The name is free again once the data is gone.
         let deadline = ContinuousClock.now + .seconds(30)

@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
+internal import DaemonSupport
 internal import FoundationEssentials
 internal import HTTPClient
-internal import Model
+package import Model
 internal import Orchestrator
+internal import Replication
 internal import Store
+internal import WebRouting
 
 /// Web routes and their certificates.
 extension NodeBackend {
-    func webRoutes(namespace: String?) async throws -> ItemList<WebRouteView> {
+    package func webRoutes(namespace: String?) async throws -> ItemList<WebRouteView> {
         let obstacles = webObstacles.all
         return try await list { view in
             var look = try RouteLook(view, obstacles)
@@ -15,7 +19,7 @@ extension NodeBackend {
         }
     }
 
-    func webRoute(_ address: WebAddress, namespace: String) async throws -> WebRouteView {
+    package func webRoute(_ address: WebAddress, namespace: String) async throws -> WebRouteView {
         let obstacles = webObstacles.all
         let route = try await state.read { view -> WebRouteView? in
             guard let row = try view.webRoute(address), row.namespace == namespace else { return nil }
@@ -29,7 +33,7 @@ extension NodeBackend {
     }
 
     /// Returns once this node serves it, or cannot.
-    func putWebRoute(
+    package func putWebRoute(
         _ address: WebAddress, namespace: String, _ spec: WebRouteSpec
     ) async throws -> Written<WebRouteView> {
         var spec = spec
@@ -145,18 +149,18 @@ extension NodeBackend {
         }
     }
 
-    func webFronts() async throws -> WebFronts { try await state.read { try $0.webFronts() } }
+    package func webFronts() async throws -> WebFronts { try await state.read { try $0.webFronts() } }
 
     /// - Parameter fronts: nil: nobody is believed any more.
-    func setWebFronts(_ fronts: WebFronts?) async throws -> UInt64 {
+    package func setWebFronts(_ fronts: WebFronts?) async throws -> UInt64 {
         try await write(.setWebFronts(SetWebFronts(fronts: fronts))).index
     }
 
-    func removeWebRoute(_ address: WebAddress, namespace: String) async throws -> UInt64 {
+    package func removeWebRoute(_ address: WebAddress, namespace: String) async throws -> UInt64 {
         try await write(.removeWebRoute(WebRouteChange(address: address, namespace: namespace))).index
     }
 
-    func webAuthority() async throws -> WebAuthorityView {
+    package func webAuthority() async throws -> WebAuthorityView {
         try await state.read { view in
             WebAuthorityView(
                 acme: try view.acme(),
@@ -165,14 +169,14 @@ extension NodeBackend {
     }
 
     /// - Parameter settings: nil: nobody is asked for certificates any more.
-    func setACME(_ settings: ACMESettings?) async throws -> UInt64 {
+    package func setACME(_ settings: ACMESettings?) async throws -> UInt64 {
         try await write(.setACME(SetACME(settings: settings))).index
     }
 
     // MARK: - Trying
 
     /// Tries what a browser would.
-    func checkWebRoute(_ address: WebAddress, namespace: String) async throws -> WebRouteCheckView {
+    package func checkWebRoute(_ address: WebAddress, namespace: String) async throws -> WebRouteCheckView {
         let route = try await webRoute(address, namespace: namespace)
         typealias Step = WebRouteCheckView.Step
         var steps: [Step] = []

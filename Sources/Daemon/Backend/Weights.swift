@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+internal import Images
+package import Model
+internal import ModelWeights
 internal import Orchestrator
+internal import Replication
 internal import Store
 
 /// Models that are installed: their wish in the state, their files in volumes. `WeightsKeeper` brings them there.
@@ -9,7 +13,7 @@ extension NodeBackend {
     /// For volumes that are deleted with a model.
     private static let removalLimit = Duration.seconds(30)
 
-    func weights(namespace: String?) async throws -> ItemList<WeightsView> {
+    package func weights(namespace: String?) async throws -> ItemList<WeightsView> {
         let (rows, index) = try await state.read {
             (try $0.weights(namespace: namespace), try $0.meta().appliedIndex)
         }
@@ -18,7 +22,7 @@ extension NodeBackend {
         return ItemList(items: views, index: index)
     }
 
-    func weights(_ key: ObjectKey) async throws -> WeightsView {
+    package func weights(_ key: ObjectKey) async throws -> WeightsView {
         guard let row = try await state.read({ try $0.weights(key) }),
             let view = try await weightsViews([row], asking: { _ in true }).first
         else { throw Problem(.notFound, "no model `\(key)`", hint: "`hivemind model ls` shows what there is") }
@@ -109,7 +113,7 @@ extension NodeBackend {
     // MARK: - Room
 
     /// Of all nodes that answer.
-    func weightsRooms() async throws -> [WeightsRoomView] {
+    package func weightsRooms() async throws -> [WeightsRoomView] {
         let own = identity.id
         let (nodes, rows, volumes, devices) = try await state.read { view in
             // Nodes of 0.1.0 do not understand the question.
@@ -145,7 +149,7 @@ extension NodeBackend {
     // MARK: - Changes
 
     /// Makes their volumes, which their nodes fill; nothing changes when they are there.
-    func installWeights(
+    package func installWeights(
         _ request: InstallWeightsRequest, namespace: String
     ) async throws -> Written<WeightsView> {
         let key = ObjectKey(namespace: namespace, name: request.name ?? HubModelName.short(request.model))
@@ -218,7 +222,7 @@ extension NodeBackend {
 
     /// With their volumes.
     /// - Parameter unfinished: only if not all of them are there.
-    func removeWeights(_ key: ObjectKey, unfinished: Bool) async throws -> UInt64 {
+    package func removeWeights(_ key: ObjectKey, unfinished: Bool) async throws -> UInt64 {
         try await catchUp()
         let volumes = try await state.read { try $0.weightsVolumes(of: key) }.map(\.key)
         let index = try await write(
@@ -236,7 +240,7 @@ extension NodeBackend {
     }
 
     /// Begins on every node that has them.
-    func verifyWeights(_ key: ObjectKey) async throws -> WeightsView {
+    package func verifyWeights(_ key: ObjectKey) async throws -> WeightsView {
         let (row, nodes) = try await state.read { (try $0.weights(key), try $0.nodes()) }
         guard let row else {
             throw Problem(.notFound, "no model `\(key)`", hint: "`hivemind model ls` shows what there is")

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import Model
+internal import ModelWeights
 internal import Orchestrator
 internal import Store
 
@@ -8,7 +10,7 @@ extension NodeBackend {
     private static let recallLimit = Duration.seconds(2)
 
     /// What the hub says, or said last while it is silent.
-    func searchModels(_ request: HubSearchRequest) async throws -> HubSearchView {
+    package func searchModels(_ request: HubSearchRequest) async throws -> HubSearchView {
         let hub = try hubReader(of: request.endpoint, request.token)
         let found = try await asking { try await hub.find(hub.question(request.query), takesOld: true) }
         let items = (found.answer.found ?? []).prefix(min(max(request.limit ?? 20, 1), HubClient.foundMax))
@@ -16,11 +18,11 @@ extension NodeBackend {
     }
 
     /// Asks it once more, so that the answers of this node are new.
-    func refreshHub(_ request: HubRefreshRequest) async throws -> [HubRefreshView] {
+    package func refreshHub(_ request: HubRefreshRequest) async throws -> [HubRefreshView] {
         try await hubReader(of: request.endpoint, request.token).refresh(request.models)
     }
 
-    func hubModel(_ request: HubModelRequest) async throws -> HubModelView {
+    package func hubModel(_ request: HubModelRequest) async throws -> HubModelView {
         let found = try await findModel(
             request.model, request.revision, request.endpoint, request.token, include: request.include,
             exclude: request.exclude, takesOld: true)

@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
+internal import DaemonSupport
+internal import Logs
 internal import Model
+internal import NodeAgent
 internal import Orchestrator
 internal import Store
 
 /// Answers to `hivemind why`: why an app, a task or a node is as it is.
 extension NodeBackend {
     /// - Parameter kind: app, task or node.
-    func why(kind: String, name: String, namespace: String) async throws -> WhyView {
+    package func why(kind: String, name: String, namespace: String) async throws -> WhyView {
         var view = try await answer(kind: kind, name: name, namespace: namespace)
         if let condition = core.status.condition {
             let reason = Reason(

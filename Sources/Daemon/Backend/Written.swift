@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// What a write left behind.
-struct Written<Value: Sendable>: Sendable {
-    var value: Value
+package struct Written<Value: Sendable>: Sendable {
+    package var value: Value
     /// The object did not exist before.
-    var created: Bool
+    package var created: Bool
     /// Commit index of the write.
-    var index: UInt64
+    package var index: UInt64
     /// Where to follow long work: an operation id.
-    var operation: String?
+    package var operation: String?
 }

@@ -1,12 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Logging
+package import Backend
+internal import DaemonSupport
+package import Logging
 internal import Model
+internal import NodeAgent
+internal import NodeMetrics
 internal import Orchestrator
+internal import Replication
 internal import ServiceLifecycle
 internal import Store
+internal import WebRouting
 
 /// Has the replicas of services follow what they use, while this member leads.
-struct Autoscaler: Service {
+package struct Autoscaler: Service {
     static let interval = Duration.seconds(10)
     /// Five minutes.
     private static let looksPerNews = 30
@@ -44,9 +50,14 @@ struct Autoscaler: Service {
     }
 
     let backend: NodeBackend
-    let log: Logger
+    package let log: Logger
 
-    func run() async throws {
+    package init(backend: NodeBackend, log: Logger) {
+        self.backend = backend
+        self.log = log
+    }
+
+    package func run() async throws {
         await cancelWhenGracefulShutdown {
             var memory = Memory()
             while true {
@@ -203,7 +214,8 @@ struct Autoscaler: Service {
 
     /// - Returns: those of these addresses to which somebody is connected; nil when a node that should know does not tell.
     private func connected(among addresses: [IPv4Address]) async -> Set<IPv4Address>? {
-        guard let answers = try? await backend.calls.askAll(NetworkCall.connected(addresses), deadline: .seconds(3)) else {
+        guard let answers = try? await backend.calls.askAll(NetworkCall.connected(addresses), deadline: .seconds(3))
+        else {
             return nil
         }
         var found: Set<IPv4Address> = []

@@ -1,12 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Logging
+package import APIModel
+package import Backend
+internal import DaemonSupport
+package import Logging
+internal import Logs
 internal import Model
-internal import Orchestrator
+package import Orchestrator
+internal import Replication
 internal import ServiceLifecycle
 internal import Store
 
 /// Has canaries judged by what they answer to web requests, while this member leads.
-struct CanaryWatcher: Service {
+package struct CanaryWatcher: Service {
     static let interval = Duration.seconds(30)
     /// The latest ones, of both releases together.
     static let requestsMax = 5_000
@@ -17,9 +22,14 @@ struct CanaryWatcher: Service {
     }
 
     let backend: NodeBackend
-    let log: Logger
+    package let log: Logger
 
-    func run() async throws {
+    package init(backend: NodeBackend, log: Logger) {
+        self.backend = backend
+        self.log = log
+    }
+
+    package func run() async throws {
         await cancelWhenGracefulShutdown {
             while true {
                 do { try await Task.sleep(for: Self.interval) } catch { return }
@@ -78,7 +88,7 @@ struct CanaryWatcher: Service {
     }
 
     /// Nil for what says nothing of how well somebody answers.
-    static func answer(_ line: AppLogLine) -> CanaryAnswers.Answer? {
+    package static func answer(_ line: AppLogLine) -> CanaryAnswers.Answer? {
         // A WebSocket takes as long as it is open.
         guard let request = line.request, let status = request.status, status != 101 else { return nil }
         guard request.fault != .clientLeft, request.fault != .clientSilent else { return nil }

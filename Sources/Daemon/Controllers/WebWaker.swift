@@ -1,18 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Logging
+package import Backend
+internal import DaemonSupport
+package import Logging
 internal import Model
 internal import Orchestrator
+internal import Replication
 internal import ServiceLifecycle
 internal import Store
 
 /// Wakes services that sleep when this node's web proxy holds a request for them.
-struct WebWaker: Service {
+package struct WebWaker: Service {
     private static let interval = Duration.milliseconds(250)
 
     let backend: NodeBackend
-    let log: Logger
+    package let log: Logger
 
-    func run() async throws {
+    package init(backend: NodeBackend, log: Logger) {
+        self.backend = backend
+        self.log = log
+    }
+
+    package func run() async throws {
         await cancelWhenGracefulShutdown {
             var known: (index: UInt64, sleepers: [WebAddress: [SleepingService]]) = (0, [:])
             var refused: Set<SleepingService> = []

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+package import Model
 internal import Raft
+package import Replication
 
 /// Calls about a node's images and disk space.
-enum ImageCall: NodeCall {
+package enum ImageCall: NodeCall {
     /// What it has under this full reference. From feature level 5 on.
     case image(String)
     /// Images on their way there. From feature level 5 on.
@@ -14,16 +16,26 @@ enum ImageCall: NodeCall {
     /// Removes those of these images that nobody needs.
     case removeImages(Set<String>)
 
-    struct Answer: Codable, Sendable {
-        var image: HeldImage?
-        var pulls: [PullProgress]?
-        var disk: NodeDiskView?
-        var leftovers: [LeftoverView]?
+    package struct Answer: Codable, Sendable {
+        package var image: HeldImage?
+        package var pulls: [PullProgress]?
+        package var disk: NodeDiskView?
+        package var leftovers: [LeftoverView]?
+
+        package init(
+            image: HeldImage? = nil, pulls: [PullProgress]? = nil, disk: NodeDiskView? = nil,
+            leftovers: [LeftoverView]? = nil
+        ) {
+            self.image = image
+            self.pulls = pulls
+            self.disk = disk
+            self.leftovers = leftovers
+        }
     }
 }
 
 extension ImageCall {
-    static func register(with calls: NodeCalls, runtime: any Runtime, disk: NodeDisk) {
+    package static func register(with calls: NodeCalls, runtime: any Runtime, disk: NodeDisk) {
         calls.register(Self.self) { call, _ in
             switch call {
             case .image(let reference): Answer(image: try await runtime.held(image: reference))

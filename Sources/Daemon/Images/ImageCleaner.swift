@@ -1,17 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Logging
+internal import DaemonSupport
+package import Logging
 internal import Model
 internal import ServiceLifecycle
 
 /// Makes room on a disk that fills, as long as the node runs.
-struct ImageCleaner: Service {
+package struct ImageCleaner: Service {
     /// Between two looks.
-    static let interval = Duration.seconds(60)
+    package static let interval = Duration.seconds(60)
 
-    let disk: NodeDisk
-    let log: Logger
+    package let disk: NodeDisk
+    package let log: Logger
 
-    func run() async throws {
+    package init(disk: NodeDisk, log: Logger) {
+        self.disk = disk
+        self.log = log
+    }
+
+    package func run() async throws {
         await cancelWhenGracefulShutdown {
             while !Task.isCancelled {
                 do { try await Task.sleep(for: Self.interval) } catch { return }

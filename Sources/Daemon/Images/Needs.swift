@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ContainerRuntime
-internal import Model
+package import Model
 
 /// Which images and volumes apps need: for what they are, and for every release they can go back to; and jobs that are to
 /// come. Pure.
-struct Needs: Sendable {
+package struct Needs: Sendable {
     /// In their full form.
     private var references: Set<String> = []
     private var digests: Set<String> = []
@@ -13,7 +13,7 @@ struct Needs: Sendable {
     private let models: Set<ObjectKey>
 
     /// - Parameter models: volumes with models, which are installed to stay; `hivemind model prune` is for them.
-    init(_ specs: [(app: ObjectKey, spec: ServiceSpec)], models: [ObjectKey] = []) {
+    package init(_ specs: [(app: ObjectKey, spec: ServiceSpec)], models: [ObjectKey] = []) {
         self.models = Set(models)
         for (app, spec) in specs {
             references.insert(Self.full(spec.image))
@@ -25,24 +25,26 @@ struct Needs: Sendable {
     }
 
     /// By its name, as the next task may ask for that, or by its digest, which a release has.
-    func contains(_ image: ImageSummary) -> Bool {
+    package func contains(_ image: ImageSummary) -> Bool {
         digests.contains(image.digest) || references.contains(Self.full(image.name))
     }
 
     /// Also that of a replica which does not run at the moment: it finds its data again.
-    func contains(volume key: ObjectKey) -> Bool {
+    package func contains(volume key: ObjectKey) -> Bool {
         models.contains(key)
             || volumes[key.namespace]?.contains { ReplicaVolumes.stands($0, for: key.name) } ?? false
     }
 
     /// One of both is in the text of every spec that needs the image: its name without registry, path and tag, or its digest.
-    static func words(for image: ImageSummary) -> (String, String) {
+    package static func words(for image: ImageSummary) -> (String, String) {
         let name = image.name.split(separator: "/").last ?? ""
         return (String(name.prefix { $0 != ":" && $0 != "@" }), image.digest)
     }
 
     /// The same for a volume.
-    static func words(forVolume name: String) -> (String, String) { ("\"\(name)\"", ReplicaVolumes.placeholder) }
+    package static func words(forVolume name: String) -> (String, String) {
+        ("\"\(name)\"", ReplicaVolumes.placeholder)
+    }
 
     private static func full(_ reference: String) -> String {
         (try? ImageReference(reference))?.description ?? reference

@@ -1,20 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Logging
-internal import Model
-internal import Store
+package import APIModel
+package import DaemonSupport
+package import Logging
+package import Model
+package import Store
 
 /// What lies on the disk of this node, and what of it nobody needs.
-struct NodeDisk: Sendable {
-    let own: NodeID
-    let state: StateMachine
-    let runtime: any Runtime
-    let volumes: any VolumeDriver
-    let log: Logger
+package struct NodeDisk: Sendable {
+    package let own: NodeID
+    package let state: StateMachine
+    package let runtime: any Runtime
+    package let volumes: any VolumeDriver
+    package let log: Logger
+
+    package init(own: NodeID, state: StateMachine, runtime: any Runtime, volumes: any VolumeDriver, log: Logger) {
+        self.own = own
+        self.state = state
+        self.runtime = runtime
+        self.volumes = volumes
+        self.log = log
+    }
 
     /// Of the disk that the node's data is on.
-    var room: DiskRoom? { state.path.flatMap { DiskRoom(at: $0) } }
+    package var room: DiskRoom? { state.path.flatMap { DiskRoom(at: $0) } }
 
-    func view() async throws -> NodeDiskView {
+    package func view() async throws -> NodeDiskView {
         let (name, needs, rows) = try await facts()
         var images = NodeDiskView.Part()
         for image in try await runtime.images() { images.add(image.sizeBytes, isUnused: !needs.contains(image)) }
@@ -32,7 +42,7 @@ struct NodeDisk: Sendable {
     }
 
     /// Sorted by kind and name.
-    func leftovers(withVolumes: Bool) async throws -> [LeftoverView] {
+    package func leftovers(withVolumes: Bool) async throws -> [LeftoverView] {
         let (name, needs, rows) = try await facts()
         var found: [LeftoverView] = []
         for image in try await runtime.images() where !needs.contains(image) {
@@ -65,7 +75,7 @@ struct NodeDisk: Sendable {
 
     /// Removes those of these images that nobody needs now.
     /// - Returns: what it went over, with why one stayed.
-    func remove(images names: Set<String>) async throws -> [LeftoverView] {
+    package func remove(images names: Set<String>) async throws -> [LeftoverView] {
         let (node, needs, _) = try await facts()
         var removed: [LeftoverView] = []
         for image in try await runtime.images() where names.contains(image.name) && !needs.contains(image) {

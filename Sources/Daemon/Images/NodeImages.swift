@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Logging
-internal import Model
-internal import Raft
+package import Logging
+package import Model
+package import Raft
+package import Replication
 internal import Store
 internal import Synchronization
 
 /// Images between nodes: finds those of other nodes for the runtime of this one, and gives them the layers it has.
 ///
 /// Made with the runtime and kept while the node restarts; it knows the others from `connect` to `disconnect`.
-final class NodeImages: Sendable {
+package final class NodeImages: Sendable {
     /// For the question whether a node has an image. A slower node is not worth fetching from.
-    static let answerLimit = Duration.seconds(1)
+    package static let answerLimit = Duration.seconds(1)
     /// For a piece of a layer, including the wait for a free slot.
     static let pieceLimit = Duration.seconds(60)
 
@@ -18,13 +19,13 @@ final class NodeImages: Sendable {
     private let served = ServedBlobs()
     private let log: Logger
 
-    init(log: Logger) { self.log = log }
+    package init(log: Logger) { self.log = log }
 
-    func connect(_ calls: NodeCalls) { self.calls.withLock { $0 = calls } }
-    func disconnect() { calls.withLock { $0 = nil } }
+    package func connect(_ calls: NodeCalls) { self.calls.withLock { $0 = calls } }
+    package func disconnect() { calls.withLock { $0 = nil } }
 
     /// What the other nodes have under a full reference.
-    func search(_ reference: String) async -> ImageSurvey {
+    package func search(_ reference: String) async -> ImageSurvey {
         guard let calls = calls.withLock({ $0 }) else { return ImageSurvey() }
         var survey = ImageSurvey()
         do {
@@ -51,7 +52,7 @@ final class NodeImages: Sendable {
     }
 
     /// Answers another node's request for a piece of a blob.
-    func answer(_ request: BlobRequest, from member: MemberID, _ runtime: any Runtime) async -> [UInt8] {
+    package func answer(_ request: BlobRequest, from member: MemberID, _ runtime: any Runtime) async -> [UInt8] {
         do {
             return PeerReply.encode(
                 piece: try await served.piece(request, for: member) {

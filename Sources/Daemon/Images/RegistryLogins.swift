@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
+package import Secrets
 internal import Store
 internal import Synchronization
 
 /// Logins of registries for this node: encrypted in the state, in clear in its memory for some minutes.
 ///
 /// A node that votes decrypts them itself; any other gets the one it needs from a voter.
-final class RegistryLogins: Sendable {
+package final class RegistryLogins: Sendable {
     static let life = Duration.seconds(300)
     private static let heldMax = 1000
 
@@ -21,14 +22,14 @@ final class RegistryLogins: Sendable {
     private let seal: ClusterSeal
     private let held = Mutex<[String: Held]>([:])
 
-    init(seal: ClusterSeal) {
+    package init(seal: ClusterSeal) {
         state = seal.state
         self.seal = seal
     }
 
     /// For the runtime: see `LoginSource`.
     /// - Throws: when there is one and no node opens it now.
-    func find(_ registry: String, refused: RegistryLogin?) async throws -> RegistryLogin? {
+    package func find(_ registry: String, refused: RegistryLogin?) async throws -> RegistryLogin? {
         guard let row = try await state.read({ try $0.registryLogin(registry) }) else {
             held.withLock { $0[registry] = nil }
             return nil

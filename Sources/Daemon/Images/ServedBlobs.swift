@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Model
 internal import Raft
+internal import Replication
 
 /// Pieces of image layers for other nodes.
 ///

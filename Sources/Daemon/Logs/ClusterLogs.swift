@@ -1,15 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
-internal import Store
+internal import DaemonSupport
+package import Model
+package import Replication
+package import Store
+internal import WebRouting
 
 /// What tasks wrote, wherever they run: the lines of this node's from its files, of the others' from the nodes that have them.
-struct ClusterLogs: Sendable {
-    let own: NodeID
-    let state: StateMachine
-    let local: LocalLogs
-    let calls: NodeCalls
+package struct ClusterLogs: Sendable {
+    package let own: NodeID
+    package let state: StateMachine
+    package let local: LocalLogs
+    package let calls: NodeCalls
 
-    func read(_ selection: LogSelection) async throws -> LogLines {
+    package init(own: NodeID, state: StateMachine, local: LocalLogs, calls: NodeCalls) {
+        self.own = own
+        self.state = state
+        self.local = local
+        self.calls = calls
+    }
+
+    package func read(_ selection: LogSelection) async throws -> LogLines {
         if let wanted = selection.requests { return try await read(wanted, selection) }
         var selection = selection
         if selection.follow {

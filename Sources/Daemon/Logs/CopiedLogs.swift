@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+internal import APIModel
+internal import DaemonSupport
+package import Model
+internal import Replication
 internal import Store
 
 /// What tasks of a node that is away wrote last, from the neighbour that has the newest copy.
@@ -94,7 +97,7 @@ struct CopiedLogs: Sendable {
 }
 
 /// What is wanted of the tasks of a node that is away.
-struct CopiedLogsCall: Codable, Sendable {
-    var node: NodeID
+package struct CopiedLogsCall: Codable, Sendable {
+    package var node: NodeID
     var selection: LogSelection
 }

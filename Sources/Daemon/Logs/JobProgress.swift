@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import Model
 
 /// A line that says how far a job is.
-struct JobProgress: Hashable {
+package struct JobProgress: Hashable {
     /// 0...100
-    var percent: Int?
-    var text: String?
+    package var percent: Int?
+    package var text: String?
 
     /// Nil for any other line.
-    init?(_ line: String) {
+    package init?(_ line: String) {
         let words = line.split(separator: " ", maxSplits: 2).map(String.init)
         guard words.first == "::progress", words.count > 1 else { return nil }
         let number = words[1].hasSuffix("%") ? String(words[1].dropLast()) : words[1]
@@ -20,7 +21,7 @@ struct JobProgress: Hashable {
 
 extension JobProgress {
     /// As it was told of a job.
-    init(_ job: JobView) {
+    package init(_ job: JobView) {
         percent = job.progress
         text = job.progressText
     }

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Logging
-internal import Model
+package import Logging
+package import Model
+package import Replication
 internal import Store
 
 /// How far all running jobs are, wherever they run. While somebody asks, it is looked at every second, once for all who do; nothing
 /// is written to the log for it.
-struct JobProgressBoard: Sendable {
+package struct JobProgressBoard: Sendable {
     /// For another node to answer. What it said last holds until it does.
     private static let patience = Duration.seconds(2)
 
@@ -14,19 +15,19 @@ struct JobProgressBoard: Sendable {
     private let log: Logger
     private let board = ProgressBoard<[ObjectKey: JobProgress]>(empty: [:], interval: .seconds(1))
 
-    init(calls: NodeCalls, local: LocalJobProgress, log: Logger) {
+    package init(calls: NodeCalls, local: LocalJobProgress, log: Logger) {
         self.local = local
         self.calls = calls
         self.log = log
     }
 
     /// What the last look found. Never waits: who asks for the first time hears nothing yet.
-    func current() async -> [ObjectKey: JobProgress] {
+    package func current() async -> [ObjectKey: JobProgress] {
         await board.current(log: log) { known in try await self.found(after: known) }
     }
 
     /// The same, but waits for a look that is due.
-    func now() async -> [ObjectKey: JobProgress] {
+    package func now() async -> [ObjectKey: JobProgress] {
         await board.now(log: log) { known in try await self.found(after: known) }
     }
 

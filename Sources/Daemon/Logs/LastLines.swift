@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
 internal import Model
 
 /// Of what is stored, the last lines of all sources together; then what is followed.

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ContainerRuntime
-internal import Model
+package import ContainerRuntime
+package import Model
 internal import Store
 
 /// The last line in which a copy of a job said how far it is.
-struct SaidProgress: Hashable, Codable, Sendable {
-    var job: ObjectKey
-    var at: Timestamp
+package struct SaidProgress: Hashable, Codable, Sendable {
+    package var job: ObjectKey
+    package var at: Timestamp
     var line: String
 }
 
 /// A runtime that shows files of running containers.
-protocol FileEndReading: Sendable {
+package protocol FileEndReading: Sendable {
     /// Nil when there is none.
     func end(of path: String, in task: TaskID, bytesMax: Int) async -> ContainerText?
 }
@@ -20,7 +20,7 @@ extension ContainerdRuntime: FileEndReading {}
 
 /// How far the running jobs are whose copies are on this node. Each look reads what they have written since the last one, and the
 /// ends of the files that jobs name.
-actor LocalJobProgress {
+package actor LocalJobProgress {
     /// Of one copy and look, 64 KiB each: one that writes faster is caught up with later.
     private static let pagesMax = 64
     private static let lineCharactersMax = 256
@@ -45,12 +45,12 @@ actor LocalJobProgress {
     private var asked: Set<TaskID> = []
 
     /// - Parameter files: nil for the runtime's.
-    init(logs: LocalLogs, files: (any FileEndReading)? = nil) {
+    package init(logs: LocalLogs, files: (any FileEndReading)? = nil) {
         self.logs = logs
         self.files = files ?? (logs.runtime as? any FileEndReading)
     }
 
-    func look() async throws -> [SaidProgress] {
+    package func look() async throws -> [SaidProgress] {
         let own = logs.own
         let present = try await logs.state.read { try $0.runningJobCopies() }.filter { $0.node == own }
         let ids = Set(present.map(\.task))

@@ -1,16 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
-internal import Store
+internal import APIModel
+package import Model
+package import Store
+package import WebRouting
 
 /// What tasks wrote on this node, and what was asked of its web proxy.
-struct LocalLogs: Sendable {
-    let own: NodeID
-    let state: StateMachine
-    let runtime: any Runtime
-    let requests: RequestLog
+package struct LocalLogs: Sendable {
+    package let own: NodeID
+    package let state: StateMachine
+    package let runtime: any Runtime
+    package let requests: RequestLog
+
+    package init(own: NodeID, state: StateMachine, runtime: any Runtime, requests: RequestLog) {
+        self.own = own
+        self.state = state
+        self.runtime = runtime
+        self.requests = requests
+    }
 
     /// - Parameter resume: tasks whose lines the reader knows up to a time. `tail` does not apply to them.
-    func read(_ selection: LogSelection, resume: [TaskID: Timestamp] = [:]) async throws -> LogLines {
+    package func read(_ selection: LogSelection, resume: [TaskID: Timestamp] = [:]) async throws -> LogLines {
         if let wanted = selection.requests {
             return try source(wanted, selection, since: resume.values.max()).open()
         }
@@ -27,7 +36,7 @@ struct LocalLogs: Sendable {
 
     /// Of this node's web proxy, as they are stored: whoever shows them makes more of them.
     /// - Parameter known: the reader has those up to then.
-    func source(
+    package func source(
         _ wanted: LogSelection.Requests, _ selection: LogSelection, since known: Timestamp? = nil
     ) throws(Problem) -> LogSource {
         var query = TaskLogQuery(
@@ -45,7 +54,7 @@ struct LocalLogs: Sendable {
     }
 
     /// Those of this node.
-    func sources(
+    package func sources(
         _ choices: [LogSelection.Choice], _ selection: LogSelection, resume: [TaskID: Timestamp] = [:]
     ) -> [LogSource] {
         Self.sources(choices.filter { $0.task.node == own }, selection, resume: resume) { [runtime] in
@@ -54,7 +63,7 @@ struct LocalLogs: Sendable {
     }
 
     /// - Parameter read: gives what one task wrote.
-    static func sources(
+    package static func sources(
         _ choices: [LogSelection.Choice], _ selection: LogSelection, resume: [TaskID: Timestamp] = [:],
         read: @escaping @Sendable (TaskLogQuery) -> AsyncThrowingStream<TaskLogBatch, any Error>
     ) -> [LogSource] {

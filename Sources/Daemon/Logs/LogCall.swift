@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+package import Model
 internal import Raft
+package import Replication
 internal import Store
 
 /// Calls for the logs and job progress that a node has.
-enum LogCall: NodeCall {
+package enum LogCall: NodeCall {
     /// Begins to read what an app's tasks wrote there.
     case openLogs(LogsCall)
     /// The lines that follow, at most a page, after a second at the latest.
@@ -21,38 +23,54 @@ enum LogCall: NodeCall {
     /// As `selectLogs`, of what is kept there for a node that is away.
     case copiedLogs(CopiedLogsCall)
 
-    struct Answer: Codable, Sendable {
-        var session: UInt64?
-        var lines: [AppLogLine]?
+    package struct Answer: Codable, Sendable {
+        package var session: UInt64?
+        package var lines: [AppLogLine]?
         /// Lines as newline-delimited JSON.
-        var text: String?
+        package var text: String?
         /// Nothing follows these lines.
-        var isEnd: Bool?
+        package var isEnd: Bool?
         /// All lines that were stored have been said. Nil from a node of 0.1.0.
         var isCurrent: Bool?
-        var jobProgress: [SaidProgress]?
+        package var jobProgress: [SaidProgress]?
         /// Of `copyLogs`: tasks of which there is nothing that the records go on with.
         var lacking: [TaskID]?
         /// Of `copiedLogs`: the time of the last line.
         var copiedUntil: Timestamp?
+
+        package init(
+            session: UInt64? = nil, lines: [AppLogLine]? = nil, text: String? = nil, isEnd: Bool? = nil,
+            isCurrent: Bool? = nil, jobProgress: [SaidProgress]? = nil, lacking: [TaskID]? = nil,
+            copiedUntil: Timestamp? = nil
+        ) {
+            self.session = session
+            self.lines = lines
+            self.text = text
+            self.isEnd = isEnd
+            self.isCurrent = isCurrent
+            self.jobProgress = jobProgress
+            self.lacking = lacking
+            self.copiedUntil = copiedUntil
+        }
     }
 }
 
-struct LogsCall: Codable, Sendable {
-    var key: ObjectKey
-    var filter: LogFilter
+package struct LogsCall: Codable, Sendable {
+    package var key: ObjectKey
+    package var filter: LogFilter
     /// Times up to which the reader knows the lines of a task.
-    var resume: [TaskID: Timestamp]
+    package var resume: [TaskID: Timestamp]
 }
 
-struct SelectedLogsCall: Codable, Sendable {
+package struct SelectedLogsCall: Codable, Sendable {
     var selection: LogSelection
     /// Times up to which the reader knows the lines of a task.
-    var resume: [TaskID: Timestamp]
+    package var resume: [TaskID: Timestamp]
 }
 
 extension LogCall {
-    static func register(with calls: NodeCalls, logs: LocalLogs, progress: LocalJobProgress, copies: LogCopies) {
+    package static func register(with calls: NodeCalls, logs: LocalLogs, progress: LocalJobProgress, copies: LogCopies)
+    {
         let sessions = LogSessions()
         calls.register(Self.self) { call, member in
             switch call {

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ContainerRuntime
+internal import DaemonSupport
 internal import FoundationEssentials
 internal import Glibc
-internal import Model
-internal import Store
+package import Model
+internal import Replication
+package import Store
 
 /// What tasks of other nodes wrote last, for whoever asks while their node is away. It goes with the tasks.
-struct LogCopies: Sendable {
+package struct LogCopies: Sendable {
     /// In the node's data directory.
     /// At least so much of each task is kept, and at most twice as much.
     static let taskBytesMax = 256 << 10
@@ -19,13 +21,13 @@ struct LogCopies: Sendable {
 
     private let directory: String
 
-    init(dataDirectory: String) { directory = "\(dataDirectory)/\(NodeDirectory.logCopiesName)" }
+    package init(dataDirectory: String) { directory = "\(dataDirectory)/\(NodeDirectory.logCopiesName)" }
 
     private func store(of node: NodeID) -> TaskLogStore { TaskLogStore(directory: "\(directory)/\(node.raw)") }
 
     /// - Returns: tasks of which there is nothing here that the records would go on with.
     /// - Throws: `Problem`, `TaskLogError`.
-    func take(_ call: LogCopyCall, from node: NodeID) async throws -> [TaskID] {
+    package func take(_ call: LogCopyCall, from node: NodeID) async throws -> [TaskID] {
         guard let additions = call.additions else { throw Problem(.badRequest, "the copy of logs is damaged") }
         if mkdir(directory, 0o700) != 0, errno != EEXIST {
             throw Problem(.internal, "cannot make `\(directory)`: \(String(cString: strerror(errno)))")
@@ -48,7 +50,7 @@ struct LogCopies: Sendable {
     /// What there is of the tasks of a node that are wanted.
     /// - Returns: the lines, and the time of the last one there is.
     /// - Throws: `notFound` when there is nothing.
-    func read(
+    package func read(
         _ selection: LogSelection, of node: NodeID, _ state: StateMachine
     ) async throws -> (lines: LogLines, until: Timestamp) {
         let store = store(of: node)
@@ -68,7 +70,7 @@ struct LogCopies: Sendable {
     }
 
     /// Deletes what nobody will ask for.
-    func clear(_ state: StateMachine, own: NodeID) async throws {
+    package func clear(_ state: StateMachine, own: NodeID) async throws {
         // There is none before the first copy came.
         let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
         for node in names.map({ NodeID($0) }) {

@@ -1,23 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ContainerRuntime
 internal import FoundationEssentials
-internal import Model
+package import Model
 
 /// What tasks of the sender wrote last, to be kept for it.
-struct LogCopyCall: Codable, Sendable {
+package struct LogCopyCall: Codable, Sendable {
     /// Of what is unpacked.
-    static let bytesMax = 4 << 20
+    package static let bytesMax = 4 << 20
 
-    struct Part: Codable, Sendable {
-        var task: TaskID
+    package struct Part: Codable, Sendable {
+        package var task: TaskID
         /// What there was of the task so far does not lead up to it.
         var isBeginning: Bool
         var attempt: Int
-        var bytes: Int
+        package var bytes: Int
+
+        package init(task: TaskID, isBeginning: Bool, attempt: Int, bytes: Int) {
+            self.task = task
+            self.isBeginning = isBeginning
+            self.attempt = attempt
+            self.bytes = bytes
+        }
     }
 
     /// Those of one task follow one another.
-    var parts: [Part]
+    package var parts: [Part]
     /// The records of all parts.
     var packed: Data
 

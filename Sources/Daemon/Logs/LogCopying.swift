@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ContainerRuntime
-internal import Logging
-internal import Model
+package import ContainerRuntime
+package import Logging
+package import Model
+package import Replication
 internal import ServiceLifecycle
 internal import Store
 
 /// A runtime whose logs can be read from their ends.
-protocol LogTailing: Sendable {
+package protocol LogTailing: Sendable {
     func logNews(
         of tasks: [(task: TaskID, mark: TaskLogMark?)], bytesMax: Int, bytesWanted: Int
     ) async -> (news: [TaskLogNews], looked: Int)
@@ -15,9 +16,9 @@ protocol LogTailing: Sendable {
 extension ContainerdRuntime: LogTailing {}
 
 /// Gives a neighbour what the tasks of this node wrote last, a little at a time, and clears away what is kept here for others.
-struct LogCopying: Service {
+package struct LogCopying: Service {
     /// Between two looks: what is written after the last one is lost with the node.
-    static let interval = Duration.seconds(10)
+    package static let interval = Duration.seconds(10)
     private static let looksBeforeClearing = 6
     private static let tasksMax = 256
     /// For each look.
@@ -27,11 +28,19 @@ struct LogCopying: Service {
     /// After a neighbour has said that it takes nothing.
     private static let rest = Duration.seconds(300)
 
-    let core: CoreOwner
-    let calls: NodeCalls
-    let runtime: any LogTailing
-    let copies: LogCopies
-    let log: Logger
+    package let core: CoreOwner
+    package let calls: NodeCalls
+    package let runtime: any LogTailing
+    package let copies: LogCopies
+    package let log: Logger
+
+    package init(core: CoreOwner, calls: NodeCalls, runtime: any LogTailing, copies: LogCopies, log: Logger) {
+        self.core = core
+        self.calls = calls
+        self.runtime = runtime
+        self.copies = copies
+        self.log = log
+    }
 
     private struct Progress {
         /// That what follows was read at.
@@ -45,7 +54,7 @@ struct LogCopying: Service {
         var restsUntil = ContinuousClock.now
     }
 
-    func run() async throws {
+    package func run() async throws {
         await cancelWhenGracefulShutdown {
             var progress = Progress(), looks = 0
             while !Task.isCancelled {

@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
+internal import DaemonSupport
 internal import Model
 
 /// Lines as they are read, many at once. Of those that are followed, a batch without lines says that all there was when the
 /// reading began has come.
-typealias LogLines = AsyncThrowingStream<[AppLogLine], any Error>
+package typealias LogLines = AsyncThrowingStream<[AppLogLine], any Error>
 
 /// Where lines come from: a task of this node, or all tasks of another node.
-struct LogSource: Sendable {
+package struct LogSource: Sendable {
     /// The same source is opened once.
-    var id: String
+    package var id: String
     /// Reads from the beginning of what is wanted; called once.
-    var open: @Sendable () -> LogLines
+    package var open: @Sendable () -> LogLines
 
     init(id: String, open: @escaping @Sendable () -> LogLines) {
         self.id = id

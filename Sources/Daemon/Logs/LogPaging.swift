@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ContainerRuntime
-internal import Model
+package import ContainerRuntime
+package import Model
 
 /// A runtime whose logs can be read on from a place in another life of the process.
-protocol LogPaging: Sendable {
+package protocol LogPaging: Sendable {
     func logPages(of task: TaskID, after place: TaskLogPlace?, since: Timestamp) -> TaskLogPages?
 }
 

@@ -1,61 +1,90 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 internal import Orchestrator
-internal import Store
+package import Store
 
 /// Which lines of which tasks somebody wants to see.
-struct LogSelection: Hashable, Codable, Sendable {
+package struct LogSelection: Hashable, Codable, Sendable {
     /// What it names has to be true of a task.
-    struct Target: Hashable, Codable, Sendable {
-        var app: String?
-        var service: String?
-        var replica: Int?
+    package struct Target: Hashable, Codable, Sendable {
+        package var app: String?
+        package var service: String?
+        package var replica: Int?
         /// Id or prefix.
-        var task: String?
+        package var task: String?
+
+        package init(app: String? = nil, service: String? = nil, replica: Int? = nil, task: String? = nil) {
+            self.app = app
+            self.service = service
+            self.replica = replica
+            self.task = task
+        }
     }
 
-    static let targetsMax = 100
+    package static let targetsMax = 100
 
     /// Nil: all.
-    var namespace: String?
+    package var namespace: String?
     /// None: every task.
-    var targets: [Target]
+    package var targets: [Target]
     /// Lines of tasks that have ended are wanted, too. Those of a task that is named by its id always are.
-    var showsEnded = false
+    package var showsEnded = false
     /// What the container before the present one wrote, and nothing else.
-    var isPrevious = false
+    package var isPrevious = false
     /// Each line says of which app it is, and notices what is not kept any more.
     var namesApps = true
     /// Lines per task, of those that are shown.
-    var tail: Int?
-    var since: Timestamp?
-    var until: Timestamp?
-    var pattern: LinePattern?
-    var follow = false
+    package var tail: Int?
+    package var since: Timestamp?
+    package var until: Timestamp?
+    package var pattern: LinePattern?
+    package var follow = false
     /// What was asked of web proxies is wanted, instead of what tasks wrote.
-    var requests: Requests?
+    package var requests: Requests?
 
-    struct Requests: Hashable, Codable, Sendable {
+    package init(
+        namespace: String? = nil, targets: [Target], showsEnded: Bool = false, isPrevious: Bool = false,
+        namesApps: Bool = true, tail: Int? = nil, since: Timestamp? = nil, until: Timestamp? = nil,
+        pattern: LinePattern? = nil, follow: Bool = false, requests: Requests? = nil
+    ) {
+        self.namespace = namespace
+        self.targets = targets
+        self.showsEnded = showsEnded
+        self.isPrevious = isPrevious
+        self.namesApps = namesApps
+        self.tail = tail
+        self.since = since
+        self.until = until
+        self.pattern = pattern
+        self.follow = follow
+        self.requests = requests
+    }
+
+    package struct Requests: Hashable, Codable, Sendable {
         /// Nil: all.
-        var address: WebAddress?
+        package var address: WebAddress?
+
+        package init(address: WebAddress? = nil) {
+            self.address = address
+        }
     }
 
     /// Tasks may come that are wanted, too.
-    var mayGrow: Bool { targets.isEmpty || targets.contains { $0.task == nil } }
+    package var mayGrow: Bool { targets.isEmpty || targets.contains { $0.task == nil } }
 }
 
 // MARK: What nodes of 0.1.0 know
 
 extension LogSelection {
     /// - Parameter isJob: no reader of 0.1.0 knows it, so that its lines can say what was cut off.
-    init(_ key: ObjectKey, _ filter: LogFilter, isJob: Bool = false) {
+    package init(_ key: ObjectKey, _ filter: LogFilter, isJob: Bool = false) {
         self.init(
             namespace: key.namespace, targets: [Target(app: key.name, service: filter.service, task: filter.task)],
             showsEnded: true, namesApps: isJob, tail: filter.tail, since: filter.since, follow: filter.follow)
     }
 
     /// Nil when it was not made of an app and a filter.
-    var filter: (key: ObjectKey, filter: LogFilter)? {
+    package var filter: (key: ObjectKey, filter: LogFilter)? {
         guard !namesApps, let target = targets.first, let app = target.app, let namespace else { return nil }
         return (
             ObjectKey(namespace: namespace, name: app),
@@ -67,9 +96,9 @@ extension LogSelection {
 // MARK: Tasks
 
 extension LogSelection {
-    struct Choice {
-        var task: TaskRow
-        var containers: TaskLogQuery.Containers
+    package struct Choice {
+        package var task: TaskRow
+        package var containers: TaskLogQuery.Containers
     }
 
     /// Nil when nothing it names is there any more.
@@ -96,7 +125,7 @@ extension LogSelection {
         try choices(in: view).flatMap { isOver($0.map(\.task)) ? nil : $0 }
     }
 
-    func isOver(_ tasks: [TaskRow]) -> Bool {
+    package func isOver(_ tasks: [TaskRow]) -> Bool {
         // Those that are being replaced, or are stopped, have or may have successors, which count unless the task itself is meant.
         // So does a command before a release: what it was for comes then.
         let lasting = tasks.filter {
@@ -182,7 +211,7 @@ extension TaskRow {
 
 extension LogSelection.Target: CustomStringConvertible {
     /// - Parameter text: `APP`, `APP/SERVICE`, `APP.N` or `APP/SERVICE.N`.
-    init(_ text: Substring) throws(Problem) {
+    package init(_ text: Substring) throws(Problem) {
         var rest = text
         if let dot = rest.lastIndex(of: ".") {
             replica = Int(rest[rest.index(after: dot)...])
@@ -199,13 +228,13 @@ extension LogSelection.Target: CustomStringConvertible {
         (app, service) = (parts[0], parts.count == 2 ? parts[1] : nil)
     }
 
-    func matches(_ row: TaskRow) -> Bool {
+    package func matches(_ row: TaskRow) -> Bool {
         (app == nil || app == row.app.name)
             && (service == nil || service == ReleaseCommand.service(ofTask: row.service) ?? row.service)
             && (replica == nil || replica == row.replica) && task.map { row.id.raw.hasPrefix($0) } ?? true
     }
 
-    func isThere(in view: StateView, namespace: String?) throws -> Bool {
+    package func isThere(in view: StateView, namespace: String?) throws -> Bool {
         guard let app else {
             return try view.tasks(prefix: task ?? "").contains { namespace == nil || $0.app.namespace == namespace }
         }
@@ -215,7 +244,7 @@ extension LogSelection.Target: CustomStringConvertible {
         }
     }
 
-    var description: String {
+    package var description: String {
         task ?? (app ?? "") + (service.map { "/\($0)" } ?? "") + (replica.map { ".\($0)" } ?? "")
     }
 }

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Logging
+package import Logging
 
 /// How far work is, for those who ask again and again and must not wait for a node that keeps silent. It is looked at once for all
 /// of them, and only while somebody asks.
-actor ProgressBoard<Value: Sendable> {
+package actor ProgressBoard<Value: Sendable> {
     /// Is given what was known so far, and ends by itself.
-    typealias Look = @Sendable (Value) async throws -> Value
+    package typealias Look = @Sendable (Value) async throws -> Value
 
     /// What was seen longer ago is not told any more.
     private let ageMax: Duration
@@ -18,7 +18,7 @@ actor ProgressBoard<Value: Sendable> {
     private var lookedAt: ContinuousClock.Instant?
     private var isLooking = false
 
-    init(empty: Value, interval: Duration, ageMax: Duration = .seconds(10)) {
+    package init(empty: Value, interval: Duration, ageMax: Duration = .seconds(10)) {
         self.ageMax = ageMax
         self.interval = interval
         self.empty = empty
@@ -26,13 +26,13 @@ actor ProgressBoard<Value: Sendable> {
     }
 
     /// What the last look found. Never waits: who asks for the first time hears nothing yet.
-    func current(log: Logger, _ look: @escaping Look) -> Value {
+    package func current(log: Logger, _ look: @escaping Look) -> Value {
         if begins() { Task { await self.perform(look, log: log) } }
         return known
     }
 
     /// The same, but waits for a look that is due.
-    func now(log: Logger, _ look: @escaping Look) async -> Value {
+    package func now(log: Logger, _ look: @escaping Look) async -> Value {
         if begins() { await perform(look, log: log) }
         return known
     }

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+internal import DaemonSupport
 internal import Model
+internal import Replication
 internal import Store
 
 /// Lines another node has, fetched page by page. Never throws: a line of its own says that a node does not answer, and

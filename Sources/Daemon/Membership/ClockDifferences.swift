@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
-internal import Store
+internal import APIModel
+package import Model
+package import Store
 
 /// Whose clocks are wrong, by the time that nodes say to the leader twice a second. Pure.
-struct ClockDifferences: Sendable {
-    static let rule = AlertRule.clockApart.rawValue
+package struct ClockDifferences: Sendable {
+    package static let rule = AlertRule.clockApart.rawValue
     static let differenceMax: Int64 = 1_000
     /// A report that was late once says nothing, and a clock near the bound is one alert.
-    static let patienceMilliseconds: Int64 = 60_000
+    package static let patienceMilliseconds: Int64 = 60_000
     /// More than any clock is wrong or any report under way: sums stay far from the end of their numbers.
     private static let bound: Int64 = 1 << 50
 
@@ -28,7 +29,7 @@ struct ClockDifferences: Sendable {
     ///   - roundTrip: what its last report took until the answer was there, in milliseconds.
     ///   - now: of the leader's clock.
     ///   - monotonic: of one that never jumps.
-    mutating func heard(of id: NodeID, time: Int64, roundTrip: Int64, now: Timestamp, at monotonic: Int64) {
+    package mutating func heard(of id: NodeID, time: Int64, roundTrip: Int64, now: Timestamp, at monotonic: Int64) {
         let (plain, isHuge) = time.subtractingReportingOverflow(now.milliseconds)
         guard !isHuge else { return }
         let half: Int64 = min(max(roundTrip, 0), Self.bound) / 2
@@ -51,7 +52,7 @@ struct ClockDifferences: Sendable {
     /// - Parameters:
     ///   - leader: whose clock the others are compared with.
     ///   - known: the alerts of the state: what another leader has found lasts until this one knows better.
-    func alerts(_ rows: [NodeRow], leader: NodeID, known: [AlertRow]) -> [Alert] {
+    package func alerts(_ rows: [NodeRow], leader: NodeID, known: [AlertRow]) -> [Alert] {
         let leaderName = rows.first { $0.id == leader }?.name ?? leader.raw
         var alerts: [Alert] = []
         for row in rows {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 
 extension Networking {
     /// What keeps this machine from a cluster whose nodes encrypt what containers say; nil when nothing does. A machine that
     /// cannot stays out, as no node may send in the clear what people take for secret.
-    func problemOfEncryption() async throws -> Problem? {
+    package func problemOfEncryption() async throws -> Problem? {
         if let obstacle = try await encryptionObstacle() {
             return Problem(
                 .conflict,

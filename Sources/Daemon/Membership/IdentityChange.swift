@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import FoundationEssentials
 internal import Glibc
 internal import Model
+internal import NodeMetrics
+package import Replication
 
 /// Another identity for this node, because it founds, joins or leaves a cluster: written while the node runs, carried out when
 /// it starts again. After a crash at any point the node has either its old identity or the new one, never a mixture.
-struct IdentityChange: Codable, Hashable {
-    enum Kind: String, Codable {
+package struct IdentityChange: Codable, Hashable {
+    package enum Kind: String, Codable {
         /// A node that is alone lets others in. Everything stays.
         case found
         /// A node that is alone becomes another cluster's. What it had as a cluster of one is deleted.
@@ -20,12 +23,17 @@ struct IdentityChange: Codable, Hashable {
 
     private static let directoryName = "turn"
 
-    var kind: Kind
+    package var kind: Kind
     /// Nil for `leave`.
-    var node: NodeFile?
+    package var node: NodeFile?
+
+    package init(kind: Kind, node: NodeFile? = nil) {
+        self.kind = kind
+        self.node = node
+    }
 
     /// Where the files of the coming identity are put before `write`.
-    static func files(_ dataDirectory: String) throws -> ClusterFiles {
+    package static func files(_ dataDirectory: String) throws -> ClusterFiles {
         let directory = "\(dataDirectory)/\(directoryName)"
         try remove(directory)
         guard mkdir(directory, 0o700) == 0 else {
@@ -35,7 +43,7 @@ struct IdentityChange: Codable, Hashable {
     }
 
     /// From here on the next start carries it out.
-    func write(_ dataDirectory: String) throws {
+    package func write(_ dataDirectory: String) throws {
         let directory = "\(dataDirectory)/\(Self.directoryName)"
         if mkdir(directory, 0o700) != 0, errno != EEXIST {
             throw DaemonError("cannot make `\(directory)`: \(String(cString: strerror(errno)))")
@@ -44,7 +52,7 @@ struct IdentityChange: Codable, Hashable {
     }
 
     /// Carries out what was written, if anything was. Under the directory's lock, before anything else is read.
-    static func finish(_ dataDirectory: String) throws {
+    package static func finish(_ dataDirectory: String) throws {
         let directory = "\(dataDirectory)/\(directoryName)"
         guard let data = FileManager.default.contents(atPath: directory + "/turn.json") else {
             return try remove(directory)

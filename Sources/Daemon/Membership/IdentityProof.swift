@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Crypto
 internal import FoundationEssentials
-internal import Model
+package import Model
 internal import SwiftASN1
 internal import X509
 
 /// What a node shows to get another certificate where its own opens no connection any more: because it expired, or because the
 /// cluster goes on under another id. Good for that alone.
-struct IdentityProof: Codable, Sendable {
+package struct IdentityProof: Codable, Sendable {
     /// PEM, the one it has.
-    var certificate: String
+    package var certificate: String
     /// PEM, the request for the next one.
-    var request: String
+    package var request: String
     /// Base64: the request (DER), signed with the key of the certificate it has (ECDSA P-256, SHA-256). Of use to nobody who
     /// has not the key of the request.
     var signature: String
 
-    static let purpose = "hivemind renewal 1\n"
+    package static let purpose = "hivemind renewal 1\n"
 
     /// - Parameters: PEM of certificate and key as they are on disk.
     init(certificate: String, key: String, request: CertificateSigningRequest) throws {
@@ -33,17 +33,17 @@ struct IdentityProof: Codable, Sendable {
     }
 
     /// Whose certificate it is.
-    struct Claim: Hashable, Sendable {
-        var clusterID: String
-        var node: NodeID
-        var notBefore: Timestamp
-        var notAfter: Timestamp
+    package struct Claim: Hashable, Sendable {
+        package var clusterID: String
+        package var node: NodeID
+        package var notBefore: Timestamp
+        package var notAfter: Timestamp
     }
 
     /// Everything is checked but the time.
     /// - Parameter authorities: PEM.
     /// - Throws: `Problem` `unauthenticated` when it proves nothing.
-    func verify(by authorities: [String]) throws(Problem) -> Claim {
+    package func verify(by authorities: [String]) throws(Problem) -> Claim {
         do {
             let shown = try Certificate(pemEncoded: certificate)
             let asked = try CertificateSigningRequest(pemEncoded: request)

@@ -1,40 +1,45 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 internal import Raft
+package import Replication
 internal import Store
 
 /// Calls that check whether a machine can join.
-enum JoinCall: NodeCall {
+package enum JoinCall: NodeCall {
     /// Ways to and from a machine that wants to join.
     case knock(KnockCall)
 
-    struct Answer: Codable, Sendable {
-        var knock: KnockAnswer?
+    package struct Answer: Codable, Sendable {
+        package var knock: KnockAnswer?
+
+        package init(knock: KnockAnswer? = nil) {
+            self.knock = knock
+        }
     }
 }
 
 /// How a machine that wants to join is tried. It does its part at the same time.
-struct KnockCall: Codable, Sendable {
-    var address: IPv4Address
+package struct KnockCall: Codable, Sendable {
+    package var address: IPv4Address
     /// Where it listens and answers with the nonce; empty where it cannot.
-    var ports: [Int]
+    package var ports: [Int]
     /// 16 bytes, hexadecimal.
     var nonce: String
 }
 
-struct KnockAnswer: Codable, Sendable {
+package struct KnockAnswer: Codable, Sendable {
     /// Ports that could not be reached, with why.
     var closed: [Int: String]
     /// What came to the overlay's port.
-    var heard: Knocks
+    package var heard: Knocks
     /// Why that could not be tried.
-    var fault: String?
+    package var fault: String?
 }
 
 extension JoinCall {
-    static let knockLimit = Duration.seconds(2)
+    package static let knockLimit = Duration.seconds(2)
 
-    static func register(with calls: NodeCalls, networking: any Networking) {
+    package static func register(with calls: NodeCalls, networking: any Networking) {
         calls.register(Self.self) { [own = calls.own, state = calls.state] call, _ in
             switch call {
             case .knock(let call): Answer(knock: try await knock(call, own: own, state: state, networking: networking))

@@ -1,22 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
 internal import Crypto
 internal import FoundationEssentials
 internal import HTTPClient
-internal import Model
+package import Model
+internal import Replication
 internal import X509
 
 /// The knocking side of `cluster join`: finds the cluster a token names, makes sure that it is that one, applies.
-struct Joining: Sendable {
+package struct Joining: Sendable {
     static let attemptLimits = HTTPLimits(
         connect: .seconds(3), total: .seconds(15), stall: .seconds(15), bodyBytesMax: 1 << 20)
 
-    static let patience = Duration.seconds(8)
+    package static let patience = Duration.seconds(8)
 
-    let token: JoinToken
+    package let token: JoinToken
     let client = HTTPClient()
 
+    package init(token: JoinToken) {
+        self.token = token
+    }
+
     /// - Parameter application: everything but the token's part.
-    func apply(_ application: JoinApplication) async throws -> JoinWelcome {
+    package func apply(_ application: JoinApplication) async throws -> JoinWelcome {
         var application = application
         application.tokenId = token.id
         application.secret = Base32.text(token.secret)
@@ -24,7 +30,7 @@ struct Joining: Sendable {
     }
 
     /// - Parameter question: everything but the token's part.
-    func check(_ question: PreflightQuestion) async throws -> PreflightAnswer {
+    package func check(_ question: PreflightQuestion) async throws -> PreflightAnswer {
         var question = question
         question.tokenId = token.id
         question.secret = Base32.text(token.secret)

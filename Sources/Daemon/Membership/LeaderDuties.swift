@@ -1,18 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import Crypto
+internal import DaemonSupport
 internal import FoundationEssentials
-internal import Logging
-internal import Model
+package import Logging
+package import Model
 internal import Orchestrator
-internal import Raft
+package import Raft
+package import Replication
 internal import ServiceLifecycle
-internal import Store
+package import Store
 internal import Synchronization
 internal import X509
 
 /// What one member does for all nodes while it leads: lets machines in, issues certificates, gives out votes. On every
 /// other node it forwards such requests to the leader.
-final class LeaderDuties: Service {
+package final class LeaderDuties: Service {
     /// Clocks further apart than this make certificates and expiry worthless.
     static let clockDifferenceMax: Int64 = 60_000
     static let callDeadline = Duration.seconds(10)
@@ -28,7 +31,7 @@ final class LeaderDuties: Service {
     private let changesInput: AsyncStream<Void>.Continuation
     private let watch = Mutex<Watch?>(nil)
 
-    init(clusterID: String, core: CoreOwner, state: StateMachine, calls: NodeCalls, log: Logger) {
+    package init(clusterID: String, core: CoreOwner, state: StateMachine, calls: NodeCalls, log: Logger) {
         self.clusterID = clusterID
         self.core = core
         self.state = state
@@ -38,14 +41,14 @@ final class LeaderDuties: Service {
     }
 
     /// Nodes or votes changed.
-    func nodesChanged() { changesInput.yield() }
+    package func nodesChanged() { changesInput.yield() }
 
     // MARK: - Calls
 
     /// Asks the leader.
     /// - Parameter isDone: whether the others have said that the call took effect, in case the answer is lost.
     /// - Throws: `Problem`.
-    func ask(
+    package func ask(
         _ call: LeaderCall, deadline: Duration = LeaderDuties.callDeadline, isDone: @Sendable () -> Bool = { false }
     ) async throws -> LeaderAnswer {
         let body = Array(try JSON.encode(call))
@@ -67,7 +70,7 @@ final class LeaderDuties: Service {
     }
 
     /// JSON of a `LeaderAnswer`.
-    func answer(_ body: [UInt8], from member: MemberID) async -> [UInt8] {
+    package func answer(_ body: [UInt8], from member: MemberID) async -> [UInt8] {
         var answer = LeaderAnswer()
         do {
             guard core.consensus.status.isLeader else { throw CoreOwner.noLeader }
@@ -123,7 +126,7 @@ final class LeaderDuties: Service {
     // MARK: - Letting in
 
     /// - Throws: when the secret is not that of the token, or there is no token.
-    static func check(_ token: JoinTokenRow?, secret: String) throws(Problem) {
+    package static func check(_ token: JoinTokenRow?, secret: String) throws(Problem) {
         // The same work whether the token exists or not: an answer's time tells nothing.
         let given = Array(SHA256.hash(data: Data(Base32.bytes(secret) ?? [])))
         let wanted = token.flatMap { Hexadecimal.bytes($0.hash) } ?? [UInt8](repeating: 0, count: 32)
@@ -138,14 +141,14 @@ final class LeaderDuties: Service {
     /// - Parameters:
     ///   - version: of the machine's program.
     ///   - level: of the cluster.
-    static func versionFinding(_ version: String, _ level: FeatureLevel) -> JoinFinding? {
+    package static func versionFinding(_ version: String, _ level: FeatureLevel) -> JoinFinding? {
         guard FeatureLevel.known(to: version) < level else { return nil }
         let problem = LevelGap.refusal(ofMachineWith: version, level)
         return JoinFinding(.version, problem.code, problem.detail, hint: problem.hint)
     }
 
     /// - Parameter now: the machine's time in milliseconds since 1970.
-    static func clockFinding(_ now: Int64) -> JoinFinding? {
+    package static func clockFinding(_ now: Int64) -> JoinFinding? {
         let (difference, isHuge) = now.subtractingReportingOverflow(Clock.now().milliseconds)
         guard isHuge || difference.magnitude > UInt64(clockDifferenceMax) else { return nil }
         return JoinFinding(
@@ -212,7 +215,7 @@ final class LeaderDuties: Service {
     /// The leader decides. Without one, a node that holds the cluster's key decides by its own state: when all
     /// certificates have expired and most voters lack the key, there is no leader until some of them are back. If that
     /// state is too old to know that the node was removed, the nodes that do know still refuse its new certificate.
-    func takeBack(_ proof: IdentityProof) async throws -> JoinWelcome {
+    package func takeBack(_ proof: IdentityProof) async throws -> JoinWelcome {
         do {
             guard let welcome = try await ask(.prove(proof), deadline: Self.proofDeadline).welcome else {
                 throw Problem(.internal, "the leader took the node without a welcome")
@@ -389,7 +392,7 @@ final class LeaderDuties: Service {
     }
 
     /// How the clocks of nodes differ from this one; nil while this member does not lead.
-    var clocks: ClockDifferences? { watched { $0.clocks } }
+    package var clocks: ClockDifferences? { watched { $0.clocks } }
 
     /// - Returns: nil while a node that may serve has said nothing to this leader.
     private func isIPv6Shared() async throws -> Bool? {
@@ -437,7 +440,7 @@ final class LeaderDuties: Service {
     static let lookInterval = Duration.milliseconds(250)
 
     /// Looks after nodes and votes whenever something changed, and four times a second.
-    func run() async throws {
+    package func run() async throws {
         await cancelWhenGracefulShutdown {
             await withDiscardingTaskGroup { group in
                 group.addTask { [self] in

@@ -1,22 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Logging
+package import Logging
 internal import Model
 internal import Orchestrator
 internal import Raft
+package import Replication
 internal import ServiceLifecycle
-internal import Store
+package import Store
 
 /// Raises the cluster's feature level while this member leads, as soon as every node knows the next one.
-struct LevelRaiser: Service {
+package struct LevelRaiser: Service {
     static let lookInterval = Duration.milliseconds(250)
     /// After so many ticks without a word a member counts as silent.
-    static let silentTicks = 20
+    package static let silentTicks = 20
 
-    let core: CoreOwner
-    let state: StateMachine
-    let log: Logger
+    package let core: CoreOwner
+    package let state: StateMachine
+    package let log: Logger
 
-    func run() async throws {
+    package init(core: CoreOwner, state: StateMachine, log: Logger) {
+        self.core = core
+        self.state = state
+        self.log = log
+    }
+
+    package func run() async throws {
         await cancelWhenGracefulShutdown { [self] in
             while await raise() != .newest, !Task.isCancelled { try? await Task.sleep(for: Self.lookInterval) }
             // A service that returns ends the group.

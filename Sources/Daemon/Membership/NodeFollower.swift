@@ -1,22 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import FoundationEssentials
-internal import Logging
-internal import Model
+package import Logging
+package import Model
 internal import Raft
+package import Replication
 internal import ServiceLifecycle
-internal import Store
+package import Store
 internal import Synchronization
 internal import X509
 
 /// Keeps this node in touch with the others as the state names them: connections, the overlay, its own certificate and key.
-final class NodeFollower: Service {
+package final class NodeFollower: Service {
     /// Between two looks at what somebody else may have changed in the kernel, and at the certificate.
     static let lookInterval = Duration.seconds(30)
     static let reportInterval = Duration.milliseconds(500)
     /// Between two reports that have something new to say.
     static let reportPause = Duration.milliseconds(5)
     /// Between two attempts at another certificate.
-    static let retryInterval = Duration.seconds(1)
+    package static let retryInterval = Duration.seconds(1)
     /// After the first attempt at the cluster's key, twice as long after each other one.
     static let keyPause = Duration.milliseconds(20)
     /// How long a node that was removed is still listened to: answers it waits for must reach it.
@@ -47,7 +49,7 @@ final class NodeFollower: Service {
     private let inForce = Atomic<UInt64>(0)
     private let sharedIPv6 = Mutex<(isShared: Bool, changed: @Sendable () -> Void)>((false, {}))
 
-    init(
+    package init(
         cluster: PeerConfiguration, own: NodeID, core: CoreOwner, state: StateMachine, transport: PeerTransport,
         networking: any Networking, network: NodeNetwork, overlayFault: String?, duties: LeaderDuties, calls: NodeCalls,
         readmission: Readmission,
@@ -73,21 +75,23 @@ final class NodeFollower: Service {
     }
 
     /// Names and rules of this node follow the state at this index. Any thread; never blocks.
-    func isInForce(_ index: UInt64) {
+    package func isInForce(_ index: UInt64) {
         let (old, _) = inForce.max(index, ordering: .relaxed)
         if old < index { newsInput.yield() }
     }
 
     /// Why this node's containers do not reach those of others; nil while they do.
-    var condition: String? {
+    package var condition: String? {
         overlayFault.withLock { $0 }.map { "containers of other nodes are not reached: \($0)" }
     }
 
     /// Whether the containers of all nodes have IPv6, as a leader said last.
-    var hasSharedIPv6: Bool { sharedIPv6.withLock { $0.isShared } }
+    package var hasSharedIPv6: Bool { sharedIPv6.withLock { $0.isShared } }
 
     /// Calls `changed` whenever that becomes otherwise.
-    func onSharedIPv6(_ changed: @escaping @Sendable () -> Void) { sharedIPv6.withLock { $0.changed = changed } }
+    package func onSharedIPv6(_ changed: @escaping @Sendable () -> Void) {
+        sharedIPv6.withLock { $0.changed = changed }
+    }
 
     private func heard(sharedIPv6 isShared: Bool) {
         let changed = sharedIPv6.withLock { known in
@@ -103,12 +107,12 @@ final class NodeFollower: Service {
     }
 
     /// Any thread; never blocks.
-    func nodesChanged() {
+    package func nodesChanged() {
         changesInput.yield()
         looksInput.yield()
     }
 
-    func run() async throws {
+    package func run() async throws {
         await cancelWhenGracefulShutdown {
             await withDiscardingTaskGroup { group in
                 group.addTask { [self] in

@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import Glibc
-internal import Model
-internal import NIOCore
+package import Model
+package import NIOCore
 internal import NIOPosix
 
 /// A TCP listener that sends a nonce to whoever connects, which proves that this machine was reached and not another.
-struct NonceListener: Sendable {
+package struct NonceListener: Sendable {
     static let nonceBytes = 16
-    static let limit = TimeAmount.seconds(2)
+    package static let limit = TimeAmount.seconds(2)
 
-    let port: Int
+    package let port: Int
     private let channel: any Channel
 
     /// - Throws: the system's error when the port is taken.
-    static func listen(_ address: IPv4Address, port: Int, nonce: [UInt8]) async throws -> NonceListener {
+    package static func listen(_ address: IPv4Address, port: Int, nonce: [UInt8]) async throws -> NonceListener {
         let channel = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .childChannelInitializer { channel in
@@ -26,7 +27,7 @@ struct NonceListener: Sendable {
     }
 
     /// One at each port, and what is in the way at the others.
-    static func listen(
+    package static func listen(
         _ address: IPv4Address, ports: [Int], nonce: [UInt8]
     ) async -> (listeners: [NonceListener], taken: [JoinFinding]) {
         var listeners: [NonceListener] = []
@@ -42,7 +43,7 @@ struct NonceListener: Sendable {
         return (listeners, taken)
     }
 
-    func close() async {
+    package func close() async {
         // It only fails when it is closed already.
         try? await channel.close().get()
     }
@@ -61,7 +62,7 @@ struct NonceListener: Sendable {
 
     /// - Parameter nonce: what must be heard there; nil when a connection is enough.
     /// - Returns: nil when all is well.
-    static func fault(host: String, port: Int, nonce: [UInt8]?) async -> String? {
+    package static func fault(host: String, port: Int, nonce: [UInt8]?) async -> String? {
         let heard = MultiThreadedEventLoopGroup.singleton.any().makePromise(of: [UInt8].self)
         let channel: any Channel
         do {
@@ -89,7 +90,7 @@ struct NonceListener: Sendable {
         } catch { return why(error) }
     }
 
-    static func why(_ error: any Error) -> String {
+    package static func why(_ error: any Error) -> String {
         if case ChannelError.connectTimeout = error { return "no answer" }
         let first = (error as? NIOConnectionError)?.connectionErrors.first?.error ?? error
         return (first as? IOError).map { String(cString: strerror($0.errnoCode)) } ?? "\(first)"

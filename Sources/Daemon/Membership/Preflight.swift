@@ -1,66 +1,98 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+internal import DaemonSupport
+package import Model
 
 /// What a machine shows and asks before it applies.
-struct PreflightQuestion: Codable, Sendable, CustomStringConvertible, CustomReflectable {
-    var tokenId = ""
+package struct PreflightQuestion: Codable, Sendable, CustomStringConvertible, CustomReflectable {
+    package var tokenId = ""
     /// Base32. Goes to nodes of the cluster only, over a connection whose authority the token names.
-    var secret = ""
-    var name: String
+    package var secret = ""
+    package var name: String
     /// As in `JoinApplication`.
-    var version = FeatureLevel.first.release
-    var program: String?
+    package var version = FeatureLevel.first.release
+    package var program: String?
     /// Of its clock, in milliseconds since 1970.
-    var now: Int64
+    package var now: Int64
     /// Nil asks only what needs no ways between the machines.
-    var knock: KnockCall?
+    package var knock: KnockCall?
 
-    var description: String { "question of `\(name)` with join token \(tokenId)" }
-    var customMirror: Mirror { Mirror(self, children: ["name": name, "tokenId": tokenId]) }
+    package var description: String { "question of `\(name)` with join token \(tokenId)" }
+    package var customMirror: Mirror { Mirror(self, children: ["name": name, "tokenId": tokenId]) }
 }
 
 /// What the cluster says to it.
-struct PreflightAnswer: Codable, Sendable {
-    struct Node: Codable, Hashable, Sendable {
-        var name: String
-        var address: String
-        var peerAddress: String
-        var apiAddress: String
+package struct PreflightAnswer: Codable, Sendable {
+    package struct Node: Codable, Hashable, Sendable {
+        package var name: String
+        package var address: String
+        package var peerAddress: String
+        package var apiAddress: String
+
+        package init(name: String, address: String, peerAddress: String, apiAddress: String) {
+            self.name = name
+            self.address = address
+            self.peerAddress = peerAddress
+            self.apiAddress = apiAddress
+        }
     }
 
-    var findings: [JoinFinding]
-    var ranges: AddressRanges
+    package var findings: [JoinFinding]
+    package var ranges: AddressRanges
     /// Of the overlay; nil from 0.1.0, which has the standard one.
-    var overlayPort: UInt16?
+    package var overlayPort: UInt16?
     /// UDP, of what nodes encrypt for one another; nil: they do not.
     var encryptionPort: UInt16?
-    var nodes: [Node]
+    package var nodes: [Node]
     /// By name of the node; of those that could be asked.
-    var knocks: [String: KnockAnswer]
+    package var knocks: [String: KnockAnswer]
+
+    package init(
+        findings: [JoinFinding], ranges: AddressRanges, overlayPort: UInt16? = nil, encryptionPort: UInt16? = nil,
+        nodes: [Node], knocks: [String: KnockAnswer]
+    ) {
+        self.findings = findings
+        self.ranges = ranges
+        self.overlayPort = overlayPort
+        self.encryptionPort = encryptionPort
+        self.nodes = nodes
+        self.knocks = knocks
+    }
 
     /// UDP, of what comes over the network between the machines.
-    var underlayPort: UInt16 { encryptionPort ?? overlayPort ?? OverlayEnd.standardPort }
+    package var underlayPort: UInt16 { encryptionPort ?? overlayPort ?? OverlayEnd.standardPort }
 }
 
 /// Tries out whether a machine could join, from its side. Changes nothing.
-struct Preflight: Sendable {
-    static let knockLimit = Duration.seconds(3)
+package struct Preflight: Sendable {
+    package static let knockLimit = Duration.seconds(3)
 
     let joining: Joining
-    let networking: any Networking
-    let name: String
+    package let networking: any Networking
+    package let name: String
     /// Nil when the address is not one of this machine's: ways cannot be tried then.
-    let address: IPv4Address?
-    let peerPort: Int
+    package let address: IPv4Address?
+    package let peerPort: Int
     /// Nil when this daemon has it already, so that nothing else can answer there.
-    let apiPort: Int?
+    package let apiPort: Int?
+
+    package init(
+        joining: Joining, networking: any Networking, name: String, address: IPv4Address?, peerPort: Int, apiPort: Int?
+    ) {
+        self.joining = joining
+        self.networking = networking
+        self.name = name
+        self.address = address
+        self.peerPort = peerPort
+        self.apiPort = apiPort
+    }
 
     private var question: PreflightQuestion {
         PreflightQuestion(name: name, program: BuildInfo.version, now: Clock.now().milliseconds)
     }
 
     /// - Returns: everything that is in the way, and the nodes the ways to which were tried.
-    func run() async -> (findings: [JoinFinding], nodes: [String]) {
+    package func run() async -> (findings: [JoinFinding], nodes: [String]) {
         var findings: [JoinFinding] = []
         let answer: PreflightAnswer
         do { answer = try await joining.check(question) } catch {
@@ -184,7 +216,8 @@ struct Preflight: Sendable {
     }
 
     /// What both ends saw, put together. Pure.
-    static func judge(_ answer: PreflightAnswer, _ heard: [IPv4Address: Knocks], ports: [Int]) -> [JoinFinding] {
+    package static func judge(_ answer: PreflightAnswer, _ heard: [IPv4Address: Knocks], ports: [Int]) -> [JoinFinding]
+    {
         var findings: [JoinFinding] = []
         for port in ports {
             let nodes = answer.knocks.filter { $0.value.closed[port] != nil }
@@ -233,7 +266,7 @@ struct Preflight: Sendable {
 
 extension [JoinFinding] {
     /// One refusal for all of them.
-    var problem: Problem? {
+    package var problem: Problem? {
         guard let first else { return nil }
         if count == 1 { return Problem(first.code, first.message, hint: first.hint) }
         var hints: [String] = []

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import HTTPClient
-internal import Model
-internal import Store
+package import Model
+package import Store
 
 /// A registry, bucket or hub may run as an app, where the proxy of the environment does not reach it.
-enum ProxyExceptions {
+package enum ProxyExceptions {
     /// Names of the cluster, and addresses of its containers and services.
-    static func keep(_ network: NodeNetwork) {
+    package static func keep(_ network: NodeNetwork) {
         var entries: [String] = [
             NameTable.zone, network.ranges.containers.description, network.ranges.virtual.description,
         ]
@@ -15,7 +15,7 @@ enum ProxyExceptions {
     }
 
     /// Where the other nodes publish ports.
-    static func keep(nodes: [NodeRow]) {
+    package static func keep(nodes: [NodeRow]) {
         let addresses: [String] = nodes.map { (node: NodeRow) -> String in node.address }
         HTTPProxies.exempt(addresses, as: "nodes")
     }

@@ -1,28 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import FoundationEssentials
-internal import HTTPClient
-internal import Logging
-internal import Model
-internal import Store
+internal import DaemonSupport
+package import FoundationEssentials
+package import HTTPClient
+package import Logging
+package import Model
+package import Replication
+package import Store
 internal import X509
 
 /// Gets a new certificate for this node when its own has expired and opens no connection between nodes any more. It
 /// asks the API of other nodes, checks their certificates and proves that the expired one is its own.
-struct Readmission: Sendable {
-    static let limits = HTTPLimits(
+package struct Readmission: Sendable {
+    package static let limits = HTTPLimits(
         connect: .seconds(2), total: .seconds(6), stall: .seconds(6), bodyBytesMax: 1 << 20)
     /// Between two rounds of asking; the first pause is the shortest, each other one twice as long.
-    static let pauses = Duration.milliseconds(250)...Duration.seconds(4)
+    package static let pauses = Duration.milliseconds(250)...Duration.seconds(4)
 
-    let clusterID: String
-    let own: NodeID
-    let name: String
-    let state: StateMachine
-    let files: ClusterFiles
-    let log: Logger
+    package let clusterID: String
+    package let own: NodeID
+    package let name: String
+    package let state: StateMachine
+    package let files: ClusterFiles
+    package let log: Logger
     private let client = HTTPClient()
 
-    init(clusterID: String, own: NodeID, name: String, state: StateMachine, files: ClusterFiles, log: Logger) {
+    package init(clusterID: String, own: NodeID, name: String, state: StateMachine, files: ClusterFiles, log: Logger) {
         self.clusterID = clusterID
         self.own = own
         self.name = name
@@ -40,7 +42,7 @@ struct Readmission: Sendable {
 
     /// Called before this node connects to others: if its certificate has expired, waits until it has a new one.
     /// - Throws: `DaemonError` when the cluster does not take it back.
-    func renewIfExpired() async throws {
+    package func renewIfExpired() async throws {
         guard let expiry = expiry(), expiry <= Date() else { return }
         log.warning(
             "this node's certificate has expired, it asks for another one",
@@ -66,7 +68,7 @@ struct Readmission: Sendable {
     /// One attempt, with whoever can.
     /// - Returns: whether there is another certificate on disk.
     /// - Throws: `Problem` when it was refused.
-    func renew(_ faults: inout [String]) async throws -> Bool {
+    package func renew(_ faults: inout [String]) async throws -> Bool {
         if try await issueToItself() { return true }
         let request = try CertificateRequest(name: name)
         for address in try await addresses() {
@@ -138,18 +140,5 @@ struct Readmission: Sendable {
         if [.forbidden, .unauthenticated].contains(problem.code) { throw problem }
         faults.append("\(address): \(problem.detail)")
         return nil
-    }
-}
-
-extension ClusterFiles {
-    /// A new key and its certificate, made by an authority that is at hand.
-    func issue(
-        by authority: CertificateAuthority, to subject: CertificateAuthority.Subject, authorities: [String], now: Date
-    ) throws {
-        let request = try CertificateRequest(name: subject.name)
-        let certificate = try authority.issue(request.request, to: subject, now: now)
-        try write(
-            certificate: try CertificateAuthority.text(of: certificate), key: try request.keyText,
-            authorities: authorities)
     }
 }

@@ -1,34 +1,42 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Crypto
 internal import FoundationEssentials
-internal import HTTPClient
-internal import Logging
-internal import Model
-internal import Raft
+package import HTTPClient
+package import Logging
+package import Model
+package import Raft
+package import Replication
 internal import ServiceLifecycle
-internal import Store
+package import Store
 
 /// What a node needs to move to the cluster that was made from a survivor when its own lost the quorum. Its node id and
 /// everything it runs stay.
-struct SuccessionView: Codable, Hashable, Sendable {
-    var clusterId: String
+package struct SuccessionView: Codable, Hashable, Sendable {
+    package var clusterId: String
     /// The node's member id there.
-    var member: MemberID
+    package var member: MemberID
     /// Members of the new cluster whose log it can follow.
-    var seeds: [NodeFile.Seed]
+    package var seeds: [NodeFile.Seed]
+
+    package init(clusterId: String, member: MemberID, seeds: [NodeFile.Seed]) {
+        self.clusterId = clusterId
+        self.member = member
+        self.seeds = seeds
+    }
 }
 
 /// Moves this node to the cluster that was made from a survivor when its own lost the quorum.
 ///
 /// It asks only while it knows no leader, and believes only nodes with a certificate of its own cluster's authority:
 /// those were in the old cluster, too. What this node promised in the old log ends with that log.
-final class Succession: Service {
+package final class Succession: Service {
     /// Without a leader for so long.
-    static let patience = Duration.seconds(10)
-    static let interval = Duration.seconds(2)
+    package static let patience = Duration.seconds(10)
+    package static let interval = Duration.seconds(2)
     /// Nodes asked in one round.
     static let askedMax = 8
-    static let limits = HTTPLimits(connect: .seconds(1), total: .seconds(3), stall: .seconds(3), bodyBytesMax: 1 << 20)
+    package static let limits = HTTPLimits(
+        connect: .seconds(1), total: .seconds(3), stall: .seconds(3), bodyBytesMax: 1 << 20)
 
     private let cluster: PeerConfiguration
     private let own: NodeID
@@ -40,7 +48,7 @@ final class Succession: Service {
     private let log: Logger
     private let client = HTTPClient()
 
-    init(
+    package init(
         cluster: PeerConfiguration, own: NodeID, dataDirectory: String, core: CoreOwner, state: StateMachine,
         certificates: PeerCertificates, restart: @escaping @Sendable () -> Void, log: Logger
     ) {
@@ -54,7 +62,7 @@ final class Succession: Service {
         self.log = log
     }
 
-    func run() async throws {
+    package func run() async throws {
         await cancelWhenGracefulShutdown { [self] in
             var ledAt = ContinuousClock.now
             var round = 0
@@ -92,7 +100,7 @@ final class Succession: Service {
     }
 
     /// Members of the log first, a survivor is one of them; of the others some each time. Pure.
-    static func asked(_ nodes: [NodeRow], _ membership: Membership, own: NodeID, round: Int) -> [String] {
+    package static func asked(_ nodes: [NodeRow], _ membership: Membership, own: NodeID, round: Int) -> [String] {
         let others = nodes.filter { $0.id != own && !$0.apiAddress.isEmpty }.sorted { $0.member < $1.member }
         let ordered =
             others.filter { membership.contains($0.member) } + others.filter { !membership.contains($0.member) }

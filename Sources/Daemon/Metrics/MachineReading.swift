@@ -3,12 +3,12 @@ internal import FoundationEssentials
 internal import Glibc
 
 /// What the kernel says of the machine.
-struct MachineReading: Hashable, Sendable {
+package struct MachineReading: Hashable, Sendable {
     /// Of all processors since the machine started, in hundredths of a second.
     var busyTicks: Int64?
-    var memoryTotalBytes: Int64?
-    var memoryUsedBytes: Int64?
-    var load: Double?
+    package var memoryTotalBytes: Int64?
+    package var memoryUsedBytes: Int64?
+    package var load: Double?
 
     /// - Parameters:
     ///   - stat: `cpu  user nice system idle iowait irq softirq steal guest guest_nice`, then other lines. What guests use is in `user`.
@@ -28,7 +28,7 @@ struct MachineReading: Hashable, Sendable {
     }
 
     /// Reads three small files, of which the first page is enough.
-    static func now() -> MachineReading {
+    package static func now() -> MachineReading {
         func text(_ path: String) -> String {
             FileManager.default.contents(atPath: path).map { String(decoding: $0, as: UTF8.self) } ?? ""
         }
@@ -36,10 +36,10 @@ struct MachineReading: Hashable, Sendable {
             stat: text("/proc/stat"), meminfo: text("/proc/meminfo"), loadavg: text("/proc/loadavg"))
     }
 
-    static let ticksPerSecond = Int64(max(1, sysconf(Int32(_SC_CLK_TCK))))
+    package static let ticksPerSecond = Int64(max(1, sysconf(Int32(_SC_CLK_TCK))))
 
     /// 100 is one processor that was busy all the time.
-    func percent(since before: MachineReading, milliseconds: Int64, ticksPerSecond: Int64) -> Double? {
+    package func percent(since before: MachineReading, milliseconds: Int64, ticksPerSecond: Int64) -> Double? {
         guard let busyTicks, let then = before.busyTicks, milliseconds > 0 else { return nil }
         return Double(max(0, busyTicks - then)) * 100_000 / Double(ticksPerSecond) / Double(milliseconds)
     }

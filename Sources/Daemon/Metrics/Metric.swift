@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// What is measured of tasks, nodes, web routes and published ports, by the names people ask for.
-enum Metric: String, CaseIterable, Codable, Sendable {
+package enum Metric: String, CaseIterable, Codable, Sendable {
     case taskCPU = "hivemind_task_cpu_percent"
     case taskMemory = "hivemind_task_memory_bytes"
     case taskMemoryMost = "hivemind_task_memory_max_bytes"
@@ -50,9 +50,9 @@ enum Metric: String, CaseIterable, Codable, Sendable {
     static let ofPorts: [Metric] = [.portConnections, .portRefused]
 
     /// What it is measured of.
-    enum Kind: String, Sendable { case task, node, route, port }
+    package enum Kind: String, Sendable { case task, node, route, port }
 
-    var kind: Kind {
+    package var kind: Kind {
         switch self {
         case .taskCPU, .taskMemory, .taskMemoryMost, .taskMemoryLimit, .taskReceived, .taskSent, .taskRead,
             .taskWritten, .taskProcesses, .taskRestarts:
@@ -66,7 +66,7 @@ enum Metric: String, CaseIterable, Codable, Sendable {
         }
     }
 
-    static func all(of kind: Kind) -> [Metric] {
+    package static func all(of kind: Kind) -> [Metric] {
         switch kind {
         case .task: ofTasks
         case .node: ofNodes
@@ -75,7 +75,7 @@ enum Metric: String, CaseIterable, Codable, Sendable {
         }
     }
 
-    var isOfNodes: Bool { kind == .node }
+    package var isOfNodes: Bool { kind == .node }
     var slot: Int { Self.all(of: kind).firstIndex(of: self) ?? 0 }
 
     /// `cpu_percent`, which tasks and nodes may have both.
@@ -84,7 +84,7 @@ enum Metric: String, CaseIterable, Codable, Sendable {
     /// The highest value of a step, where others have its mean; it is kept for minutes only.
     var isMost: Bool { self == .taskMemoryMost || self == .nodeMemoryMost }
     /// What `isMost` is the highest value of.
-    var measured: Metric {
+    package var measured: Metric {
         switch self {
         case .taskMemoryMost: .taskMemory
         case .nodeMemoryMost: .nodeMemory

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+package import Model
 
 extension MetricsRangeView {
     /// - Parameter nodes: the series of each node that answered.
-    init(_ nodes: [[MetricSeries]], _ query: MetricQuery, silent: [SilentNode]) throws(Problem) {
+    package init(_ nodes: [[MetricSeries]], _ query: MetricQuery, silent: [SilentNode]) throws(Problem) {
         let all = nodes.flatMap(\.self)
         let series = query.expression.grouping.map { $0.reduced(all, isPartial: true) } ?? all
         if let excess = query.excess(series.count) { throw excess }
@@ -28,7 +29,7 @@ extension MetricsRangeView {
     }
 
     /// The same bytes as from the general encoder, in a fraction of its time and memory: there may be half a million points.
-    var json: [UInt8] {
+    package var json: [UInt8] {
         var text: [UInt8] = Array(#"{"series":["#.utf8)
         for (index, one) in series.enumerated() {
             if index > 0 { text.append(UInt8(ascii: ",")) }

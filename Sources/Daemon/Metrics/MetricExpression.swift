@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 
 /// Which metrics, of what, and whether they are added up: names with commas, or a small part of PromQL:
 /// `NAME{label="x",label=~"re"}` and `sum by (app) (…)`.
-struct MetricExpression: Hashable, Codable, Sendable {
+package struct MetricExpression: Hashable, Codable, Sendable {
     struct Matcher: Hashable, Codable, Sendable {
         var label: String
         /// Nil where `pattern` counts.
@@ -21,7 +21,7 @@ struct MetricExpression: Hashable, Codable, Sendable {
         var labels: [String]
     }
 
-    var metrics: [Metric]
+    package var metrics: [Metric]
     var matchers: [Matcher] = []
     var grouping: Grouping?
 
@@ -29,7 +29,7 @@ struct MetricExpression: Hashable, Codable, Sendable {
     private static let matchersMax = 20
 
     /// - Throws: `badRequest`, saying what is not understood.
-    init(_ text: String) throws(Problem) {
+    package init(_ text: String) throws(Problem) {
         guard text.utf8.count <= Self.charactersMax else {
             throw Problem(.badRequest, "name is longer than \(Self.charactersMax) characters")
         }

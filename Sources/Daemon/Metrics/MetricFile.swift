@@ -2,7 +2,7 @@
 internal import Glibc
 
 /// A file of metrics: 16 bytes with its start, then records, each with its length and a checksum. It is small enough to be read whole.
-enum MetricFile {
+package enum MetricFile {
     static let magic = Array("HMETRIC1".utf8)
     static let headBytes = 16
     private static let recordHeadBytes = 8
@@ -15,10 +15,10 @@ enum MetricFile {
         case damaged(String)
     }
 
-    static func head(start: Int64) -> [UInt8] { magic + bytes(UInt64(bitPattern: start), 8) }
+    package static func head(start: Int64) -> [UInt8] { magic + bytes(UInt64(bitPattern: start), 8) }
 
     /// Nil for what is no such file.
-    static func start(_ head: ArraySlice<UInt8>) -> Int64? {
+    package static func start(_ head: ArraySlice<UInt8>) -> Int64? {
         guard head.count >= headBytes, head.starts(with: magic) else { return nil }
         return Int64(bitPattern: number(head.dropFirst(magic.count).prefix(8)))
     }
@@ -89,7 +89,7 @@ enum MetricFile {
     // MARK: Disk
 
     /// - Throws: the errno.
-    static func read(_ path: String, bytes count: Int) throws(DiskFailure) -> [UInt8] {
+    package static func read(_ path: String, bytes count: Int) throws(DiskFailure) -> [UInt8] {
         let file = open(path, O_RDONLY | O_CLOEXEC)
         guard file >= 0 else { throw DiskFailure("read", path) }
         defer { close(file) }
@@ -109,7 +109,7 @@ enum MetricFile {
 
     /// Adds all of it or nothing.
     /// - Parameter size: what the file has: there it begins. Nil makes a new one.
-    static func append(_ bytes: [UInt8], to path: String, size known: Int?) throws(DiskFailure) {
+    package static func append(_ bytes: [UInt8], to path: String, size known: Int?) throws(DiskFailure) {
         let file = open(path, O_WRONLY | O_CLOEXEC | (known == nil ? O_CREAT | O_EXCL : 0), 0o640)
         guard file >= 0 else { throw DiskFailure("write", path) }
         defer { close(file) }
@@ -136,17 +136,17 @@ enum MetricFile {
 }
 
 /// What the kernel refused.
-struct DiskFailure: Error, Hashable, Sendable, CustomStringConvertible {
-    var status: Int32
-    var description: String
+package struct DiskFailure: Error, Hashable, Sendable, CustomStringConvertible {
+    package var status: Int32
+    package var description: String
 
     /// Of the errno there is.
-    init(_ what: String, _ path: String) {
+    package init(_ what: String, _ path: String) {
         status = errno
         description = "cannot \(what) `\(path)`: \(String(cString: strerror(status)))"
     }
 
-    init(_ description: String) {
+    package init(_ description: String) {
         status = ENOSPC
         self.description = description
     }

@@ -3,13 +3,13 @@ internal import FoundationEssentials
 internal import Model
 
 /// One line of an answer.
-struct MetricSeries: Hashable, Sendable {
+package struct MetricSeries: Hashable, Sendable {
     /// With `__name__`.
-    var labels: [String: String]
+    package var labels: [String: String]
     /// One for each point; NaN where nothing was measured.
-    var values: [Double]
+    package var values: [Double]
     /// Of means: of how many series each is made.
-    var weights: [Double]?
+    package var weights: [Double]?
 }
 
 /// Makes series of what files say: the mean of each step, or the most.
@@ -153,14 +153,14 @@ extension MetricExpression.Grouping {
 extension MetricSeries: Codable {
     private enum CodingKeys: String, CodingKey { case labels, values, weights }
 
-    init(from decoder: any Decoder) throws {
+    package init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
         labels = try container.decode([String: String].self, forKey: .labels)
         values = Self.numbers(try container.decode(Data.self, forKey: .values))
         weights = try container.decodeIfPresent(Data.self, forKey: .weights).map(Self.numbers)
     }
 
-    func encode(to encoder: any Encoder) throws {
+    package func encode(to encoder: any Encoder) throws {
         var container = encoder.container(keyedBy: CodingKeys.self)
         try container.encode(labels, forKey: .labels)
         try container.encode(Self.data(values), forKey: .values)

@@ -1,16 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 
 /// What somebody wants to know of the past. Nodes ask one another the same.
-struct MetricQuery: Hashable, Codable, Sendable {
+package struct MetricQuery: Hashable, Codable, Sendable {
     var expression: MetricExpression
-    var span: MetricSpan
+    package var span: MetricSpan
     /// An app, `APP/SERVICE`, `APP.N`, a task's id or a node's name; nil for all.
-    var target: MetricTarget?
+    package var target: MetricTarget?
     /// Only tasks in it.
-    var namespace: String?
+    package var namespace: String?
     /// Whoever is bound to a namespace sees none.
-    var showsNodes: Bool
+    package var showsNodes: Bool
+
+    package init(
+        expression: MetricExpression, span: MetricSpan, target: MetricTarget? = nil, namespace: String? = nil,
+        showsNodes: Bool
+    ) {
+        self.expression = expression
+        self.span = span
+        self.target = target
+        self.namespace = namespace
+        self.showsNodes = showsNodes
+    }
 
     static let seriesMax = 5_000
     /// Of all series of an answer together: what one node sends another one has a bound.
@@ -31,14 +42,14 @@ struct MetricQuery: Hashable, Codable, Sendable {
 }
 
 /// The points of an answer: each stands for the step that begins with it.
-struct MetricSpan: Hashable, Codable, Sendable {
+package struct MetricSpan: Hashable, Codable, Sendable {
     /// Seconds since 1970, a multiple of `step`.
-    var start: Int64
-    var step: Int64
-    var count: Int
+    package var start: Int64
+    package var step: Int64
+    package var count: Int
     var resolution: MetricResolution
 
-    var end: Int64 { start + step * Int64(count) }
+    package var end: Int64 { start + step * Int64(count) }
 
     static let countUsual = 300
     static let countMax = 11_000
@@ -54,7 +65,7 @@ struct MetricSpan: Hashable, Codable, Sendable {
     ///   - from: an hour before `to` when nil.
     ///   - to: now when nil.
     ///   - step: when nil, the shortest with which there are at most `countUsual` points. Shorter ones than there are values become those.
-    init(from: Int64?, to: Int64?, step wanted: Int64?, now: Int64) throws(Problem) {
+    package init(from: Int64?, to: Int64?, step wanted: Int64?, now: Int64) throws(Problem) {
         let to = to ?? now
         guard to >= 0, to < 1 << 40 else { throw Problem(.badRequest, "nothing was measured at that time") }
         let from = from ?? to - Self.usualSeconds
@@ -83,16 +94,16 @@ struct MetricSpan: Hashable, Codable, Sendable {
 }
 
 /// `APP`, `APP/SERVICE`, `APP.N`, `APP/SERVICE.N`, the id of a task or its beginning, a domain, or the name of a node.
-struct MetricTarget: Hashable, Codable, Sendable {
+package struct MetricTarget: Hashable, Codable, Sendable {
     /// So many characters of an id are no name of an app by chance.
     private static let idCharactersMin = 6
 
-    var text: String
+    package var text: String
     private var app: String
     private var service: String?
     private var replica: Int?
 
-    init(_ text: String) throws(Problem) {
+    package init(_ text: String) throws(Problem) {
         self.text = text
         var rest = Substring(text)
         // Names of nodes may have points, too.
@@ -110,7 +121,7 @@ struct MetricTarget: Hashable, Codable, Sendable {
         service = parts.count == 2 ? parts[1] : nil
     }
 
-    func matches(_ subject: MetricSubject, node: String) -> Bool {
+    package func matches(_ subject: MetricSubject, node: String) -> Bool {
         if case .route(let address, let app, let service) = subject {
             return matches(address)
                 || app.name == self.app && replica == nil && (self.service == nil || service == self.service)
@@ -124,8 +135,8 @@ struct MetricTarget: Hashable, Codable, Sendable {
             && (self.replica == nil || replica == self.replica)
     }
 
-    func matches(_ address: WebAddress) -> Bool { [address.domain, address.description].contains(text) }
+    package func matches(_ address: WebAddress) -> Bool { [address.domain, address.description].contains(text) }
 
     /// Of the app, if it is one.
-    var appName: String { app }
+    package var appName: String { app }
 }

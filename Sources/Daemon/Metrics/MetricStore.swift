@@ -1,28 +1,40 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import FoundationEssentials
 internal import Glibc
-internal import Model
+package import Model
 internal import Synchronization
 
 /// The history of what this node and its tasks use, in files of its own. Losing them costs nothing but the history: nothing here keeps
 /// a node from starting or working.
 ///
 /// Calls block for as long as the disk takes, but for `latest`.
-final class MetricStore: Sendable {
-    struct Limits: Hashable, Sendable {
+package final class MetricStore: Sendable {
+    package struct Limits: Hashable, Sendable {
         /// Of all files of a resolution.
-        var bytesMax: [MetricResolution: Int] = [.tenSeconds: 128 << 20, .minute: 384 << 20]
+        package var bytesMax: [MetricResolution: Int] = [.tenSeconds: 128 << 20, .minute: 384 << 20]
         /// A reader holds a file in memory.
-        var fileBytesMax = 2 << 20
+        package var fileBytesMax = 2 << 20
         /// Tasks that one file names.
         var subjectsMax = 4_096
         /// History takes no room from the node's log: it is written while the disk has more than this.
-        var freeBytesMin: Int64 = 256 << 20
-        var readsMax = 16
+        package var freeBytesMin: Int64 = 256 << 20
+        package var readsMax = 16
+
+        package init(
+            bytesMax: [MetricResolution: Int] = [.tenSeconds: 128 << 20, .minute: 384 << 20],
+            fileBytesMax: Int = 2 << 20, subjectsMax: Int = 4_096, freeBytesMin: Int64 = 256 << 20, readsMax: Int = 16
+        ) {
+            self.bytesMax = bytesMax
+            self.fileBytesMax = fileBytesMax
+            self.subjectsMax = subjectsMax
+            self.freeBytesMin = freeBytesMin
+            self.readsMax = readsMax
+        }
     }
 
     /// What a person should know.
-    enum Notice: Hashable, Sendable {
+    package enum Notice: Hashable, Sendable {
         /// The file has another name now, and is not read any more.
         case damaged(String, why: String)
         case stopped(why: String)
@@ -55,9 +67,9 @@ final class MetricStore: Sendable {
     private static let damagedMax = 3
 
     /// In the node's data directory.
-    static let directoryName = "metrics"
+    package static let directoryName = "metrics"
 
-    let directory: String
+    package let directory: String
     private let limits: Limits
     private let notice: @Sendable (Notice) -> Void
     private let state = Mutex(State())
@@ -68,19 +80,19 @@ final class MetricStore: Sendable {
     private let appended = Mutex(0)
     private let answers = SharedAnswers<Question, [MetricSeries]>(countMax: 32, kept: .seconds(10))
 
-    init(directory: String, limits: Limits = Limits(), notice: @escaping @Sendable (Notice) -> Void) {
+    package init(directory: String, limits: Limits = Limits(), notice: @escaping @Sendable (Notice) -> Void) {
         self.directory = directory
         self.limits = limits
         self.notice = notice
     }
 
     /// What was measured last.
-    var latest: MetricTick? { last.withLock { $0 } }
+    package var latest: MetricTick? { last.withLock { $0 } }
 
     // MARK: - Opening
 
     /// Finds what is there, cuts off a torn end, and puts aside what cannot be read.
-    func open() {
+    package func open() {
         state.withLock { state in
             guard let names = try? FileManager.default.contentsOfDirectory(atPath: directory) else { return }
             for index in state.shelves.indices {
@@ -159,7 +171,7 @@ final class MetricStore: Sendable {
     // MARK: - Writing
 
     /// A disk that is full or broken ends the writing until it is better.
-    func append(_ tick: MetricTick, now: Int64) {
+    package func append(_ tick: MetricTick, now: Int64) {
         last.withLock { $0 = tick }
         defer { appended.withLock { $0 += 1 } }
         state.withLock { state in
@@ -231,7 +243,7 @@ final class MetricStore: Sendable {
 
     /// `series` on a thread of its own. What every open page asks, a few points of the node, is read once a tick.
     /// - Parameter name: of this node.
-    func sharedSeries(
+    package func sharedSeries(
         _ query: MetricQuery, name: @escaping @Sendable () async throws -> String
     ) async throws -> [MetricSeries] {
         let read: @Sendable () async throws -> [MetricSeries] = { [self] in
@@ -248,7 +260,7 @@ final class MetricStore: Sendable {
 
     /// - Parameter node: the name of this node.
     /// - Throws: `busy`; `badRequest` for more than an answer may have.
-    func series(_ query: MetricQuery, node: String) throws(Problem) -> [MetricSeries] {
+    package func series(_ query: MetricQuery, node: String) throws(Problem) -> [MetricSeries] {
         let isFree = reads.withLock { reads in
             guard reads < limits.readsMax else { return false }
             reads += 1

@@ -2,7 +2,7 @@
 internal import Model
 
 /// What was measured last, as Prometheus reads it.
-enum MetricText {
+package enum MetricText {
     /// Of apps, as far as their tasks are on this node.
     private static let sums: [(name: String, help: String, metric: Metric)] = [
         ("hivemind_app_cpu_percent", "Processor time the tasks of an app use on this node; 100 is one core.", .taskCPU),
@@ -43,7 +43,7 @@ enum MetricText {
     }
     private static let milliseconds = "_milliseconds"
 
-    static func text(_ tick: MetricTick, node: String) -> String {
+    package static func text(_ tick: MetricTick, node: String) -> String {
         var text = ""
         for metric in Metric.allCases where !metric.isMost {
             // Prometheus has times in seconds.

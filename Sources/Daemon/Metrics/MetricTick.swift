@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 
 /// What a series is about.
-enum MetricSubject: Hashable, Sendable {
+package enum MetricSubject: Hashable, Sendable {
     case node
     case task(TaskID, app: ObjectKey, service: String, replica: Int?)
     /// On this node, as what follows.
@@ -13,7 +13,7 @@ enum MetricSubject: Hashable, Sendable {
     static let labelNames = ["node", "namespace", "app", "service", "task", "replica", "route", "port"]
 
     /// - Parameter node: the name of this node.
-    func labels(node: String) -> [String: String] {
+    package func labels(node: String) -> [String: String] {
         guard let (app, service) = owner else { return ["node": node] }
         var labels = ["node": node, "namespace": app.namespace, "app": app.name, "service": service]
         switch self {
@@ -28,7 +28,7 @@ enum MetricSubject: Hashable, Sendable {
     }
 
     /// Nil for a node.
-    var owner: (app: ObjectKey, service: String)? {
+    package var owner: (app: ObjectKey, service: String)? {
         switch self {
         case .node: nil
         case .task(_, let app, let service, _), .route(_, let app, let service), .port(_, let app, let service):
@@ -36,7 +36,7 @@ enum MetricSubject: Hashable, Sendable {
         }
     }
 
-    var kind: Metric.Kind {
+    package var kind: Metric.Kind {
         switch self {
         case .node: .node
         case .task: .task
@@ -45,16 +45,20 @@ enum MetricSubject: Hashable, Sendable {
         }
     }
 
-    var metrics: [Metric] { Metric.all(of: kind) }
+    package var metrics: [Metric] { Metric.all(of: kind) }
 }
 
 /// Values of one subject by the slots of its metrics; NaN where nothing was measured.
-struct MetricValues: Sendable {
+package struct MetricValues: Sendable {
     /// Not a SIMD vector: async functions hold these values, and optimised code that keeps a wide vector across an `await`
     /// writes beyond its frame.
-    var slots = InlineArray<16, Double>(repeating: .nan)
+    package var slots = InlineArray<16, Double>(repeating: .nan)
 
-    subscript(metric: Metric) -> Double? {
+    package init(slots: InlineArray<16, Double> = InlineArray<16, Double>(repeating: .nan)) {
+        self.slots = slots
+    }
+
+    package subscript(metric: Metric) -> Double? {
         get {
             let value = slots[metric.slot]
             return value.isNaN ? nil : value
@@ -64,29 +68,45 @@ struct MetricValues: Sendable {
 }
 
 /// All that was measured on this node in one interval.
-struct MetricTick: Sendable {
-    struct Entry: Sendable {
-        var subject: MetricSubject
-        var values: MetricValues
+package struct MetricTick: Sendable {
+    package struct Entry: Sendable {
+        package var subject: MetricSubject
+        package var values: MetricValues
         /// Of a route, what is only told and not kept.
         var traffic: WebTraffic?
         /// The same of a port.
         var connections: PortTraffic?
         /// The same of the node.
-        var health: NodeHealth?
+        package var health: NodeHealth?
+
+        package init(
+            subject: MetricSubject, values: MetricValues, traffic: WebTraffic? = nil, connections: PortTraffic? = nil,
+            health: NodeHealth? = nil
+        ) {
+            self.subject = subject
+            self.values = values
+            self.traffic = traffic
+            self.connections = connections
+            self.health = health
+        }
     }
 
     /// Seconds since 1970 at which the interval began.
     var time: Int64
-    var entries: [Entry]
+    package var entries: [Entry]
+
+    package init(time: Int64, entries: [Entry]) {
+        self.time = time
+        self.entries = entries
+    }
 }
 
 /// How far apart values are kept, and how long.
-enum MetricResolution: String, CaseIterable, Codable, Sendable {
+package enum MetricResolution: String, CaseIterable, Codable, Sendable {
     case tenSeconds = "10s"
     case minute = "60s"
 
-    var seconds: Int64 { self == .tenSeconds ? 10 : 60 }
+    package var seconds: Int64 { self == .tenSeconds ? 10 : 60 }
     var keptSeconds: Int64 { self == .tenSeconds ? 86_400 : 30 * 86_400 }
     /// What one file covers at most.
     var fileSeconds: Int64 { self == .tenSeconds ? 3_600 : 21_600 }

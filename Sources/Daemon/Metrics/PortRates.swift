@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 
 /// Makes values of what came to published ports since the last time, and counts that only grow.
-struct PortRates: Sendable {
+package struct PortRates: Sendable {
     private var last: (at: Int64, traffic: [HostPort: PortTraffic])
     private var totals: [HostPort: PortTraffic] = [:]
 
     /// - Parameter now: when the counts began, as the first time of `add`.
-    init(since now: Int64) { last = (now, [:]) }
+    package init(since now: Int64) { last = (now, [:]) }
 
     /// - Parameter now: monotonic, in milliseconds.
     /// - Returns: of each port all that came so far, and values of the time since.
-    mutating func add(_ traffic: [PortTraffic], now: Int64) -> [(total: PortTraffic, values: MetricValues)] {
+    package mutating func add(_ traffic: [PortTraffic], now: Int64) -> [(total: PortTraffic, values: MetricValues)] {
         let before = last, seconds = Double(now - before.at) / 1000, known = totals
         last = (now, Dictionary(traffic.map { ($0.port, $0) }, uniquingKeysWith: { first, _ in first }))
         totals = [:]

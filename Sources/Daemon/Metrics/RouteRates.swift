@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 
 /// Makes values of what the web proxy has counted: what came since the last time.
-struct RouteRates: Sendable {
+package struct RouteRates: Sendable {
     private var last: (at: Int64, traffic: [WebTraffic.Source: WebTraffic])
 
     /// - Parameter now: when the counts began, as the first time of `add`.
-    init(since now: Int64) { last = (now, [:]) }
+    package init(since now: Int64) { last = (now, [:]) }
 
     /// - Parameter now: monotonic, in milliseconds.
-    mutating func add(_ traffic: [WebTraffic], now: Int64) -> [WebTraffic.Source: MetricValues] {
+    package mutating func add(_ traffic: [WebTraffic], now: Int64) -> [WebTraffic.Source: MetricValues] {
         defer {
             last = (now, Dictionary(traffic.map { ($0.source, $0) }, uniquingKeysWith: { first, _ in first }))
         }

@@ -1,30 +1,52 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 
 /// What a task has used since its container began, as the kernel counts it.
-struct TaskReading: Hashable, Sendable {
-    var task: TaskID
+package struct TaskReading: Hashable, Sendable {
+    package var task: TaskID
     /// Another one counts from 0.
-    var container: ContainerID
+    package var container: ContainerID
     /// Monotonic, in nanoseconds: hundreds of tasks are not read at one moment.
-    var at: Int64
-    var cpuNanoseconds: Int64
-    var memoryBytes: Int64
-    var memoryLimitBytes: Int64
-    var receivedBytes: Int64
-    var sentBytes: Int64
+    package var at: Int64
+    package var cpuNanoseconds: Int64
+    package var memoryBytes: Int64
+    package var memoryLimitBytes: Int64
+    package var receivedBytes: Int64
+    package var sentBytes: Int64
     var readBytes: Int64
     var writtenBytes: Int64
-    var processes: Int
+    package var processes: Int
+
+    package init(
+        task: TaskID, container: ContainerID, at: Int64, cpuNanoseconds: Int64, memoryBytes: Int64,
+        memoryLimitBytes: Int64, receivedBytes: Int64, sentBytes: Int64, readBytes: Int64, writtenBytes: Int64,
+        processes: Int
+    ) {
+        self.task = task
+        self.container = container
+        self.at = at
+        self.cpuNanoseconds = cpuNanoseconds
+        self.memoryBytes = memoryBytes
+        self.memoryLimitBytes = memoryLimitBytes
+        self.receivedBytes = receivedBytes
+        self.sentBytes = sentBytes
+        self.readBytes = readBytes
+        self.writtenBytes = writtenBytes
+        self.processes = processes
+    }
 }
 
 /// Makes values of readings: what only grows becomes a rate since the last one.
-struct UsageRates: Sendable {
+package struct UsageRates: Sendable {
     private var last: (at: Int64, readings: [ContainerID: TaskReading])?
+
+    package init(last: (at: Int64, readings: [ContainerID: TaskReading])? = nil) {
+        self.last = last
+    }
 
     /// - Parameter now: monotonic, in nanoseconds, before the first of them was read.
     /// - Returns: no rates at first, as nobody knows since when it counts.
-    mutating func add(_ readings: [TaskReading], now: Int64) -> [TaskID: MetricValues] {
+    package mutating func add(_ readings: [TaskReading], now: Int64) -> [TaskID: MetricValues] {
         defer {
             last = (now, Dictionary(readings.map { ($0.container, $0) }, uniquingKeysWith: { first, _ in first }))
         }

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
 internal import FoundationEssentials
-internal import Model
+package import Model
 
 /// A model as its hub describes it.
-struct HubModel: Hashable, Codable, Sendable {
-    var model: String
-    var commit: String
-    var isGated: Bool
-    var license: String?
-    var files: [WeightsFile]
+package struct HubModel: Hashable, Codable, Sendable {
+    package var model: String
+    package var commit: String
+    package var isGated: Bool
+    package var license: String?
+    package var files: [WeightsFile]
 }
 
 /// Reads what hubs answer. Pure.

@@ -1,29 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import Crypto
+internal import DaemonSupport
 internal import FoundationEssentials
 internal import Glibc
-internal import Model
-internal import Store
+package import Model
+package import Store
 
 /// What hubs said last, for the time when they are silent: a small file on the node for each question. Nodes ask one another for
 /// theirs.
-struct HubCatalogue: Sendable {
+package struct HubCatalogue: Sendable {
     /// Of one node; the oldest go.
     static let answersMax = 200
     /// A longer one is not kept: it has to fit into an answer to another node, too.
     private static let answerBytesMax = 1 << 20
     private static let threads = DiskThreads()
 
-    struct Question: Hashable, Codable, Sendable {
+    package struct Question: Hashable, Codable, Sendable {
         var hub: String
         /// The id of a model, or the words of a search.
-        var text: String
+        package var text: String
         /// Nil for a search.
-        var revision: String?
+        package var revision: String?
         /// Digest of the token that was shown: what its owner may see, others may not.
-        var token: String?
+        package var token: String?
 
-        init(_ hub: HubAddress, _ text: String, revision: String? = nil, token: Secret?) {
+        package init(_ hub: HubAddress, _ text: String, revision: String? = nil, token: Secret?) {
             self.hub = hub.description
             self.text = text
             self.revision = revision
@@ -37,28 +39,35 @@ struct HubCatalogue: Sendable {
         }
     }
 
-    struct Answer: Hashable, Codable, Sendable {
-        var question: Question
-        var at: Timestamp
+    package struct Answer: Hashable, Codable, Sendable {
+        package var question: Question
+        package var at: Timestamp
         /// Of a search.
-        var found: [HubModelSummary]?
-        var model: HubModel?
+        package var found: [HubModelSummary]?
+        package var model: HubModel?
+
+        package init(question: Question, at: Timestamp, found: [HubModelSummary]? = nil, model: HubModel? = nil) {
+            self.question = question
+            self.at = at
+            self.found = found
+            self.model = model
+        }
     }
 
     /// Nil where nothing is kept.
-    let directory: String?
+    package let directory: String?
 
-    init(directory: String?) { self.directory = directory }
+    package init(directory: String?) { self.directory = directory }
 
     /// In the data directory of the node; nowhere for a state in memory.
-    init(beside state: StateMachine) {
+    package init(beside state: StateMachine) {
         directory = state.path.map { path in
             let end = path.lastIndex(of: "/") ?? path.startIndex
             return "\(path[..<end])/hub"
         }
     }
 
-    func keep(_ answer: Answer) async throws {
+    package func keep(_ answer: Answer) async throws {
         guard let directory else { return }
         let data = try JSON.encodeExact(answer)
         guard data.count <= Self.answerBytesMax else { return await forget(answer.question) }
@@ -75,14 +84,14 @@ struct HubCatalogue: Sendable {
     }
 
     /// One that cannot be read is none.
-    func find(_ question: Question) async -> Answer? {
+    package func find(_ question: Question) async -> Answer? {
         guard let directory else { return nil }
         let answers = await read(["\(directory)/\(question.fileName)"])
         return answers.first { $0.question == question }
     }
 
     /// The newest first.
-    func all() async -> [Answer] {
+    package func all() async -> [Answer] {
         guard let directory else { return [] }
         let names = try? await Self.threads.run { () throws(Problem) in Self.names(in: directory) }
         let paths = (names ?? []).prefix(Self.answersMax).map { "\(directory)/\($0)" }

@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import ContainerRuntime
+internal import DaemonSupport
 internal import FoundationEssentials
-internal import HTTPClient
-internal import Model
-internal import Store
+package import HTTPClient
+package import Model
+package import Store
 
 /// Asks hubs of models. The token is shown to the hub itself and to nobody it sends us to.
-struct HubClient: Sendable {
-    static let shared = HubClient(http: HTTPClient(transfersMax: 12, proxies: .environment()))
+package struct HubClient: Sendable {
+    package static let shared = HubClient(http: HTTPClient(transfersMax: 12, proxies: .environment()))
 
     /// Of one search.
-    static let foundMax = 100
+    package static let foundMax = 100
     private static let redirectsMax = 10
     /// Of a thousand files each.
     private static let pagesMax = 20
@@ -20,18 +22,20 @@ struct HubClient: Sendable {
     /// Of one question, as long as there is time for it.
     static let triesMax = 4
 
-    let http: HTTPClient
+    package let http: HTTPClient
     /// For an answer that is no file, all tries together.
-    var answerLimit = Duration.seconds(25)
-    var pause: @Sendable (Duration) async throws -> Void = { try await Task.sleep(for: $0) }
+    package var answerLimit = Duration.seconds(25)
+    package var pause: @Sendable (Duration) async throws -> Void = { try await Task.sleep(for: $0) }
 
-    func search(_ query: String, limit: Int, at hub: HubAddress, token: Secret?) async throws -> [HubModelSummary] {
+    package func search(_ query: String, limit: Int, at hub: HubAddress, token: Secret?) async throws
+        -> [HubModelSummary]
+    {
         let question = HubQuestion(hub, query, revision: "", token: token)
         let path = "/api/models?search=\(percentEncoded(query))&limit=\(limit)&sort=downloads&direction=-1"
         return try HubAnswers.list(try await answer(to: question, path, token), from: hub)
     }
 
-    func model(_ id: String, revision: String, at hub: HubAddress, token: Secret?) async throws -> HubModel {
+    package func model(_ id: String, revision: String, at hub: HubAddress, token: Secret?) async throws -> HubModel {
         let question = HubQuestion(hub, id, revision: revision, token: token)
         let path = "/api/models/\(id)/revision/\(percentEncoded(revision))?blobs=true"
         let body = try await answer(to: question, path, token)
@@ -110,7 +114,8 @@ struct HubClient: Sendable {
 
     /// Opens a file; its status is 200 or 206.
     /// - Parameter range: which of its bytes. An answer with status 200 has all of them all the same.
-    func open(_ file: WeightsFile, of source: WeightsSource, at range: Range<Int64>, token: Secret?) async throws
+    package func open(_ file: WeightsFile, of source: WeightsSource, at range: Range<Int64>, token: Secret?)
+        async throws
         -> HTTPStream
     {
         let hub = try HubAddress(source.endpoint)
@@ -168,7 +173,7 @@ struct HubClient: Sendable {
     }
 
     /// Addresses that a hub sends us to are signed: whoever has one has the file, so that only hosts are named.
-    static func fault(_ error: any Error, at url: String) -> any Error {
+    package static func fault(_ error: any Error, at url: String) -> any Error {
         guard let error = error as? HTTPError else { return error }
         let host = RegistryName.host(of: url)
         let what: String? =

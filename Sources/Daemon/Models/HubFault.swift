@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 
 /// Why a hub gives no model, no file or no answer.
-struct HubFault: ReasonError, Hashable, Sendable {
-    enum Kind: Hashable, Sendable {
+package struct HubFault: ReasonError, Hashable, Sendable {
+    package enum Kind: Hashable, Sendable {
         case absent
         /// Whoever asks may not have it.
         case denied
@@ -16,12 +16,22 @@ struct HubFault: ReasonError, Hashable, Sendable {
         case wrong
     }
 
-    var kind: Kind
-    var message: String
-    var hint: String?
+    package var kind: Kind
+    package var message: String
+    package var hint: String?
     /// The same may go well later.
     var isTransient = false
     var retryAfterSeconds: Int?
+
+    package init(
+        kind: Kind, message: String, hint: String? = nil, isTransient: Bool = false, retryAfterSeconds: Int? = nil
+    ) {
+        self.kind = kind
+        self.message = message
+        self.hint = hint
+        self.isTransient = isTransient
+        self.retryAfterSeconds = retryAfterSeconds
+    }
 
     /// It says neither yes nor no: what it said last may still be true.
     var isSilence: Bool { kind == .busy || kind == .unreachable }
@@ -29,7 +39,7 @@ struct HubFault: ReasonError, Hashable, Sendable {
     /// Files that came with it are of no use: the model is gone or damaged there, or something else answers in the place of the hub.
     var isFinal: Bool { !isTransient && (kind == .absent || kind == .wrong) }
 
-    var reason: Reason {
+    package var reason: Reason {
         let code: Reason.Code =
             switch kind {
             case .denied: .registryDenied
@@ -40,7 +50,7 @@ struct HubFault: ReasonError, Hashable, Sendable {
     }
 
     /// For whoever asked by the API.
-    var problem: Problem {
+    package var problem: Problem {
         let code: Problem.Code =
             switch kind {
             case .absent: .notFound

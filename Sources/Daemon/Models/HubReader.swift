@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Logging
-internal import Model
+package import APIModel
+internal import DaemonSupport
+package import Logging
+package import Model
 
 /// Asks hubs of models, and tells what they said last while they are silent.
-struct HubReader: Sendable {
+package struct HubReader: Sendable {
     /// A hub whose last answer is known is not waited for longer.
     private static let knownLimit = Duration.seconds(8)
     /// No question begins later: a request has a minute.
@@ -11,28 +13,45 @@ struct HubReader: Sendable {
     private static let refreshedAtOnce = 8
 
     let hub: HubAddress
-    let token: Secret?
+    package let token: Secret?
     let client: HubClient
     let catalogue: HubCatalogue
     /// What other nodes keep.
     let others: @Sendable (HubCatalogue.Question) async -> [HubCatalogue.Answer]
-    let log: Logger
+    package let log: Logger
 
-    struct Found: Sendable {
-        var answer: HubCatalogue.Answer
+    package init(
+        hub: HubAddress, token: Secret?, client: HubClient, catalogue: HubCatalogue,
+        others: @escaping @Sendable (HubCatalogue.Question) async -> [HubCatalogue.Answer], log: Logger
+    ) {
+        self.hub = hub
+        self.token = token
+        self.client = client
+        self.catalogue = catalogue
+        self.others = others
+        self.log = log
+    }
+
+    package struct Found: Sendable {
+        package var answer: HubCatalogue.Answer
         /// The hub said it before, and nothing now.
         var isOld: Bool
-        var answeredAt: Timestamp? { isOld ? answer.at : nil }
+
+        package init(answer: HubCatalogue.Answer, isOld: Bool) {
+            self.answer = answer
+            self.isOld = isOld
+        }
+        package var answeredAt: Timestamp? { isOld ? answer.at : nil }
     }
 
     /// - Parameter revision: nil for a search.
-    func question(_ text: String, revision: String? = nil) -> HubCatalogue.Question {
+    package func question(_ text: String, revision: String? = nil) -> HubCatalogue.Question {
         HubCatalogue.Question(hub, text, revision: revision, token: token)
     }
 
     /// - Parameter takesOld: else only what a silent hub said of just this commit counts, which does not change.
     /// - Throws: `HubFault`.
-    func find(_ question: HubCatalogue.Question, takesOld: Bool) async throws -> Found {
+    package func find(_ question: HubCatalogue.Question, takesOld: Bool) async throws -> Found {
         var client = client
         if await catalogue.find(question) != nil { client.answerLimit = min(client.answerLimit, Self.knownLimit) }
         do { return Found(answer: try await ask(question, by: client), isOld: false) } catch let fault as HubFault {
@@ -86,7 +105,7 @@ struct HubReader: Sendable {
 
     /// - Parameter models: nil for all questions to which this node keeps answers.
     /// - Throws: `badRequest`.
-    func refresh(_ models: [String]?) async throws -> [HubRefreshView] {
+    package func refresh(_ models: [String]?) async throws -> [HubRefreshView] {
         let questions = try await questions(models)
         let end = ContinuousClock.now + Self.refreshLimit
         var views: [HubRefreshView] = []

@@ -1,17 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Logging
-internal import Model
+internal import DaemonSupport
+package import Logging
+package import Model
 internal import ServiceLifecycle
 
 /// Asks hubs again, once a day, what this node has kept of them. A node that has kept nothing asks nobody.
-struct HubRenewer: Service {
+package struct HubRenewer: Service {
     static let ageMilliseconds: Int64 = 86_400_000
     private static let interval = Duration.seconds(3_600)
 
     let catalogue: HubCatalogue
-    let log: Logger
+    package let log: Logger
 
-    func run() async throws {
+    package init(catalogue: HubCatalogue, log: Logger) {
+        self.catalogue = catalogue
+        self.log = log
+    }
+
+    package func run() async throws {
         await cancelWhenGracefulShutdown {
             var tried: [String: Timestamp] = [:]
             while true {
@@ -28,12 +34,12 @@ struct HubRenewer: Service {
     }
 
     /// Hubs with an answer that is a day old. Tokens are not kept: what was asked with one is left to its owner.
-    static func due(_ answers: [HubCatalogue.Answer], now: Timestamp) -> [String] {
+    package static func due(_ answers: [HubCatalogue.Answer], now: Timestamp) -> [String] {
         let old = answers.filter { $0.question.token == nil && now - $0.at >= ageMilliseconds }
         return Set(old.map(\.question.hub)).sorted()
     }
 
-    func renew(_ hub: String) async {
+    package func renew(_ hub: String) async {
         do {
             let reader = HubReader(
                 hub: try HubAddress(hub), token: nil, client: .shared, catalogue: catalogue, others: { _ in [] },

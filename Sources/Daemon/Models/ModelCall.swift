@@ -1,24 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 internal import Raft
+package import Replication
+package import Sessions
 
 /// Calls about the model files on a node.
-enum ModelCall: NodeCall {
+package enum ModelCall: NodeCall {
     /// Opens a session that reads a file of a model in a volume there, from a place on.
     case openWeights(WeightsFile, of: ObjectKey, at: Int64)
     /// Files of models. From feature level 5 on.
     case weights(WeightsCall)
 
-    struct Answer: SessionAnswer {
-        var session: UInt64?
-        var secret: SecretBytes?
-        var weights: WeightsAnswer?
+    package struct Answer: SessionAnswer {
+        package var session: UInt64?
+        package var secret: SecretBytes?
+        package var weights: WeightsAnswer?
+
+        package init(session: UInt64? = nil, secret: SecretBytes? = nil, weights: WeightsAnswer? = nil) {
+            self.session = session
+            self.secret = secret
+            self.weights = weights
+        }
     }
 }
 
 extension ModelCall {
-    static func register(with calls: NodeCalls, volumes: any VolumeDriver, desk: WeightsDesk, sessions: ServedSessions)
-    {
+    package static func register(
+        with calls: NodeCalls, volumes: any VolumeDriver, desk: WeightsDesk, sessions: ServedSessions
+    ) {
         let reading = WeightsReading(node: calls.own, state: calls.state, volumes: volumes, desk: desk)
         let responder = WeightsResponder(own: calls.own, state: calls.state, files: calls.files, desk: desk)
         calls.register(Self.self) { call, member in

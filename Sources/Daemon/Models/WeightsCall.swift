@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+internal import DaemonSupport
+package import Model
 internal import Raft
+internal import Replication
 internal import Store
 
 /// What nodes ask one another about files of models.
-enum WeightsCall: Codable, Sendable {
+package enum WeightsCall: Codable, Sendable {
     /// The room on its disk, and how far it is with what it fetches, copies and checks.
     case look
     /// Begins to read all files of a volume there again.
@@ -15,16 +17,16 @@ enum WeightsCall: Codable, Sendable {
     case recall(HubCatalogue.Question)
 }
 
-struct WeightsAnswer: Hashable, Codable, Sendable {
+package struct WeightsAnswer: Hashable, Codable, Sendable {
     /// Nil where it cannot be read.
-    var freeBytes: Int64?
-    var totalBytes: Int64?
-    var work: [WeightsWorkView]
+    package var freeBytes: Int64?
+    package var totalBytes: Int64?
+    package var work: [WeightsWorkView]
     /// Of `recall`.
-    var kept: HubCatalogue.Answer?
+    package var kept: HubCatalogue.Answer?
 
     /// What its disk still has to take, by volume, where it has begun.
-    var left: [ObjectKey: Int64] {
+    package var left: [ObjectKey: Int64] {
         var left: [ObjectKey: Int64] = [:]
         for item in work { left[item.volume] = item.leftBytes }
         return left

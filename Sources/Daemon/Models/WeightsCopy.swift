@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Model
 internal import Synchronization
+internal import VolumeData
 
 /// A file of a model that another volume of the cluster has.
 struct WeightsCopy: Sendable {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 internal import Synchronization
 
 /// How far this node is with the files of models, for whoever asks; and what it is asked to check. In memory alone.
-final class WeightsDesk: Sendable {
+package final class WeightsDesk: Sendable {
     /// At the same time.
     private static let checksMax = 100
 
@@ -39,13 +39,15 @@ final class WeightsDesk: Sendable {
 
     private let state = Mutex(State())
 
+    package init() {}
+
     // MARK: - Files that come
 
-    func begin(_ volume: ObjectKey) { state.withLock { $0.progress[volume] = Progress() } }
-    func end(_ volume: ObjectKey) { state.withLock { $0.progress[volume] = nil } }
+    package func begin(_ volume: ObjectKey) { state.withLock { $0.progress[volume] = Progress() } }
+    package func end(_ volume: ObjectKey) { state.withLock { $0.progress[volume] = nil } }
 
     /// - Parameter isNew: it came now.
-    func add(_ bytes: Int64, to volume: ObjectKey, isNew: Bool) {
+    package func add(_ bytes: Int64, to volume: ObjectKey, isNew: Bool) {
         state.withLock { state in
             state.progress[volume]?.bytes += bytes
             // What is lost comes once more.
@@ -102,7 +104,7 @@ final class WeightsDesk: Sendable {
 
     /// Begins one, unless one is under way.
     /// - Throws: `busy`.
-    func want(_ volume: ObjectKey) throws(Problem) {
+    package func want(_ volume: ObjectKey) throws(Problem) {
         let isTaken = state.withLock { state in
             if state.checks[volume]?.isOver == false { return true }
             guard state.checks.values.count(where: { !$0.isOver }) < Self.checksMax else { return false }
@@ -127,7 +129,7 @@ final class WeightsDesk: Sendable {
     }
 
     /// What it said first counts.
-    func end(check volume: ObjectKey, damaged: [String] = [], reason: Reason? = nil) {
+    package func end(check volume: ObjectKey, damaged: [String] = [], reason: Reason? = nil) {
         state.withLock { state in
             guard state.checks[volume]?.isOver == false else { return }
             state.checks[volume]?.isOver = true
@@ -137,13 +139,13 @@ final class WeightsDesk: Sendable {
     }
 
     /// Volumes that are gone need no memory.
-    func keep(only volumes: Set<ObjectKey>) {
+    package func keep(only volumes: Set<ObjectKey>) {
         state.withLock { state in state.checks = state.checks.filter { volumes.contains($0.key) } }
     }
 
     // MARK: - For whoever asks
 
-    var work: [WeightsWorkView] {
+    package var work: [WeightsWorkView] {
         state.withLock { state in
             let now = ContinuousClock.now
             return Set(state.progress.keys).union(state.checks.keys).sorted().map { volume in
@@ -160,13 +162,13 @@ final class WeightsDesk: Sendable {
 }
 
 /// What a node does with one volume.
-struct WeightsWorkView: Hashable, Codable, Sendable {
-    var volume: ObjectKey
-    var receivedBytes: Int64?
-    var bytesPerSecond: Int64?
+package struct WeightsWorkView: Hashable, Codable, Sendable {
+    package var volume: ObjectKey
+    package var receivedBytes: Int64?
+    package var bytesPerSecond: Int64?
     /// What its disk still has to take; nil until that is known.
     var leftBytes: Int64?
-    var check: WeightsCheckView?
+    package var check: WeightsCheckView?
     /// Why nothing comes now.
-    var delay: Reason?
+    package var delay: Reason?
 }

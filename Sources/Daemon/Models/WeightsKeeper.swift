@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Logging
-internal import Model
+package import Logging
+package import Model
 internal import Orchestrator
+package import Replication
+package import Secrets
 internal import ServiceLifecycle
-internal import Store
+internal import Sessions
+package import Store
+internal import VolumeData
 
 /// Fills the volumes of this node with the files of models, from their hub or from another node, and checks them when asked.
-struct WeightsKeeper: Service {
+package struct WeightsKeeper: Service {
     private static let interval = Duration.seconds(1)
     private static let deadline = Duration.seconds(10)
     /// Models at the same time.
@@ -18,21 +22,35 @@ struct WeightsKeeper: Service {
     private static let copiesMax = 5
     private static let copyPause = Duration.seconds(10)
 
-    let node: NodeID
-    let core: CoreOwner
-    let state: StateMachine
-    let seal: ClusterSeal
-    let calls: NodeCalls
-    let volumes: any VolumeDriver
+    package let node: NodeID
+    package let core: CoreOwner
+    package let state: StateMachine
+    package let seal: ClusterSeal
+    package let calls: NodeCalls
+    package let volumes: any VolumeDriver
     let desk: WeightsDesk
-    let log: Logger
+    package let log: Logger
+
+    package init(
+        node: NodeID, core: CoreOwner, state: StateMachine, seal: ClusterSeal, calls: NodeCalls,
+        volumes: any VolumeDriver, desk: WeightsDesk, log: Logger
+    ) {
+        self.node = node
+        self.core = core
+        self.state = state
+        self.seal = seal
+        self.calls = calls
+        self.volumes = volumes
+        self.desk = desk
+        self.log = log
+    }
 
     private struct Own {
         var fills: [ObjectKey: WeightsWork] = [:]
         var checks: [ObjectKey: WeightsWork] = [:]
     }
 
-    func run() async throws {
+    package func run() async throws {
         await cancelWhenGracefulShutdown {
             var own = Own()
             while !Task.isCancelled {
@@ -110,7 +128,7 @@ struct WeightsKeeper: Service {
         try await core.propose(.changeWeights(change), deadline: Self.deadline)
     }
 
-    static func reason(of error: any Error) -> Reason {
+    package static func reason(of error: any Error) -> Reason {
         if let problem = error as? Problem, problem.code == .noSpace {
             return Reason(.noSpace, problem.detail, hint: problem.hint)
         }

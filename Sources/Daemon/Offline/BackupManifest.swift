@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import BackupFormat
+package import BackupFormat
 internal import FoundationEssentials
 internal import Model
-internal import Store
+package import Store
 
 extension BackupFile {
-    static func head(of manifest: SnapshotManifest, node: String) throws -> [UInt8] {
+    package static func head(of manifest: SnapshotManifest, node: String) throws -> [UInt8] {
         let head = BackupHead(
             clusterId: manifest.clusterID, node: node,
             createdAt: manifest.createdAt, manifest: String(decoding: try manifest.encoded(), as: UTF8.self))

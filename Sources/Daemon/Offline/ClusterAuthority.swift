@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import FoundationEssentials
 internal import Model
+internal import Replication
 internal import Store
 
 /// The authority of a stopped cluster and the key that opens it, in the hands of an offline verb.

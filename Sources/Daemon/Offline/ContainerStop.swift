@@ -2,6 +2,7 @@
 internal import ContainerRuntime
 internal import FoundationEssentials
 internal import Model
+internal import Replication
 
 /// Ends the containers that a stopped daemon left running, as a machine does that goes down.
 public struct ContainerStop: Encodable, Sendable {

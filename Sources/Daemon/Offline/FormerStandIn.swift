@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import CLinux
-internal import Discovery
+package import Discovery
 internal import Glibc
 internal import Logging
 internal import Model
@@ -9,12 +9,12 @@ internal import Synchronization
 internal import Threads
 
 /// A stand-in that answers, as the next daemon finds it.
-struct FormerStandIn: Sendable {
-    let sockets: NameSockets
+package struct FormerStandIn: Sendable {
+    package let sockets: NameSockets
     private let link: Int32
 
     /// Nil when there is none. Waits some seconds for one that is just beginning.
-    static func find(dataDirectory: String) async -> FormerStandIn? {
+    package static func find(dataDirectory: String) async -> FormerStandIn? {
         await withCheckedContinuation { continuation in
             let status = PlainThread.start { continuation.resume(returning: FormerStandIn(dataDirectory)) }
             if status != 0 { continuation.resume(returning: nil) }
@@ -34,13 +34,13 @@ struct FormerStandIn: Sendable {
     }
 
     /// It ends: somebody else answers.
-    func dismiss() {
+    package func dismiss() {
         send(link, "!", 1, Int32(MSG_NOSIGNAL))
         close(link)
     }
 
     /// It goes on.
-    func leave() {
+    package func leave() {
         sockets.close()
         close(link)
     }

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import CLinux
+internal import DaemonSupport
 internal import Discovery
 internal import FoundationEssentials
 internal import Glibc
-internal import Model
+package import Model
 internal import NIOPosix
 internal import Orchestrator
+internal import Replication
 internal import Store
 internal import Threads
 
@@ -15,19 +17,19 @@ internal import Threads
 public enum NameStandIn {
     static let socketsMax = 128
     /// The first of the files it is given: a local socket at which the next daemon asks for the others, those of the name server.
-    static let firstFile: Int32 = 3
+    package static let firstFile: Int32 = 3
     private static let socketName = "names.sock"
     private static let stateName = "state.sqlite"
     private static let twinsName = "names-ipv6.json"
 
     /// Of the verb that runs it. They name a file of the data directory, by which processes of a node are known.
     /// - Parameter file: what `listen` gave.
-    static func arguments(dataDirectory: String, sockets: Int, file: UInt64) -> [String] {
+    package static func arguments(dataDirectory: String, sockets: Int, file: UInt64) -> [String] {
         ["admin", "answer-names", "\(dataDirectory)/\(stateName)", "--sockets", "\(sockets)", "--file", "\(file)"]
     }
 
     /// Keeps what the state does not tell.
-    static func keep(_ twins: IPv6Twins?, in directory: String) throws {
+    package static func keep(_ twins: IPv6Twins?, in directory: String) throws {
         let path = "\(directory)/\(twinsName)"
         guard let twins else {
             unlink(path)
@@ -82,7 +84,7 @@ public enum NameStandIn {
 
     /// For a daemon to hand on; there is one for each data directory.
     /// - Returns: the socket and the number of its file, which nobody finds before `show`.
-    static func listen(_ directory: String) -> (socket: Int32, file: UInt64)? {
+    package static func listen(_ directory: String) -> (socket: Int32, file: UInt64)? {
         let new = "\(socketName).new"
         unlink("\(directory)/\(new)")
         let socket = at(directory, new) { descriptor, address, size in
@@ -94,12 +96,12 @@ public enum NameStandIn {
     }
 
     /// From now on the next daemon comes to this one.
-    static func show(in directory: String) {
+    package static func show(in directory: String) {
         rename("\(directory)/\(socketName).new", "\(directory)/\(socketName)")
     }
 
     /// Nil when there is no stand-in.
-    static func connect(_ directory: String) -> Int32? {
+    package static func connect(_ directory: String) -> Int32? {
         at(directory, socketName) { descriptor, address, size in
             // One that is just beginning takes a moment.
             var limit = timeval(tv_sec: 10, tv_usec: 0)

@@ -2,6 +2,7 @@
 internal import FoundationEssentials
 internal import Model
 internal import Raft
+internal import Replication
 internal import Store
 
 /// What a survivor of a cluster that lost its quorum holds: what a person needs to choose the one to go on with.

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 public import BackupFormat
+internal import DaemonSupport
 internal import FoundationEssentials
 internal import Glibc
 public import Model
 internal import Raft
+internal import Replication
 internal import Store
 
 /// What `cluster snapshot restore` and `admin restore` made.

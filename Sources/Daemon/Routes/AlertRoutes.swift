@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+package import HTTPAPI
 internal import HTTPTypes
 internal import Model
 
 /// Alerts, and who is told of them.
-enum AlertRoutes {
-    static func routes(_ backend: NodeBackend) -> [Route] {
+package enum AlertRoutes {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(AlertAPI.list, reads: .local) { request in
                 var list = try await backend.alerts(all: try request.flag("all"))

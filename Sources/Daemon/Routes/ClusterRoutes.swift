@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+package import HTTPAPI
 internal import HTTPTypes
 internal import Model
 
 /// The members, who leads, and snapshots of the whole state.
-enum ClusterRoutes {
-    static func routes(_ backend: NodeBackend) -> [Route] {
+package enum ClusterRoutes {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(ClusterAPI.get, reads: .local) { _ in
                 let index = await backend.appliedIndex()

@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+package import HTTPAPI
 internal import HTTPTypes
 internal import Model
 
 /// Compose files of clients that cannot read them, as the web page.
-enum ComposeRoutes {
+package enum ComposeRoutes {
     /// Of the file, and of its variables.
     private static let bytesMax = 1 << 20
 
-    static func routes(_ backend: NodeBackend) -> [Route] {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(ComposeAPI.check, reads: .local) { request in
                 let namespace = try request.namespaceFilter() ?? ObjectKey.defaultNamespace

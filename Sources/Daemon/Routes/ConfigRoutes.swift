@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+package import HTTPAPI
 internal import HTTPTypes
 internal import Model
 
 /// Small versioned documents with compare-and-set. Slashes of a name may be written as they are or as `%2F`.
-enum ConfigRoutes {
-    static func routes(_ backend: NodeBackend) -> [Route] {
+package enum ConfigRoutes {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(ConfigAPI.list, reads: .local) { request in
                 let list = try await backend.configs(

@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+package import HTTPAPI
 internal import HTTPTypes
+internal import Logs
 internal import Model
 
 /// Domains and paths that lead to apps, and who makes their certificates.
-enum DomainRoutes {
-    static func routes(_ backend: NodeBackend) -> [Route] {
+package enum DomainRoutes {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(RouteAPI.list, reads: .local) { request in
                 let list = try await backend.webRoutes(namespace: try request.namespaceFilter())

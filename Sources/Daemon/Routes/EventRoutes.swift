@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+package import HTTPAPI
 internal import HTTPTypes
 internal import Model
 
 /// What changes, from any index that is still kept.
-enum EventRoutes {
-    static func routes(_ backend: NodeBackend) -> [Route] {
+package enum EventRoutes {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         // All streams share it, so that each update is read and encoded once.
         let news = OverviewNews()
         return [

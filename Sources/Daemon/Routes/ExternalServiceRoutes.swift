@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+package import HTTPAPI
 internal import Model
 
 /// Names that lead out of the cluster.
-enum ExternalServiceRoutes {
-    static func routes(_ backend: NodeBackend) -> [Route] {
+package enum ExternalServiceRoutes {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(ExternalServiceAPI.list, reads: .local) { request in
                 let list = try await backend.externalServices(namespace: try request.namespaceFilter())

@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+internal import Backend
+internal import HTTPAPI
 internal import Model
 
 /// A request to a job route that may name the installation of a model. See `Installations`.

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+internal import Backend
+internal import HTTPAPI
 internal import Model
 
 extension JobParameters {
     /// Its value is the names, with spaces between them.
-    static let label = "hivemind.parameters"
+    package static let label = "hivemind.parameters"
 
     /// Each takes the place of a variable of its name; parameters that are not named stay.
     func applied(to spec: JobSpec) -> JobSpec {

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+package import HTTPAPI
 internal import HTTPTypes
 internal import Model
 
 /// Jobs, and the schedules that make them.
-enum JobRoutes {
+package enum JobRoutes {
     private static let limitMax = 20_000
 
-    static func routes(_ backend: NodeBackend) -> [Route] {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(JobAPI.list, reads: .local) { request in
                 let wantsInstallations = try request.flag("installations")

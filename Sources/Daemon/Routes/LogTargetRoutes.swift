@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+package import HTTPAPI
 internal import HTTPTypes
 internal import Model
 
 /// Where lines of containers are sent.
-enum LogTargetRoutes {
-    static func routes(_ backend: NodeBackend) -> [Route] {
+package enum LogTargetRoutes {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(LogTargetAPI.list, reads: .local) { _ in
                 let list = try await backend.logTargets()

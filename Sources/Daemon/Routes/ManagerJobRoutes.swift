@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+package import HTTPAPI
 internal import HTTPTypes
 internal import Model
 
 /// Jobs as clients of model managers know them: installations of models are among them.
-enum ManagerJobRoutes {
-    static func routes(_ backend: NodeBackend) -> [Route] {
+package enum ManagerJobRoutes {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(ManagerAPI.installWeights) { request in
                 let wanted = try ManagerInstallRequest.read(request)

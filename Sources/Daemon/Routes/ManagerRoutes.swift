@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import HTTPTypes
+internal import APIModel
+package import Backend
+internal import DaemonSupport
+package import HTTPAPI
+package import HTTPTypes
 internal import Model
 internal import NIOCore
 
 /// Paths that clients know from managers of models. Each does what one of ours does, for whom that does it, and says it in the
 /// names of those clients, too.
-enum ManagerRoutes {
-    static func routes(_ backend: NodeBackend) -> [Route] {
+package enum ManagerRoutes {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(ManagerAPI.models, reads: .local) { request in
                 let models = try await ModelRoutes.served(request, backend)
@@ -72,7 +76,7 @@ enum ManagerRoutes {
 extension ManagerRoutes {
     /// One object with the names of both: ours as everywhere, theirs as they are.
     /// - Precondition: both are objects, and no name is in both.
-    static func joined(_ ours: some Encodable, _ theirs: some Encodable) throws -> [UInt8] {
+    package static func joined(_ ours: some Encodable, _ theirs: some Encodable) throws -> [UInt8] {
         var bytes: [UInt8] = Array(try JSON.encode(ours))
         let rest: [UInt8] = Array(try JSON.encodeExact(theirs))
         // `{}` has nothing to add.
@@ -93,7 +97,7 @@ extension ManagerRoutes {
         return bytes
     }
 
-    static func answer(_ json: [UInt8], _ status: HTTPResponse.Status = .ok, index: UInt64? = nil) -> APIReply {
+    package static func answer(_ json: [UInt8], _ status: HTTPResponse.Status = .ok, index: UInt64? = nil) -> APIReply {
         var reply = APIReply(status, index: index)
         reply.headers[.contentType] = "application/json"
         reply.body = .bytes(ByteBuffer(bytes: json))

@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+internal import ClusterMembership
+package import HTTPAPI
 internal import HTTPTypes
 internal import Model
 
 /// How nodes come to a cluster and leave it.
-enum MembershipRoutes {
-    static func routes(_ backend: NodeBackend) -> [Route] {
+package enum MembershipRoutes {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(ClusterAPI.initialize) { request in
                 let wanted =

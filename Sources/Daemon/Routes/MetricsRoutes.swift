@@ -1,11 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+internal import DaemonSupport
+package import HTTPAPI
 internal import HTTPTypes
 internal import Model
 internal import NIOCore
+internal import NodeMetrics
 
 /// What was used, and where Prometheus finds more.
-enum MetricsRoutes {
-    static func routes(_ backend: NodeBackend) -> [Route] {
+package enum MetricsRoutes {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(MetricsAPI.range, reads: .local) { request in
                 let index = await backend.appliedIndex()

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
+package import Backend
+package import HTTPAPI
 internal import HTTPTypes
 internal import Model
 
 /// Served models as those who look after them see them; `OpenAIRoutes` are for those who ask them.
-enum ModelRoutes {
+package enum ModelRoutes {
     private static let definitionBytesMax = 1 << 20
 
-    static func routes(_ backend: NodeBackend) -> [Route] {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(ModelAPI.list, reads: .local) { request in
                 let models: ItemList<ServedModelView> = try await served(request, backend)
@@ -39,11 +42,13 @@ enum ModelRoutes {
 
     /// The one that a rollback has led to, also after several in a row; nil when it is no longer kept.
     /// - Parameter releases: the newest first.
-    static func version(among releases: [ReleaseView]) -> Int? {
+    package static func version(among releases: [ReleaseView]) -> Int? {
         releases.first(where: { $0.state == .succeeded })?.release
     }
 
-    static func check(_ request: APIRequest, _ backend: NodeBackend) async throws -> JSONReply<ServedModelReport> {
+    package static func check(_ request: APIRequest, _ backend: NodeBackend) async throws -> JSONReply<
+        ServedModelReport
+    > {
         let file = try request.json(ServedModelCheckRequest.self)
         guard file.text.utf8.count <= definitionBytesMax else {
             throw Problem(

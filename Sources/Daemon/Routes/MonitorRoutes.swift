@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+internal import DaemonSupport
+package import HTTPAPI
 internal import HTTPTypes
 internal import Model
 
 /// Paths that monitors know from node agents of PipeOps. Each says what other routes say, to whom they say it.
-enum MonitorRoutes {
+package enum MonitorRoutes {
     /// Lines of each task that a stream of logs begins with, unless it is told otherwise.
     private static let tailLines = 10
 
-    static func routes(_ backend: NodeBackend) -> [Route] {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(MonitorAPI.health, reads: .local) { _ in
                 let status = try await backend.status(), nodes = try await backend.nodes()

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+package import HTTPAPI
 internal import HTTPTypes
 internal import Model
 
 /// The network as a whole.
-enum NetworkRoutes {
-    static func routes(_ backend: NodeBackend) -> [Route] {
+package enum NetworkRoutes {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(NetworkAPI.list, reads: .local) { _ in
                 let list = try await backend.networks()

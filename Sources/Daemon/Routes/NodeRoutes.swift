@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+package import HTTPAPI
 internal import HTTPTypes
 internal import Model
 
 /// Nodes, and this one in particular.
-enum NodeRoutes {
-    static func routes(_ backend: NodeBackend) -> [Route] {
+package enum NodeRoutes {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(NodeAPI.list, reads: .local) { _ in
                 let list = try await backend.nodes()

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import HTTPAPI
 internal import HTTPClient
 internal import Model
 internal import NIOCore

@@ -1,16 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+package import HTTPAPI
 internal import HTTPTypes
 internal import Model
 internal import Orchestrator
 
 /// All served models at one address, which clients of OpenAI's API can use as it is.
-enum OpenAIRoutes {
+package enum OpenAIRoutes {
     private static let namesMax = 20
 
     /// Clients of OpenAI's API can read only its own errors.
-    static let errorFormat = RouteTable.ErrorFormat(pathPrefix: "/openai/", body: OpenAIFailure.self) { .openAI($0) }
+    package static let errorFormat = RouteTable.ErrorFormat(pathPrefix: "/openai/", body: OpenAIFailure.self) {
+        .openAI($0)
+    }
 
-    static func routes(_ backend: NodeBackend) -> [Route] {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         let calls = OpenAICalls()
         return [
             Route(OpenAIAPI.listModels, reads: .local) { request in

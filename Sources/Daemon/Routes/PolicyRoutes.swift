@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+package import HTTPAPI
 internal import Model
 
 /// Who may call whom, and whom apps may call.
-enum PolicyRoutes {
-    static func routes(_ backend: NodeBackend) -> [Route] {
+package enum PolicyRoutes {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(NetworkPolicyAPI.list, reads: .local) { request in
                 let list = try await backend.networkPolicies(namespace: try request.namespaceFilter())

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+package import HTTPAPI
 internal import Model
 
 /// How much namespaces may have. The name of the path is that of the namespace.
-enum QuotaRoutes {
-    static func routes(_ backend: NodeBackend) -> [Route] {
+package enum QuotaRoutes {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(QuotaAPI.list, reads: .local) { request in
                 let list = try await backend.quotas(namespace: try request.namespaceFilter())

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+package import HTTPAPI
 internal import HTTPTypes
 internal import Model
 
-enum RegistryRoutes {
-    static func routes(_ backend: NodeBackend) -> [Route] {
+package enum RegistryRoutes {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(RegistryAPI.list, reads: .local) { _ in
                 let list = try await backend.registryLogins()

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+package import HTTPAPI
 internal import HTTPTypes
 internal import Model
 
 /// What is written here is never answered.
-enum SecretRoutes {
-    static func routes(_ backend: NodeBackend) -> [Route] {
+package enum SecretRoutes {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(SecretAPI.list, reads: .local) { request in
                 let list = try await backend.secrets(namespace: try request.namespaceFilter())

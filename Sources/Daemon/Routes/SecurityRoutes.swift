@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+package import HTTPAPI
 internal import HTTPTypes
 internal import Model
 
 /// Certificates of the nodes and the authority of the cluster.
-enum SecurityRoutes {
-    static func routes(_ backend: NodeBackend) -> [Route] {
+package enum SecurityRoutes {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(SecurityAPI.certificates, reads: .local) { _ in
                 let view = try await backend.certificates()

@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+package import HTTPAPI
 internal import HTTPTypes
 internal import Model
+internal import Sessions
 
 /// Programs, files and ports in running containers. A session is opened, then its output is read while its input is sent.
-enum SessionRoutes {
+package enum SessionRoutes {
     /// For input nobody reads; what is not taken by then is sent again.
     private static let inputLimit = Duration.seconds(20)
 
-    static func routes(_ backend: NodeBackend) -> [Route] {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(SessionAPI.create) { request in
                 let wanted = try request.json(for: SessionAPI.create)

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
+package import Backend
+package import HTTPAPI
 internal import HTTPTypes
 internal import Model
 
 /// SQL, disks, version and what supervisors and scrapers ask for.
-enum SystemRoutes {
-    static func routes(_ backend: NodeBackend, version: VersionView) -> [Route] {
+package enum SystemRoutes {
+    package static func routes(_ backend: NodeBackend, version: VersionView) -> [Route] {
         [
             Route(SystemAPI.query, reads: .local) { request in
                 let index = await backend.appliedIndex()

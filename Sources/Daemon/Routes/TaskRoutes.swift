@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+package import HTTPAPI
 internal import HTTPTypes
 internal import Model
 
 /// Tasks, what they write, and the services they are replicas of.
-enum TaskRoutes {
-    static func routes(_ backend: NodeBackend) -> [Route] {
+package enum TaskRoutes {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(TaskAPI.list, reads: .local) { request in
                 let list = try await backend.tasks(

@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+package import HTTPAPI
 internal import HTTPTypes
 internal import Model
 internal import Store
 
 /// What happened and who did it.
-enum TimelineRoutes {
+package enum TimelineRoutes {
     private static let limitMax = 5_000
 
-    static func routes(_ backend: NodeBackend) -> [Route] {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(EventAPI.timeline, reads: .local) { request in
                 let list = try await backend.timeline(try filter(request, actsOnly: false))

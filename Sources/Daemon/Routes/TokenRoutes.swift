@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+package import HTTPAPI
 internal import HTTPTypes
 internal import Model
 
 /// Tokens of people and programs, and what whoever asks may do.
-enum TokenRoutes {
-    static func routes(_ backend: NodeBackend) -> [Route] {
+package enum TokenRoutes {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(TokenAPI.list, reads: .linearizable) { _ in
                 let list = try await backend.apiTokens()

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+package import HTTPAPI
 internal import HTTPTypes
 internal import Model
 
-enum VolumeRoutes {
-    static func routes(_ backend: NodeBackend) -> [Route] {
+package enum VolumeRoutes {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(VolumeAPI.list, reads: .local) { request in
                 let list = try await backend.volumes(namespace: try request.namespaceFilter())

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+package import HTTPAPI
 internal import HTTPTypes
 internal import Model
 
-enum WeightsRoutes {
-    static func routes(_ backend: NodeBackend) -> [Route] {
+package enum WeightsRoutes {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             // Questions with a body: a token has no place in an address.
             Route(HubAPI.search, isAudited: false) { request in

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 
-struct AgentError: ReasonError {
-    var reason: Reason
+package struct AgentError: ReasonError {
+    package var reason: Reason
+
+    package init(reason: Reason) {
+        self.reason = reason
+    }
 }

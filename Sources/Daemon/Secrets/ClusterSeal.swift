@@ -1,33 +1,47 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Logging
-internal import Model
+package import Logging
+package import Model
 internal import Raft
-internal import Store
+package import Replication
+package import Store
 
 /// Closes and opens what the state keeps sealed, also on a node without the cluster's key: then one that votes does it.
-struct ClusterSeal: Sendable {
+package struct ClusterSeal: Sendable {
     private static let callLimit = Duration.seconds(2)
 
-    let own: NodeID
-    let state: StateMachine
-    let files: ClusterFiles
-    let calls: NodeCalls
+    package let own: NodeID
+    package let state: StateMachine
+    package let files: ClusterFiles
+    package let calls: NodeCalls
     /// There was no `cluster init` to make a key: the node is alone, or its cluster is a list of peers.
     let makesKey: Bool
-    let log: Logger
+    package let log: Logger
+
+    package init(own: NodeID, state: StateMachine, files: ClusterFiles, calls: NodeCalls, makesKey: Bool, log: Logger) {
+        self.own = own
+        self.state = state
+        self.files = files
+        self.calls = calls
+        self.makesKey = makesKey
+        self.log = log
+    }
 
     /// Nobody opens it now.
-    struct Fault: Error {
+    package struct Fault: Error {
         /// What each node said; empty when there was none to ask.
-        var faults: [String]
-        var text: String { faults.isEmpty ? "" : " (\(faults.joined(separator: "; ")))" }
+        package var faults: [String]
+
+        package init(faults: [String]) {
+            self.faults = faults
+        }
+        package var text: String { faults.isEmpty ? "" : " (\(faults.joined(separator: "; ")))" }
     }
 
     /// - Parameters:
     ///   - here: opens it with the key of this node.
     ///   - call: asks another node for it, whose answer has it at `result`.
     /// - Throws: `Fault` when no node that holds the key answers.
-    func open<Call: NodeCall, Value: Sendable>(
+    package func open<Call: NodeCall, Value: Sendable>(
         _ call: Call, result: (Call.Answer) -> Value?, here: () throws -> Value
     ) async throws -> Value {
         let voters = try await voters()
@@ -45,7 +59,7 @@ struct ClusterSeal: Sendable {
 
     /// Encrypts a secret for the state.
     /// - Throws: `busy` while no node that holds the cluster's key answers.
-    func seal(_ secret: Secret) async throws -> String {
+    package func seal(_ secret: Secret) async throws -> String {
         let voters = try await voters()
         let isVoter = voters.contains { $0.id == own }
         if isVoter, let key = try await calls.clusterKey() { return try key.seal(secret.text) }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
-internal import Orchestrator
+internal import DaemonSupport
+package import Model
+package import Orchestrator
 internal import Store
 internal import Synchronization
 
@@ -8,7 +9,7 @@ internal import Synchronization
 ///
 /// Opened when the first container of a task starts, and in this node's memory for as long as the task is here: so it starts
 /// again with what it had, whoever answers. After the daemon has started anew they are opened anew.
-final class GivenFiles: Sendable {
+package final class GivenFiles: Sendable {
     private struct Key: Hashable {
         var name: String
         var version: UInt64
@@ -20,19 +21,19 @@ final class GivenFiles: Sendable {
     /// Of the token for the API among a container's files, where it has one.
     static let tokenPlace = 0
 
-    let identities: TaskIdentities
+    package let identities: TaskIdentities
     private let state: StateMachine
     private let seal: ClusterSeal
     private let held = Mutex<[TaskID: [Key: SecretBytes]]>([:])
 
-    init(seal: ClusterSeal, identities: TaskIdentities) {
+    package init(seal: ClusterSeal, identities: TaskIdentities) {
         self.identities = identities
         state = seal.state
         self.seal = seal
     }
 
     /// - Throws: `AgentError` with what cannot be had.
-    func files(for request: StartRequest) async throws -> [ContainerFile] {
+    package func files(for request: StartRequest) async throws -> [ContainerFile] {
         var files: [ContainerFile] = []
         if request.service.identity != nil {
             files.append(
@@ -61,7 +62,7 @@ final class GivenFiles: Sendable {
     }
 
     /// What may be written anew in a container that runs, by its place among `files(for:)`. The token is renewed by itself.
-    func contents(for request: StartRequest) async throws -> [(place: Int, content: SecretBytes)] {
+    package func contents(for request: StartRequest) async throws -> [(place: Int, content: SecretBytes)] {
         var bare = request
         bare.service.identity = nil
         let first = request.service.identity == nil ? 0 : Self.tokenPlace + 1
@@ -70,7 +71,7 @@ final class GivenFiles: Sendable {
             .map { (place: first + $0, content: given[$0].content) }
     }
 
-    func forget(_ task: TaskID) { held.withLock { $0[task] = nil } }
+    package func forget(_ task: TaskID) { held.withLock { $0[task] = nil } }
 
     private func config(_ name: ObjectKey, _ version: UInt64) async throws -> SecretBytes {
         guard let text = try await state.read({ try $0.config(name, version: version) }) else {

@@ -1,20 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Logging
-internal import Model
+internal import DaemonSupport
+package import Logging
+package import Model
 internal import ServiceLifecycle
-internal import Store
+package import Store
 
 /// Gives containers that use the API another token well before theirs ends.
-struct IdentityRenewer: Service {
+package struct IdentityRenewer: Service {
     private static let interval = Duration.seconds(60)
 
-    let node: NodeID
-    let state: StateMachine
-    let runtime: any Runtime
-    let identities: TaskIdentities
-    let log: Logger
+    package let node: NodeID
+    package let state: StateMachine
+    package let runtime: any Runtime
+    package let identities: TaskIdentities
+    package let log: Logger
 
-    func run() async throws {
+    package init(node: NodeID, state: StateMachine, runtime: any Runtime, identities: TaskIdentities, log: Logger) {
+        self.node = node
+        self.state = state
+        self.runtime = runtime
+        self.identities = identities
+        self.log = log
+    }
+
+    package func run() async throws {
         await cancelWhenGracefulShutdown {
             var renewed: [ContainerID: Timestamp] = [:]
             while !Task.isCancelled {
@@ -26,7 +35,7 @@ struct IdentityRenewer: Service {
 
     /// - Parameter last: when each container got one; those of an earlier life of the daemon get one at once.
     /// - Returns: the same for those that run now.
-    func renew(_ last: [ContainerID: Timestamp], now: Timestamp) async -> [ContainerID: Timestamp] {
+    package func renew(_ last: [ContainerID: Timestamp], now: Timestamp) async -> [ContainerID: Timestamp] {
         let running: [(task: TaskID, container: ContainerID)]
         do {
             running = try await state.read { view in

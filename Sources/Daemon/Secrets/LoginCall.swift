@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
-internal import Raft
-internal import Store
+package import Model
+package import Raft
+package import Replication
+package import Store
 
 /// What nodes ask one another about logins of registries.
-enum LoginCall: Codable, Sendable {
+package enum LoginCall: Codable, Sendable {
     /// The login itself, as it is in that version or a later one.
     case open(registry: String, version: UInt64)
     /// Encrypts a secret for the state, for a node that lacks the key.
@@ -12,12 +13,17 @@ enum LoginCall: Codable, Sendable {
 }
 
 /// Answers such calls on a node that holds the cluster's key.
-struct LoginResponder: Sendable {
-    let state: StateMachine
-    let files: ClusterFiles
+package struct LoginResponder: Sendable {
+    package let state: StateMachine
+    package let files: ClusterFiles
+
+    package init(state: StateMachine, files: ClusterFiles) {
+        self.state = state
+        self.files = files
+    }
 
     /// - Throws: `forbidden` for a caller that is not in the cluster now; `conflict` where this node cannot do it.
-    func answer(_ call: LoginCall, for member: MemberID) async throws -> SealCall.Answer {
+    package func answer(_ call: LoginCall, for member: MemberID) async throws -> SealCall.Answer {
         let (nodes, membership) = try await state.read { (try $0.nodes(), try $0.meta().configuration.membership) }
         guard nodes.contains(where: { $0.member == member }), !membership.removed.contains(member) else {
             throw Problem(.forbidden, "member \(member) does not belong to this cluster")
@@ -34,7 +40,7 @@ struct LoginResponder: Sendable {
     }
 
     /// - Throws: `Problem` without a key, `DaemonError` with another than it was sealed with.
-    func open(_ row: RegistryLoginRow) throws -> RegistryLogin {
+    package func open(_ row: RegistryLoginRow) throws -> RegistryLogin {
         RegistryLogin(username: row.username, secret: Secret(try key().open(row.sealedSecret)))
     }
 

@@ -1,24 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 internal import Raft
+package import Replication
 
 /// Calls to a node that holds the cluster's key, to encrypt or decrypt something.
-enum SealCall: NodeCall {
+package enum SealCall: NodeCall {
     /// Logins of registries, for any node of the cluster. From feature level 5 on.
     case login(LoginCall)
     /// A secret of one of the sender's tasks. From feature level 5 on.
     case secret(SecretCall)
 
-    struct Answer: Codable, Sendable {
-        var login: RegistryLogin?
+    package struct Answer: Codable, Sendable {
+        package var login: RegistryLogin?
         /// Of `seal`.
-        var sealed: String?
-        var secret: SecretBytes?
+        package var sealed: String?
+        package var secret: SecretBytes?
+
+        package init(login: RegistryLogin? = nil, sealed: String? = nil, secret: SecretBytes? = nil) {
+            self.login = login
+            self.sealed = sealed
+            self.secret = secret
+        }
     }
 }
 
 extension SealCall {
-    static func register(with calls: NodeCalls) {
+    package static func register(with calls: NodeCalls) {
         let logins = LoginResponder(state: calls.state, files: calls.files)
         let secrets = SecretResponder(state: calls.state, files: calls.files)
         calls.register(Self.self) { call, member in

@@ -1,22 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
-internal import Raft
-internal import Store
+internal import DaemonSupport
+package import Model
+package import Raft
+package import Replication
+package import Store
 
 /// Asks a node that holds the cluster's key for a secret of a task, or for the backups of a volume, of the node that asks.
-struct SecretCall: Codable, Sendable {
-    var secret: ObjectKey
-    var version: UInt64
+package struct SecretCall: Codable, Sendable {
+    package var secret: ObjectKey
+    package var version: UInt64
     /// Asks only whether it says this, for a write: the answer is the same again, or empty.
     var candidate: SecretBytes?
+
+    package init(secret: ObjectKey, version: UInt64, candidate: SecretBytes? = nil) {
+        self.secret = secret
+        self.version = version
+        self.candidate = candidate
+    }
 }
 
-struct SecretResponder: Sendable {
-    let state: StateMachine
-    let files: ClusterFiles
+package struct SecretResponder: Sendable {
+    package let state: StateMachine
+    package let files: ClusterFiles
+
+    package init(state: StateMachine, files: ClusterFiles) {
+        self.state = state
+        self.files = files
+    }
 
     /// - Throws: `forbidden` for a caller that has no task with it; `conflict` where this node cannot do it.
-    func answer(_ call: SecretCall, for member: MemberID) async throws -> SealCall.Answer {
+    package func answer(_ call: SecretCall, for member: MemberID) async throws -> SealCall.Answer {
         let row = try await state.read { view -> SecretVersionRow? in
             guard let node = try view.nodes().first(where: { $0.member == member }),
                 try !view.meta().configuration.membership.removed.contains(member)
@@ -43,7 +56,7 @@ struct SecretResponder: Sendable {
     }
 
     /// - Throws: `Problem` without a key, `DaemonError` with another than it was sealed with.
-    func open(_ row: SecretVersionRow) throws -> SecretBytes {
+    package func open(_ row: SecretVersionRow) throws -> SecretBytes {
         guard let key = files.clusterKey() else {
             throw Problem(.conflict, "this node does not hold the cluster's key")
         }

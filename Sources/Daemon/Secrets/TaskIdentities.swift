@@ -1,39 +1,41 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Crypto
+internal import DaemonSupport
 internal import FoundationEssentials
 internal import Glibc
-internal import Model
-internal import Store
+package import Model
+internal import Replication
+package import Store
 
 /// Lets containers of this node use its API as what their service says they are.
 ///
 /// A token names a task and its own end, with a code that only this node can make. Nothing is kept of it: what it may do is in the
 /// state, for as long as the task lives here.
-struct TaskIdentities: Sendable {
+package struct TaskIdentities: Sendable {
     static let tokenPrefix = "hmt_"
     static let lifeMilliseconds: Int64 = 3_600_000
     /// The container gets another one after so long.
     static let renewalMilliseconds: Int64 = 1_200_000
 
     /// Who a task is to the API.
-    struct Holder: Hashable, Sendable {
-        var app: ObjectKey
-        var service: String
-        var role: APIRole
+    package struct Holder: Hashable, Sendable {
+        package var app: ObjectKey
+        package var service: String
+        package var role: APIRole
 
-        var name: String { service == app.name ? service : "\(app.name)/\(service)" }
+        package var name: String { service == app.name ? service : "\(app.name)/\(service)" }
     }
 
     /// Mounted into those containers: the socket in it is another one after each start of the daemon.
-    let directory: String
+    package let directory: String
     private let key: SymmetricKey
     /// Nil for a task that does not live here, or has no identity.
     private let find: @Sendable (TaskID) async throws -> Holder?
 
-    var socketPath: String { "\(directory)/\(ContainerIdentity.socketName)" }
+    package var socketPath: String { "\(directory)/\(ContainerIdentity.socketName)" }
 
     /// - Throws: where the key cannot be kept: containers that run have tokens of it.
-    init(dataDirectory: String, find: @escaping @Sendable (TaskID) async throws -> Holder?) throws {
+    package init(dataDirectory: String, find: @escaping @Sendable (TaskID) async throws -> Holder?) throws {
         directory = "\(dataDirectory)/api"
         self.find = find
         // Containers are started before the API is there, and most of their programs are not root's.
@@ -53,7 +55,7 @@ struct TaskIdentities: Sendable {
     }
 
     /// Those of the tasks of a node.
-    init(dataDirectory: String, node: NodeID, state: StateMachine) throws {
+    package init(dataDirectory: String, node: NodeID, state: StateMachine) throws {
         try self.init(dataDirectory: dataDirectory) { id in
             try await state.read { view in
                 guard let task = try view.task(id), task.node == node, !task.status.state.isTerminal else { return nil }
@@ -63,7 +65,7 @@ struct TaskIdentities: Sendable {
     }
 
     /// Always of the same length.
-    func token(for task: TaskID, now: Timestamp) -> SecretBytes {
+    package func token(for task: TaskID, now: Timestamp) -> SecretBytes {
         let claim = "\(task.raw)_\((now.milliseconds + Self.lifeMilliseconds) / 1000)"
         let code = HMAC<SHA256>.authenticationCode(for: Data(claim.utf8), using: key)
         return SecretBytes(Array("\(Self.tokenPrefix)\(claim)_\(Base32.text(Array(code)))".utf8))
@@ -73,7 +75,7 @@ struct TaskIdentities: Sendable {
     ///   - text: of the header.
     ///   - isOpen: a stream that began with a good token goes on for as long as the task lives.
     /// - Throws: `unauthenticated`.
-    func verify(_ text: String?, now: Timestamp, isOpen: Bool) async throws -> (task: TaskID, holder: Holder) {
+    package func verify(_ text: String?, now: Timestamp, isOpen: Bool) async throws -> (task: TaskID, holder: Holder) {
         let hint = "send `Authorization: Bearer` with what \(ContainerIdentity.tokenPath) says now"
         guard let text else { throw Problem(.unauthenticated, "the request has no token", hint: hint) }
         guard let (task, end) = claim(text) else {

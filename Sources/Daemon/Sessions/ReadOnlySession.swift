@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 
 /// A session that is only read: what it is given goes nowhere.
-protocol ReadOnlySession: ContainerSession {}
+package protocol ReadOnlySession: ContainerSession {}
 
 extension ReadOnlySession {
-    func write(_ bytes: [UInt8], within limit: Duration) async throws -> Int { bytes.count }
-    func endInput() async throws {}
-    func resize(_ size: TerminalSize) async throws {}
-    func signal(_ signal: String) async throws {}
+    package func write(_ bytes: [UInt8], within limit: Duration) async throws -> Int { bytes.count }
+    package func endInput() async throws {}
+    package func resize(_ size: TerminalSize) async throws {}
+    package func signal(_ signal: String) async throws {}
 }

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
-internal import Store
+internal import APIModel
+package import Model
+package import Replication
+package import Store
 internal import Synchronization
 
 /// A session into a container of another node. A connection that breaks for a moment loses nothing.
-final class RemoteSession: ContainerSession {
+package final class RemoteSession: ContainerSession {
     private static let openLimit = Duration.seconds(30)
     private static let answerLimit = Duration.seconds(5)
     /// So long it is tried to reach the other node again.
@@ -24,7 +26,7 @@ final class RemoteSession: ContainerSession {
     private let company = Mutex<Task<Void, Never>?>(nil)
 
     /// - Parameter opening: a call whose answer names a session there.
-    init<Call: NodeCall>(_ opening: Call, on node: NodeRow, _ calls: NodeCalls) async throws
+    package init<Call: NodeCall>(_ opening: Call, on node: NodeRow, _ calls: NodeCalls) async throws
     where Call.Answer: SessionAnswer {
         let answer = try await calls.ask(opening, of: node, deadline: Self.openLimit)
         guard let number = answer.session else { throw Problem(.internal, "`\(node.name)` answers without a session") }
@@ -39,7 +41,7 @@ final class RemoteSession: ContainerSession {
         }
     }
 
-    func read() async throws -> SessionOutput? {
+    package func read() async throws -> SessionOutput? {
         while true {
             try Task.checkCancellation()
             let (frame, isOver) = try output.withLock { output in (try output.reader.next(), output.isOver) }
@@ -62,7 +64,7 @@ final class RemoteSession: ContainerSession {
         }
     }
 
-    func write(_ bytes: [UInt8], within limit: Duration) async throws -> Int {
+    package func write(_ bytes: [UInt8], within limit: Duration) async throws -> Int {
         let deadline = ContinuousClock.now + limit
         while true {
             let sequence = written.withLock { written in
@@ -89,15 +91,15 @@ final class RemoteSession: ContainerSession {
         }
     }
 
-    func endInput() async throws { try await order(.endInput) }
-    func resize(_ size: TerminalSize) async throws { try await order(.resize(size)) }
-    func signal(_ signal: String) async throws { try await order(.signal(signal)) }
+    package func endInput() async throws { try await order(.endInput) }
+    package func resize(_ size: TerminalSize) async throws { try await order(.resize(size)) }
+    package func signal(_ signal: String) async throws { try await order(.signal(signal)) }
 
     private func order(_ order: SessionOrder) async throws {
         try await calls.ask(SessionCall.session(number, order), of: node, deadline: Self.answerLimit)
     }
 
-    func close() async {
+    package func close() async {
         company.withLock { task in
             task?.cancel()
             task = nil

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
-internal import Raft
+package import Model
+package import Raft
 
 /// Sessions of this node's containers that other nodes use for their clients.
-actor ServedSessions {
-    static let sessionsMax = 256
+package actor ServedSessions {
+    package static let sessionsMax = 256
     /// A page waits so long for a first byte.
-    static let patience = Duration.seconds(1)
+    package static let patience = Duration.seconds(1)
     /// Without a word for so long, a session ends.
-    let silenceMax: Duration
+    package let silenceMax: Duration
 
     private struct Key: Hashable {
         var member: MemberID
@@ -27,9 +27,9 @@ actor ServedSessions {
     private var entries: [Key: Entry] = [:]
     private var next: UInt64 = 1
 
-    init(silenceMax: Duration = .seconds(20)) { self.silenceMax = silenceMax }
+    package init(silenceMax: Duration = .seconds(20)) { self.silenceMax = silenceMax }
 
-    func add(_ session: any ContainerSession, for member: MemberID) async throws(Problem) -> UInt64 {
+    package func add(_ session: any ContainerSession, for member: MemberID) async throws(Problem) -> UInt64 {
         guard entries.count < Self.sessionsMax else {
             await session.close()
             throw Problem(.busy, "\(Self.sessionsMax) sessions are open on that node already", hint: "end some of them")
@@ -57,7 +57,7 @@ actor ServedSessions {
     }
 
     /// Frames that came out, one after the other; nothing when none came in time.
-    func page(_ number: UInt64, _ sequence: UInt32, for member: MemberID) async throws -> [UInt8] {
+    package func page(_ number: UInt64, _ sequence: UInt32, for member: MemberID) async throws -> [UInt8] {
         let key = Key(member: member, number: number)
         let entry = try find(key)
         if let page = entry.page, page.sequence == sequence { return page.bytes }
@@ -68,7 +68,8 @@ actor ServedSessions {
         return bytes
     }
 
-    func write(_ bytes: [UInt8], _ number: UInt64, _ sequence: UInt32, for member: MemberID) async throws -> Int {
+    package func write(_ bytes: [UInt8], _ number: UInt64, _ sequence: UInt32, for member: MemberID) async throws -> Int
+    {
         let key = Key(member: member, number: number)
         let entry = try find(key)
         if let taken = entry.taken, taken.sequence == sequence { return taken.count }
@@ -77,7 +78,7 @@ actor ServedSessions {
         return count
     }
 
-    func carryOut(_ order: SessionOrder, _ number: UInt64, for member: MemberID) async throws {
+    package func carryOut(_ order: SessionOrder, _ number: UInt64, for member: MemberID) async throws {
         let session = try find(Key(member: member, number: number)).session
         switch order {
         case .stay: break
@@ -96,7 +97,7 @@ actor ServedSessions {
 }
 
 /// What a node tells another one of a session there, beside its input.
-enum SessionOrder: Codable, Sendable {
+package enum SessionOrder: Codable, Sendable {
     /// The client is still there, though it takes nothing now.
     case stay
     case endInput

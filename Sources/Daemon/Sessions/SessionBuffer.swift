@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import Model
 
 /// Reads a session ahead, so that whoever takes what came out may give up waiting and lose nothing.
@@ -77,7 +78,7 @@ actor SessionBuffer {
 }
 
 extension SessionFrame {
-    static func failed(of error: any Error) -> SessionFrame {
+    package static func failed(of error: any Error) -> SessionFrame {
         let problem = error as? Problem ?? Problem(reason(for: error))
         // A Problem is text and a number: it has no value JSON cannot hold.
         return .failed((try? JSON.encode(problem)).map { Array($0) } ?? [])

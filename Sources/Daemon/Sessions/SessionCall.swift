@@ -1,26 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Logging
-internal import Model
-internal import Raft
+package import Logging
+package import Model
+package import Raft
+package import Replication
 
 /// Calls that open and control sessions in a node's containers.
-enum SessionCall: NodeCall {
+package enum SessionCall: NodeCall {
     /// Opens a session into a container there. From feature level 5 on, like all of it.
     case openSession(SessionSpec)
     case session(UInt64, SessionOrder)
 
-    struct Answer: SessionAnswer {
-        var session: UInt64?
+    package struct Answer: SessionAnswer {
+        package var session: UInt64?
+
+        package init(session: UInt64? = nil) {
+            self.session = session
+        }
     }
 }
 
 /// The answer to a call that can open a session.
-protocol SessionAnswer: Codable, Sendable {
+package protocol SessionAnswer: Codable, Sendable {
     var session: UInt64? { get }
 }
 
 extension SessionCall {
-    static func register(with calls: NodeCalls, runtime: any Runtime, sessions: ServedSessions) {
+    package static func register(with calls: NodeCalls, runtime: any Runtime, sessions: ServedSessions) {
         calls.register(Self.self) { call, member in
             switch call {
             case .openSession(let spec):
@@ -38,7 +43,7 @@ extension SessionCall {
 }
 
 extension ServedSessions {
-    nonisolated func answer(_ traffic: SessionTraffic, from member: MemberID, log: Logger) async -> [UInt8] {
+    package nonisolated func answer(_ traffic: SessionTraffic, from member: MemberID, log: Logger) async -> [UInt8] {
         do {
             guard let input = traffic.input else {
                 return PeerReply.encode(

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import ContainerRuntime
 internal import FoundationEssentials
-internal import Model
+package import Model
 internal import Synchronization
 
 /// How far this node is with each log target, for whoever asks.
-final class LogProgress: Sendable {
+package final class LogProgress: Sendable {
     private struct Entry {
         var progress: LogTargetProgress
         /// The oldest line that waits.
@@ -15,7 +16,7 @@ final class LogProgress: Sendable {
     private let entries = Mutex<[String: Entry]>([:])
 
     /// By the target's name.
-    func all(now: Timestamp) -> [String: LogTargetProgress] {
+    package func all(now: Timestamp) -> [String: LogTargetProgress] {
         entries.withLock { $0 }.mapValues { entry in
             var progress = entry.progress
             progress.lagMilliseconds = entry.oldest.map { max(0, now - $0) } ?? 0
@@ -27,7 +28,7 @@ final class LogProgress: Sendable {
         entries.withLock { $0[target] = Entry(progress: progress, oldest: oldest) }
     }
 
-    func remove(_ target: String) { entries.withLock { $0[target] = nil } }
+    package func remove(_ target: String) { entries.withLock { $0[target] = nil } }
 }
 
 /// What a node remembers of a target over its restarts.

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ContainerRuntime
+internal import DaemonSupport
 internal import FoundationEssentials
 internal import Glibc
-internal import Logging
+package import Logging
+package import Logs
 internal import Model
 internal import ServiceLifecycle
 internal import Store
 internal import Synchronization
 
 /// Has what this node's tasks write sent to the cluster's log targets, each by itself: one that is away holds up no other.
-final class LogShipping: Service {
+package final class LogShipping: Service {
     private static let interval = Duration.seconds(1)
 
     private let desk: LogTargetDesk
@@ -21,7 +23,7 @@ final class LogShipping: Service {
     /// Targets that something is sent to, or was until a moment ago.
     private let running = Mutex<Set<String>>([])
 
-    init(
+    package init(
         desk: LogTargetDesk, runtime: any LogPaging, dataDirectory: String, isLeading: @escaping @Sendable () -> Bool,
         log: Logger
     ) {
@@ -32,7 +34,7 @@ final class LogShipping: Service {
         self.log = log
     }
 
-    func run() async throws {
+    package func run() async throws {
         if mkdir(directory, 0o700) != 0, errno != EEXIST {
             log.warning(
                 "what log targets have cannot be noted: after a restart lines come twice",

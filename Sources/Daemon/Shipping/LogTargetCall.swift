@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+internal import DaemonSupport
+package import Model
 internal import Raft
+package import Replication
 internal import Store
 
 /// Calls about log targets.
-enum LogTargetCall: NodeCall {
+package enum LogTargetCall: NodeCall {
     /// Address and headers of a log target, from a node that holds the cluster's key.
     case logTargetSettings(String)
     /// How far it is with sending its lines.
@@ -12,16 +15,24 @@ enum LogTargetCall: NodeCall {
     /// Sends a line to a log target.
     case tryLogTarget(String)
 
-    struct Answer: Codable, Sendable {
-        var secret: SecretBytes?
+    package struct Answer: Codable, Sendable {
+        package var secret: SecretBytes?
         /// By the target's name.
-        var logProgress: [String: LogTargetProgress]?
-        var logTrial: LogTargetTrial?
+        package var logProgress: [String: LogTargetProgress]?
+        package var logTrial: LogTargetTrial?
+
+        package init(
+            secret: SecretBytes? = nil, logProgress: [String: LogTargetProgress]? = nil, logTrial: LogTargetTrial? = nil
+        ) {
+            self.secret = secret
+            self.logProgress = logProgress
+            self.logTrial = logTrial
+        }
     }
 }
 
 extension LogTargetCall {
-    static func register(with calls: NodeCalls, desk: LogTargetDesk) {
+    package static func register(with calls: NodeCalls, desk: LogTargetDesk) {
         calls.register(Self.self) { [files = calls.files] call, member in
             switch call {
             case .logTargetSettings(let name): Answer(secret: try await settings(name, for: member, desk.state, files))

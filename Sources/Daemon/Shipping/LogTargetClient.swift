@@ -1,17 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
 internal import CUnpack
+internal import DaemonSupport
 internal import FoundationEssentials
 internal import HTTPClient
-internal import Model
+package import Model
 internal import NIOCore
 internal import NIOPosix
 internal import NIOSSL
 
 /// What of a target is sealed in the state.
-struct LogTargetSettings: Codable, Sendable {
-    var url: Secret
+package struct LogTargetSettings: Codable, Sendable {
+    package var url: Secret
     /// `Name: value`
-    var headers: [Secret]
+    package var headers: [Secret]
+
+    package init(url: Secret, headers: [Secret]) {
+        self.url = url
+        self.headers = headers
+    }
 }
 
 /// Sends lines to one target. One caller at a time.

@@ -1,22 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
+package import DaemonSupport
 internal import FoundationEssentials
 internal import HTTPClient
-internal import Model
-internal import Store
+package import Model
+package import Replication
+package import Secrets
+package import Store
 
 /// What this node knows of log targets: what opens their addresses, how far it is with each, and whether they take a line.
-final class LogTargetDesk: Sendable {
-    let node: NodeID
-    let state: StateMachine
-    let progress = LogProgress()
+package final class LogTargetDesk: Sendable {
+    package let node: NodeID
+    package let state: StateMachine
+    package let progress = LogProgress()
     /// What of this node's work waits for those who want traces.
-    let traces: TraceQueue
+    package let traces: TraceQueue
     private let seal: ClusterSeal
     private let http = HTTPClient(transfersMax: 20)
     /// For a line that somebody waits for.
     private static let trialLimit = Duration.seconds(10)
 
-    init(node: NodeID, state: StateMachine, seal: ClusterSeal, traces: TraceQueue) {
+    package init(node: NodeID, state: StateMachine, seal: ClusterSeal, traces: TraceQueue) {
         self.node = node
         self.state = state
         self.seal = seal
@@ -40,23 +44,23 @@ final class LogTargetDesk: Sendable {
     }
 
     /// On a node that holds the cluster's key.
-    static func open(_ row: LogTargetRow, _ files: ClusterFiles) throws -> SecretBytes {
+    package static func open(_ row: LogTargetRow, _ files: ClusterFiles) throws -> SecretBytes {
         guard let key = files.clusterKey() else {
             throw Problem(.conflict, "this node does not hold the cluster's key")
         }
         return SecretBytes(Array(try key.open(row.sealed).utf8))
     }
 
-    func seal(_ settings: LogTargetSettings) async throws -> String {
+    package func seal(_ settings: LogTargetSettings) async throws -> String {
         try await seal.seal(Secret(String(decoding: try JSON.encodeExact(settings), as: UTF8.self)))
     }
 
     /// Sends a line there now, or a span.
-    func greet(_ settings: LogTargetSettings, isForTraces: Bool) async throws -> LogTargetTrial {
+    package func greet(_ settings: LogTargetSettings, isForTraces: Bool) async throws -> LogTargetTrial {
         try await greet(try LogTargetClient(settings, http: http, limit: Self.trialLimit), isForTraces)
     }
 
-    func greet(_ name: String) async throws -> LogTargetTrial {
+    package func greet(_ name: String) async throws -> LogTargetTrial {
         guard let row = try await state.read({ try $0.logTargets() }).first(where: { $0.name == name }) else {
             throw Problem(
                 .notFound, "no log target \(Validation.shown(name))",

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 
 /// What goes wrong in the simulated effects, by script: the next calls of a step fail in the order written.
 ///
 ///     var faults = Faults()
 ///     faults.fail(.start, with: Reason(.startFailed, "no luck"), times: 2)
-struct Faults: Hashable, Sendable {
-    enum Step: Hashable, Sendable, CaseIterable {
+package struct Faults: Hashable, Sendable {
+    package enum Step: Hashable, Sendable, CaseIterable {
         case resolve, pull, importImages, start, stop, remove, removeLogs, containers
         case prepare, connect, attach, detach, program
         case ensureVolume, deleteVolume
@@ -19,7 +19,7 @@ struct Faults: Hashable, Sendable {
     init() {}
 
     /// The next `times` calls of `step` fail; after those already written.
-    mutating func fail(_ step: Step, with reason: Reason, times: Int = 1) {
+    package mutating func fail(_ step: Step, with reason: Reason, times: Int = 1) {
         scripts[step, default: []] += Array(repeating: reason, count: times)
     }
 

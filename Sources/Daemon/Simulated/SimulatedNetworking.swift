@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 internal import Synchronization
 
 /// A network that only remembers: which task has which address, and the last balancing table.
-final class SimulatedNetworking: Networking {
+package final class SimulatedNetworking: Networking {
     private struct State {
         var faults = Faults()
         var node: NodeNetwork?
@@ -15,26 +15,26 @@ final class SimulatedNetworking: Networking {
 
     private let state = Mutex(State())
 
-    init(faults: Faults = Faults()) { state.withLock { $0.faults = faults } }
+    package init(faults: Faults = Faults()) { state.withLock { $0.faults = faults } }
 
     func setFaults(_ faults: Faults) { state.withLock { $0.faults = faults } }
 
     /// As given to `prepare`, nil before it and after `tearDown`.
-    var node: NodeNetwork? { state.withLock { $0.node } }
+    package var node: NodeNetwork? { state.withLock { $0.node } }
     /// As given to `program` last.
     var table: BalancingTable { state.withLock { $0.table } }
     var attachments: [TaskID: IPv4Address] { state.withLock { $0.attachments } }
     /// As given to `connect` last.
     var remotes: [RemoteNode] { state.withLock { $0.remotes } }
 
-    func prepare(_ node: NodeNetwork) async throws {
+    package func prepare(_ node: NodeNetwork) async throws {
         try state.withLock { state in
             try state.faults.take(.prepare)
             state.node = node
         }
     }
 
-    func connect(_ nodes: [RemoteNode]) async throws -> [RefusedNode] {
+    package func connect(_ nodes: [RemoteNode]) async throws -> [RefusedNode] {
         try state.withLock { state in
             try state.faults.take(.connect)
             state.remotes = nodes
@@ -42,7 +42,7 @@ final class SimulatedNetworking: Networking {
         }
     }
 
-    func attach(_ request: AttachmentRequest) async throws -> NetworkAttachment {
+    package func attach(_ request: AttachmentRequest) async throws -> NetworkAttachment {
         try state.withLock { state in
             try state.faults.take(.attach)
             if let holder = state.attachments.first(where: { $0.value == request.address && $0.key != request.task }) {
@@ -56,19 +56,19 @@ final class SimulatedNetworking: Networking {
         }
     }
 
-    func detach(task: TaskID) async throws {
+    package func detach(task: TaskID) async throws {
         try state.withLock { state in
             try state.faults.take(.detach)
             state.attachments[task] = nil
         }
     }
 
-    func attachedTasks() async throws -> [TaskID] { state.withLock { $0.attachments.keys.sorted() } }
+    package func attachedTasks() async throws -> [TaskID] { state.withLock { $0.attachments.keys.sorted() } }
 
-    func addresses() async throws -> [TaskID: IPv4Address] { state.withLock { $0.attachments } }
+    package func addresses() async throws -> [TaskID: IPv4Address] { state.withLock { $0.attachments } }
 
     /// Every node that was connected is reached: there is nothing in between.
-    func probe(_ nodes: [RemoteNode], within limit: Duration) async throws -> [PathDiagnosis] {
+    package func probe(_ nodes: [RemoteNode], within limit: Duration) async throws -> [PathDiagnosis] {
         state.withLock { state in
             nodes.map { node in
                 guard !state.remotes.contains(where: { $0.id == node.id }) else {
@@ -83,18 +83,18 @@ final class SimulatedNetworking: Networking {
         }
     }
 
-    func conflicts(_ ranges: AddressRanges) async throws -> [Reason] { [] }
+    package func conflicts(_ ranges: AddressRanges) async throws -> [Reason] { [] }
 
-    func knock(
+    package func knock(
         _ others: [IPv4Address], from own: OverlayEnd, nonce: [UInt8], within limit: Duration
     ) async throws -> [IPv4Address: Knocks] {
         Dictionary(others.map { ($0, Knocks.all) }, uniquingKeysWith: { first, _ in first })
     }
 
     /// Nobody can read what is never sent.
-    func encryptionObstacle() async throws -> Reason? { nil }
+    package func encryptionObstacle() async throws -> Reason? { nil }
 
-    func program(_ table: BalancingTable) async throws -> [PublishedPort] {
+    package func program(_ table: BalancingTable) async throws -> [PublishedPort] {
         try state.withLock { state in
             try state.faults.take(.program)
             state.table = table
@@ -105,25 +105,27 @@ final class SimulatedNetworking: Networking {
     /// As given to `serve` last.
     var web: WebTable { state.withLock { $0.web } }
 
-    func serve(_ table: WebTable) async throws -> [Reason] {
+    package func serve(_ table: WebTable) async throws -> [Reason] {
         state.withLock { $0.web = table }
         return []
     }
 
     /// Nobody asks a simulated proxy for anything.
-    func webTraffic() async -> [WebTraffic] { web.targets.map { WebTraffic(address: $0.address) } }
+    package func webTraffic() async -> [WebTraffic] { web.targets.map { WebTraffic(address: $0.address) } }
 
-    func webRoutesAsked() async -> [WebAddress] { [] }
-    func connected(among addresses: [IPv4Address]) async throws -> [IPv4Address] { [] }
+    package func webRoutesAsked() async -> [WebAddress] { [] }
+    package func connected(among addresses: [IPv4Address]) async throws -> [IPv4Address] { [] }
 
-    func webRequests(now: Timestamp) async -> [WebRequest] { [] }
+    package func webRequests(now: Timestamp) async -> [WebRequest] { [] }
 
-    func portsInUse(_ ports: [PublishedPort]) async -> [PublishedPort] { state.withLock { Self.taken(ports, $0) } }
+    package func portsInUse(_ ports: [PublishedPort]) async -> [PublishedPort] {
+        state.withLock { Self.taken(ports, $0) }
+    }
 
-    func tend() async throws -> NetworkCare { NetworkCare() }
-    func tryTraffic(within limit: Duration) async throws -> TrafficTrial { TrafficTrial() }
+    package func tend() async throws -> NetworkCare { NetworkCare() }
+    package func tryTraffic(within limit: Duration) async throws -> TrafficTrial { TrafficTrial() }
 
-    func tearDown() async throws {
+    package func tearDown() async throws {
         state.withLock { state in
             state.node = nil
             state.remotes = []
@@ -139,12 +141,12 @@ final class SimulatedNetworking: Networking {
 }
 
 /// Remembers the table of names it was handed last.
-final class SimulatedNames: NameService {
+package final class SimulatedNames: NameService {
     private let last = Mutex(NameTable.empty)
 
-    init() {}
+    package init() {}
 
     var table: NameTable { last.withLock { $0 } }
-    func publish(_ table: NameTable) async { last.withLock { $0 = table } }
-    func searchDomains() async -> [String] { [] }
+    package func publish(_ table: NameTable) async { last.withLock { $0 = table } }
+    package func searchDomains() async -> [String] { [] }
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 internal import Synchronization
 
 /// Containers that exist in memory only, for trying Hivemind without root and for tests.
@@ -13,7 +13,7 @@ internal import Synchronization
 /// - `missing` is a command the image does not have: starting it fails for good.
 ///
 /// Nothing survives the process; `info().conditions` says so.
-final class SimulatedRuntime: Runtime {
+package final class SimulatedRuntime: Runtime {
     /// Kept per task: older lines are dropped.
     static let logLinesMax = 1000
     /// Waiting for one reader of events; what does not fit becomes one `.resync`.
@@ -48,7 +48,7 @@ final class SimulatedRuntime: Runtime {
     /// - Parameters:
     ///   - elsewhere: finds other places that have an image.
     ///   - now: the clock that stamps starts, exits and lines.
-    init(
+    package init(
         faults: Faults = Faults(), elsewhere: @escaping ImageSearch = { _ in ImageSurvey() },
         now: @escaping @Sendable () -> Timestamp = { .fromSystemClock() }
     ) {
@@ -84,7 +84,7 @@ final class SimulatedRuntime: Runtime {
 
     // MARK: Images
 
-    func resolve(image reference: String) async throws -> ResolvedImage {
+    package func resolve(image reference: String) async throws -> ResolvedImage {
         let name = try SimulatedImage(reference)
         try await enter(name)
         let stored = try state.withLock { state in
@@ -101,14 +101,14 @@ final class SimulatedRuntime: Runtime {
         return ResolvedImage(reference: name.text, digest: source.image.digest, isLocal: true)
     }
 
-    func resolve(stored reference: String) async throws -> ResolvedImage? {
+    package func resolve(stored reference: String) async throws -> ResolvedImage? {
         let name = try SimulatedImage(reference)
         var digest = state.withLock { $0.images[name.text]?.digest }
         if digest == nil { digest = await elsewhere(name.text).sources.first?.image.digest }
         return digest.map { ResolvedImage(reference: name.text, digest: $0, isLocal: true) }
     }
 
-    func pull(image reference: String, digest: String) async throws {
+    package func pull(image reference: String, digest: String) async throws {
         let name = try SimulatedImage(reference)
         let isHere = try state.withLock { state in
             try state.faults.take(.pull)
@@ -143,16 +143,16 @@ final class SimulatedRuntime: Runtime {
         throw error
     }
 
-    func check(_ login: RegistryLogin, for registry: String) async throws {
+    package func check(_ login: RegistryLogin, for registry: String) async throws {
         guard login.secret.text == "wrong" else { return }
         throw SimulatedError(
             .registryDenied, "registry \(registry) does not take this login of `\(login.username)`",
             hint: "check user and password")
     }
 
-    func useLogins(_ source: @escaping LoginSource) { state.withLock { $0.logins = source } }
+    package func useLogins(_ source: @escaping LoginSource) { state.withLock { $0.logins = source } }
 
-    func importImages(archive path: String, name: String?) async throws -> [ImageSummary] {
+    package func importImages(archive path: String, name: String?) async throws -> [ImageSummary] {
         let at = now()
         return try state.withLock { state in
             try state.faults.take(.importImages)
@@ -166,11 +166,11 @@ final class SimulatedRuntime: Runtime {
         }
     }
 
-    func images() async throws -> [ImageSummary] {
+    package func images() async throws -> [ImageSummary] {
         state.withLock { $0.images.values.sorted { $0.name < $1.name } }
     }
 
-    func removeImage(_ reference: String) async throws {
+    package func removeImage(_ reference: String) async throws {
         try state.withLock { state in
             let name = try SimulatedImage(reference)
             guard state.images.removeValue(forKey: name.text) != nil else {
@@ -180,7 +180,7 @@ final class SimulatedRuntime: Runtime {
         }
     }
 
-    func tagImage(_ reference: String, as target: String) async throws -> ImageSummary {
+    package func tagImage(_ reference: String, as target: String) async throws -> ImageSummary {
         let at = now(), new = try SimulatedImage(target)
         return try state.withLock { state in
             var image = try Self.stored(reference, state)
@@ -191,7 +191,7 @@ final class SimulatedRuntime: Runtime {
         }
     }
 
-    func describe(image reference: String) async throws -> ImageDetails {
+    package func describe(image reference: String) async throws -> ImageDetails {
         let image = try state.withLock { try Self.stored(reference, $0) }
         return ImageDetails(
             name: image.name, digest: image.digest, configDigest: image.digest, platform: "linux/amd64",
@@ -202,13 +202,13 @@ final class SimulatedRuntime: Runtime {
     }
 
     /// Their names: there is nothing else to them.
-    func archive(of references: [String]) async throws -> [ImageArchivePart] {
+    package func archive(of references: [String]) async throws -> [ImageArchivePart] {
         try state.withLock { state in
             try references.map { .bytes(Array("\(try Self.stored($0, state).name)\n".utf8)) }
         }
     }
 
-    func push(image reference: String, to target: String?) async throws -> PushedImage {
+    package func push(image reference: String, to target: String?) async throws -> PushedImage {
         let image = try state.withLock { try Self.stored(reference, $0) }
         let name = try SimulatedImage(target ?? reference)
         try await enter(name)
@@ -217,7 +217,7 @@ final class SimulatedRuntime: Runtime {
     }
 
     /// They leave at once.
-    func pushes() async -> [PullProgress] { [] }
+    package func pushes() async -> [PullProgress] { [] }
 
     private static func stored(_ reference: String, _ state: State) throws -> ImageSummary {
         let name = try SimulatedImage(reference)
@@ -230,9 +230,9 @@ final class SimulatedRuntime: Runtime {
     }
 
     /// They come at once.
-    func pulls() async -> [PullProgress] { [] }
+    package func pulls() async -> [PullProgress] { [] }
 
-    func held(image reference: String) async throws -> HeldImage? {
+    package func held(image reference: String) async throws -> HeldImage? {
         let name = try SimulatedImage(reference)
         return state.withLock { state in
             state.images[name.text].map {
@@ -243,7 +243,7 @@ final class SimulatedRuntime: Runtime {
         }
     }
 
-    func read(blob digest: String, at offset: Int64, count: Int) async throws -> [UInt8]? {
+    package func read(blob digest: String, at offset: Int64, count: Int) async throws -> [UInt8]? {
         guard let image = state.withLock({ $0.images.values.first { $0.digest == digest } }) else { return nil }
         return Array(try SimulatedImage(image.name).content.dropFirst(Int(offset)).prefix(count))
     }
@@ -257,7 +257,7 @@ final class SimulatedRuntime: Runtime {
 
     // MARK: Containers
 
-    func start(_ container: ContainerSpec) async throws -> StartedContainer {
+    package func start(_ container: ContainerSpec) async throws -> StartedContainer {
         let at = now()
         return try state.withLock { state in
             if let existing = state.containers[container.id], case .running(let pid) = existing.state {
@@ -291,7 +291,7 @@ final class SimulatedRuntime: Runtime {
         return .healthy(check)
     }
 
-    func probe(_ request: ProbeRequest) async throws -> ProbeResult {
+    package func probe(_ request: ProbeRequest) async throws -> ProbeResult {
         state.withLock { state in
             guard let container = state.containers[request.container], case .running = container.state else {
                 return ProbeResult(.failed, "it does not run")
@@ -302,18 +302,18 @@ final class SimulatedRuntime: Runtime {
     }
 
     /// A program that says its input again, and `exit N`, which ends with that code.
-    func open(_ session: SessionSpec) async throws -> any ContainerSession {
+    package func open(_ session: SessionSpec) async throws -> any ContainerSession {
         guard case .run(let program) = session.purpose else {
             throw SimulatedError(.startFailed, "a simulated container has neither files nor ports")
         }
         return SimulatedProgram(program)
     }
 
-    func openFiles(below directory: String, _ purpose: FilePurpose) async throws -> any ContainerSession {
+    package func openFiles(below directory: String, _ purpose: FilePurpose) async throws -> any ContainerSession {
         throw SimulatedError(.startFailed, "a simulated node does not copy files")
     }
 
-    func stop(_ id: ContainerID, signal: String?, timeoutMilliseconds: Int) async throws {
+    package func stop(_ id: ContainerID, signal: String?, timeoutMilliseconds: Int) async throws {
         let at = now()
         let number = SignalName.number(signal.flatMap(SignalName.normalised) ?? "SIGTERM") ?? 15
         try state.withLock { state in
@@ -323,7 +323,7 @@ final class SimulatedRuntime: Runtime {
     }
 
     /// Ends the container where nothing handles it, as every signal does but for a few.
-    func signal(_ id: ContainerID, _ name: String) async throws -> Bool {
+    package func signal(_ id: ContainerID, _ name: String) async throws -> Bool {
         let at = now()
         let isHarmless = ["SIGCHLD", "SIGCONT", "SIGURG", "SIGWINCH"].contains(name)
         return state.withLock { state in
@@ -334,16 +334,16 @@ final class SimulatedRuntime: Runtime {
     }
 
     /// Nothing reads it here.
-    func rewrite(file place: Int, of id: ContainerID, _ content: SecretBytes) async throws {}
+    package func rewrite(file place: Int, of id: ContainerID, _ content: SecretBytes) async throws {}
 
-    func pause(_ id: ContainerID, _ paused: Bool) async throws {
+    package func pause(_ id: ContainerID, _ paused: Bool) async throws {
         state.withLock { state in
             guard case .running? = state.containers[id]?.state else { return }
             state.containers[id]?.isPaused = paused
         }
     }
 
-    func remove(_ id: ContainerID) async throws {
+    package func remove(_ id: ContainerID) async throws {
         let at = now()
         try state.withLock { state in
             try state.faults.take(.remove)
@@ -352,10 +352,10 @@ final class SimulatedRuntime: Runtime {
         }
     }
 
-    func removeFiles(task: TaskID) async throws {}
-    func tasksWithFiles() async throws -> [TaskID] { [] }
+    package func removeFiles(task: TaskID) async throws {}
+    package func tasksWithFiles() async throws -> [TaskID] { [] }
 
-    func containers() async throws -> [ObservedContainer] {
+    package func containers() async throws -> [ObservedContainer] {
         try state.withLock { state in
             try state.faults.take(.containers)
             return state.containers.values.map {
@@ -370,7 +370,7 @@ final class SimulatedRuntime: Runtime {
     }
 
     /// One process each that does nothing. Nothing is measured, so the interval is not waited for.
-    func usage(of tasks: Set<TaskID>?, over interval: Duration) async throws -> [TaskUsage] {
+    package func usage(of tasks: Set<TaskID>?, over interval: Duration) async throws -> [TaskUsage] {
         state.withLock { state in
             state.containers.values.compactMap { container in
                 guard case .running = container.state, tasks?.contains(container.spec.task) ?? true else { return nil }
@@ -383,7 +383,7 @@ final class SimulatedRuntime: Runtime {
         }
     }
 
-    func processes(of task: TaskID) async throws -> [TaskProcess] {
+    package func processes(of task: TaskID) async throws -> [TaskProcess] {
         state.withLock { state in
             state.containers.values.compactMap { container in
                 guard case .running(let pid) = container.state, container.spec.task == task else { return nil }
@@ -396,7 +396,7 @@ final class SimulatedRuntime: Runtime {
         }
     }
 
-    func disk() async throws -> [TaskDisk] {
+    package func disk() async throws -> [TaskDisk] {
         state.withLock { state in
             state.logs.map { task, lines in
                 TaskDisk(task: task, fileBytes: 0, logBytes: lines.reduce(0) { $0 + Int64($1.text.utf8.count) })
@@ -404,7 +404,7 @@ final class SimulatedRuntime: Runtime {
         }
     }
 
-    func events() -> AsyncStream<RuntimeEvent> {
+    package func events() -> AsyncStream<RuntimeEvent> {
         let (stream, continuation) = AsyncStream.makeStream(
             of: RuntimeEvent.self, bufferingPolicy: .bufferingNewest(Self.eventsMax))
         let reader = state.withLock { state in
@@ -441,7 +441,7 @@ final class SimulatedRuntime: Runtime {
 
     // MARK: Logs
 
-    func removeLogs(task: TaskID) async throws {
+    package func removeLogs(task: TaskID) async throws {
         // Ended outside of the lock: ending a stream calls back into this object.
         let ended = try state.withLock { state in
             try state.faults.take(.removeLogs)
@@ -453,9 +453,9 @@ final class SimulatedRuntime: Runtime {
         for lines in ended { lines.finish() }
     }
 
-    func loggedTasks() async throws -> [TaskID] { state.withLock { $0.logs.keys.sorted() } }
+    package func loggedTasks() async throws -> [TaskID] { state.withLock { $0.logs.keys.sorted() } }
 
-    func logs(_ query: TaskLogQuery) -> AsyncThrowingStream<TaskLogBatch, any Error> {
+    package func logs(_ query: TaskLogQuery) -> AsyncThrowingStream<TaskLogBatch, any Error> {
         let (stream, continuation) = AsyncThrowingStream.makeStream(
             of: TaskLogBatch.self, throwing: (any Error).self, bufferingPolicy: .bufferingNewest(2 * Self.logLinesMax))
         let reader: Int? = state.withLock { state in
@@ -490,7 +490,7 @@ final class SimulatedRuntime: Runtime {
         }
     }
 
-    func info() async -> RuntimeInfo {
+    package func info() async -> RuntimeInfo {
         RuntimeInfo(
             kind: "simulated", version: "1", address: "memory", isReady: true,
             conditions: ["simulated runtime: containers are pretended and forgotten when the daemon ends"])

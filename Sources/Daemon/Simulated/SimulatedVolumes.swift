@@ -1,33 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
 internal import Glibc
-internal import Model
+package import Model
 internal import NIOPosix
 internal import Synchronization
 
 /// Volumes as plain directories `<directory>/<namespace>/<name>`, without mounts and without ownership, so that no
 /// root is needed. The directories outlive the process; which of them were seeded does not.
-final class SimulatedVolumes: VolumeDriver {
+package final class SimulatedVolumes: VolumeDriver {
     private struct State {
         var faults = Faults()
         var seeded: Set<ObjectKey> = []
     }
 
-    let directory: String
+    package let directory: String
     private let state = Mutex(State())
     private let pool = NIOThreadPool.singleton
     /// Files counted by one `usedBytes`.
     private static let filesMax = 100_000
 
     /// - Parameter directory: absolute; made at first use.
-    init(directory: String, faults: Faults = Faults()) {
+    package init(directory: String, faults: Faults = Faults()) {
         self.directory = directory
         state.withLock { $0.faults = faults }
     }
 
     func setFaults(_ faults: Faults) { state.withLock { $0.faults = faults } }
 
-    func ensure(_ key: ObjectKey) async throws -> VolumeState {
+    package func ensure(_ key: ObjectKey) async throws -> VolumeState {
         try state.withLock { try $0.faults.take(.ensureVolume) }
         let path = try path(key)
         try await pool.runIfActive {
@@ -38,9 +38,9 @@ final class SimulatedVolumes: VolumeDriver {
         return VolumeState(path: path, isSeeded: state.withLock { $0.seeded.contains(key) })
     }
 
-    func markSeeded(_ key: ObjectKey) async throws { state.withLock { _ = $0.seeded.insert(key) } }
+    package func markSeeded(_ key: ObjectKey) async throws { state.withLock { _ = $0.seeded.insert(key) } }
 
-    func stage(_ key: ObjectKey) async throws -> String {
+    package func stage(_ key: ObjectKey) async throws -> String {
         _ = try path(key)
         let staged = "\(directory)/\(key.namespace)/.\(key.name)"
         try await pool.runIfActive {
@@ -52,7 +52,7 @@ final class SimulatedVolumes: VolumeDriver {
         return staged
     }
 
-    func replaceByStaged(_ key: ObjectKey) async throws {
+    package func replaceByStaged(_ key: ObjectKey) async throws {
         let path = try path(key)
         let staged = "\(directory)/\(key.namespace)/.\(key.name)"
         try await pool.runIfActive {
@@ -64,7 +64,7 @@ final class SimulatedVolumes: VolumeDriver {
         state.withLock { _ = $0.seeded.insert(key) }
     }
 
-    func discardStaged(_ key: ObjectKey) async throws {
+    package func discardStaged(_ key: ObjectKey) async throws {
         _ = try path(key)
         let staged = "\(directory)/\(key.namespace)/.\(key.name)"
         try await pool.runIfActive {
@@ -73,7 +73,7 @@ final class SimulatedVolumes: VolumeDriver {
         }
     }
 
-    func delete(_ key: ObjectKey) async throws {
+    package func delete(_ key: ObjectKey) async throws {
         try state.withLock { try $0.faults.take(.deleteVolume) }
         let path = try path(key)
         try await pool.runIfActive {
@@ -83,7 +83,7 @@ final class SimulatedVolumes: VolumeDriver {
         state.withLock { _ = $0.seeded.remove(key) }
     }
 
-    func rename(_ key: ObjectKey, to name: String) async throws {
+    package func rename(_ key: ObjectKey, to name: String) async throws {
         let new = ObjectKey(namespace: key.namespace, name: name)
         let (old, target) = (try path(key), try path(new))
         try await pool.runIfActive {
@@ -102,7 +102,7 @@ final class SimulatedVolumes: VolumeDriver {
         }
     }
 
-    func list() async throws -> [ObjectKey] {
+    package func list() async throws -> [ObjectKey] {
         try await pool.runIfActive { [directory] in
             guard FileManager.default.fileExists(atPath: directory) else { return [] }
             var keys: [ObjectKey] = []
@@ -116,7 +116,7 @@ final class SimulatedVolumes: VolumeDriver {
         }
     }
 
-    func usedBytes(_ key: ObjectKey) async throws -> Int64? {
+    package func usedBytes(_ key: ObjectKey) async throws -> Int64? {
         let path = try path(key)
         return try await pool.runIfActive {
             guard access(path, F_OK) == 0 else { return nil }

@@ -1,18 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Glibc
+package import Glibc
 
 /// Why the API cannot listen.
-struct APIServerError: Error, CustomStringConvertible {
-    enum Code: String, Sendable { case socketInUse, socketPath, notPermitted, system }
-    var code: Code
-    var message: String
-    var hint: String?
+package struct APIServerError: Error, CustomStringConvertible {
+    package enum Code: String, Sendable { case socketInUse, socketPath, notPermitted, system }
+    package var code: Code
+    package var message: String
+    package var hint: String?
     /// As the kernel gave it.
-    var errno: Int32?
+    package var errno: Int32?
 
-    var description: String { hint.map { "\(message)\nhint: \($0)" } ?? message }
+    package init(code: Code, message: String, hint: String? = nil, errno: Int32? = nil) {
+        self.code = code
+        self.message = message
+        self.hint = hint
+        self.errno = errno
+    }
 
-    static func system(_ action: String, _ path: String, _ number: Int32) -> Self {
+    package var description: String { hint.map { "\(message)\nhint: \($0)" } ?? message }
+
+    package static func system(_ action: String, _ path: String, _ number: Int32) -> Self {
         let denied = number == EACCES || number == EPERM || number == EROFS
         return Self(
             code: denied ? .notPermitted : .system,
@@ -23,7 +30,7 @@ struct APIServerError: Error, CustomStringConvertible {
 }
 
 /// Makes a directory and those above it. No error when it exists.
-func ensureDirectory(_ path: String, mode: mode_t) throws(APIServerError) {
+package func ensureDirectory(_ path: String, mode: mode_t) throws(APIServerError) {
     var status = stat()
     if stat(path, &status) == 0 {
         if status.st_mode & S_IFMT == S_IFDIR { return }

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Glibc
-internal import Model
+package import Model
 
 /// The system's clocks. The pure rooms are told the time and never ask.
-enum Clock {
+package enum Clock {
     /// Milliseconds that go on while the machine sleeps and never jump: for timeouts and ticks.
-    static func monotonic() -> Int64 { read(CLOCK_BOOTTIME) }
+    package static func monotonic() -> Int64 { read(CLOCK_BOOTTIME) }
 
     /// Wall time: for stamps people read.
-    static func now() -> Timestamp { Timestamp(milliseconds: read(CLOCK_REALTIME)) }
+    package static func now() -> Timestamp { Timestamp(milliseconds: read(CLOCK_REALTIME)) }
 
     private static func read(_ clock: clockid_t) -> Int64 {
         var time = timespec()

@@ -80,7 +80,7 @@ public struct DaemonConfiguration: Hashable, Sendable {
     }
 
     /// - Parameter present: where nothing else is wanted.
-    func ranges(insteadOf present: AddressRanges) -> AddressRanges {
+    package func ranges(insteadOf present: AddressRanges) -> AddressRanges {
         AddressRanges(
             containers: containerSubnet ?? present.containers, virtual: virtualSubnet ?? present.virtual)
     }
@@ -101,7 +101,7 @@ public struct DaemonError: Error, Sendable, CustomStringConvertible {
 
 extension DaemonConfiguration {
     /// Refuses what cannot work before anything is touched.
-    func validate() throws(DaemonError) {
+    package func validate() throws(DaemonError) {
         guard dataDirectory.hasPrefix("/"), socketPath.hasPrefix("/") else {
             throw DaemonError("data directory and socket must be absolute paths")
         }

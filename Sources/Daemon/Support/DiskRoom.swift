@@ -2,16 +2,21 @@
 internal import Glibc
 
 /// Bytes of the file system something is on.
-struct DiskRoom: Hashable, Sendable {
+package struct DiskRoom: Hashable, Sendable {
     /// For others than root.
-    var freeBytes: Int64
-    var totalBytes: Int64
+    package var freeBytes: Int64
+    package var totalBytes: Int64
+
+    package init(freeBytes: Int64, totalBytes: Int64) {
+        self.freeBytes = freeBytes
+        self.totalBytes = totalBytes
+    }
 }
 
 extension DiskRoom {
     /// Blocking, for a moment.
     /// - Returns: nil where it cannot be read; errno says why.
-    init?(at path: String) {
+    package init?(at path: String) {
         var status = statvfs()
         guard statvfs(path, &status) == 0 else { return nil }
         func bytes(_ blocks: UInt) -> Int64 {

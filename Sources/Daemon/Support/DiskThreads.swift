@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 internal import NIOPosix
 
 /// Threads for calls that wait for a disk. One that is slow, or never answers, has some of its own: so it keeps nobody
 /// else from working.
-struct DiskThreads: Sendable {
+package struct DiskThreads: Sendable {
     private let pool = NIOThreadPool(numberOfThreads: 4)
 
-    init() { pool.start() }
+    package init() { pool.start() }
 
     /// Also when the task is cancelled: what is left over has to go then.
-    func run<Value: Sendable>(_ work: @escaping @Sendable () throws(Problem) -> Value) async throws -> Value {
+    package func run<Value: Sendable>(_ work: @escaping @Sendable () throws(Problem) -> Value) async throws -> Value {
         try await withCheckedThrowingContinuation { continuation in
             pool.submit { _ in
                 do throws(Problem) { continuation.resume(returning: try work()) } catch {

@@ -2,20 +2,20 @@
 internal import Glibc
 
 /// An flock on a file, held until it is dropped or the process dies. It never waits.
-final class FileLock: Sendable {
-    struct Failure: Error, CustomStringConvertible {
-        var errno: Int32
+package final class FileLock: Sendable {
+    package struct Failure: Error, CustomStringConvertible {
+        package var errno: Int32
         /// Somebody else holds it.
-        var isTaken: Bool { errno == EWOULDBLOCK }
-        var description: String { String(cString: strerror(errno)) }
+        package var isTaken: Bool { errno == EWOULDBLOCK }
+        package var description: String { String(cString: strerror(errno)) }
     }
 
-    let descriptor: Int32
+    package let descriptor: Int32
 
     /// - Parameters:
     ///   - isShared: others may hold it that way too. The file is then only read; else it is made when there is none.
     ///   - followsLink: whether `path` may be a symbolic link.
-    init(_ path: String, isShared: Bool = false, followsLink: Bool = true) throws(Failure) {
+    package init(_ path: String, isShared: Bool = false, followsLink: Bool = true) throws(Failure) {
         let flags = (isShared ? O_RDONLY : O_RDWR | O_CREAT) | (followsLink ? 0 : O_NOFOLLOW) | O_CLOEXEC
         let opened = open(path, flags, 0o600)
         guard opened >= 0 else { throw Failure(errno: errno) }

@@ -1,21 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ContainerNetwork
 internal import Glibc
-internal import Model
+package import Model
 
 /// IPv4 addresses of this machine.
-enum HostAddresses {
+package enum HostAddresses {
     /// One address of a link that is up.
-    struct Held: Sendable {
-        var link: String
-        var address: String
+    package struct Held: Sendable {
+        package var link: String
+        package var address: String
         var isLoopback: Bool
         /// A bridge that nothing is plugged into has none.
         var hasCarrier: Bool
+
+        package init(link: String, address: String, isLoopback: Bool, hasCarrier: Bool) {
+            self.link = link
+            self.address = address
+            self.isLoopback = isLoopback
+            self.hasCarrier = hasCarrier
+        }
     }
 
     /// Whether the kernel would refuse to listen there; false for what is no IPv4 address. Cheap however many links there are.
-    static func lacks(_ host: String) -> Bool {
+    package static func lacks(_ host: String) -> Bool {
         guard let wanted = IPv4Address(host) else { return false }
         let descriptor: Int32 = Glibc.socket(AF_INET, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
         guard descriptor >= 0 else { return false }
@@ -35,7 +42,7 @@ enum HostAddresses {
 
     /// A machine that boots may have its address only after a while, or never.
     /// - Returns: false when the task was cancelled before it came.
-    static func wait(for host: String) async -> Bool {
+    package static func wait(for host: String) async -> Bool {
         while lacks(host) {
             do { try await Task.sleep(for: .milliseconds(250)) } catch { return false }
         }
@@ -43,10 +50,10 @@ enum HostAddresses {
     }
 
     /// The address at which others most likely reach this machine.
-    static func primary() -> String { primary(among: ofInterfaces(), uplinks: uplinks(in: routeTable())) }
+    package static func primary() -> String { primary(among: ofInterfaces(), uplinks: uplinks(in: routeTable())) }
 
     /// That of a default route's link, else of the first link with a carrier, else of any. Pure.
-    static func primary(among held: [Held], uplinks: [String]) -> String {
+    package static func primary(among held: [Held], uplinks: [String]) -> String {
         let outer: [Held] = held.filter { !$0.isLoopback }
         let running: [Held] = outer.filter { $0.hasCarrier }
         for uplink in uplinks {
@@ -79,16 +86,16 @@ enum HostAddresses {
         return String(decoding: bytes.prefix(max(0, count)), as: UTF8.self)
     }
 
-    static let loopback = "127.0.0.1"
+    package static let loopback = "127.0.0.1"
 
     /// IPv4 addresses of this machine, those of loopback last.
-    static func all() -> [String] {
+    package static func all() -> [String] {
         let all = ofInterfaces()
         return (all.filter { !$0.isLoopback } + all.filter(\.isLoopback)).map(\.address)
     }
 
     /// What this machine's name servers and `hosts` say; blocks.
-    static func addresses(of name: String) -> [IPv4Address] {
+    package static func addresses(of name: String) -> [IPv4Address] {
         var hints = addrinfo()
         hints.ai_family = AF_INET
         hints.ai_socktype = Int32(SOCK_STREAM.rawValue)

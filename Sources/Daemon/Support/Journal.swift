@@ -1,25 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Glibc
-internal import Logging
+package import Logging
 
 /// Lines for systemd's journal: it reads the level in front of a line and keeps the time itself.
-struct JournalLogHandler: LogHandler {
-    var logLevel = Logger.Level.info
-    var metadata: Logger.Metadata = [:]
+package struct JournalLogHandler: LogHandler {
+    package var logLevel = Logger.Level.info
+    package var metadata: Logger.Metadata = [:]
 
-    subscript(metadataKey key: String) -> Logger.Metadata.Value? {
+    package init(logLevel: Logger.Level = Logger.Level.info, metadata: Logger.Metadata = [:]) {
+        self.logLevel = logLevel
+        self.metadata = metadata
+    }
+
+    package subscript(metadataKey key: String) -> Logger.Metadata.Value? {
         get { metadata[key] }
         set { metadata[key] = newValue }
     }
 
-    func log(event: LogEvent) {
+    package func log(event: LogEvent) {
         var all = metadata.merging(event.metadata ?? [:]) { $1 }
         if let error = event.error { all["error"] = "\(error)" }
         Journal.write(Self.line("\(event.message)", all), event.level)
     }
 
     /// What happened, then the facts by name.
-    static func line(_ message: String, _ metadata: Logger.Metadata) -> String {
+    package static func line(_ message: String, _ metadata: Logger.Metadata) -> String {
         ([message] + metadata.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }).joined(separator: " ")
     }
 }
@@ -35,7 +40,7 @@ public enum Journal {
     }()
 
     /// The levels of syslog.
-    static func priority(_ level: Logger.Level) -> Int {
+    package static func priority(_ level: Logger.Level) -> Int {
         switch level {
         case .trace, .debug: 7
         case .info: 6
@@ -47,7 +52,7 @@ public enum Journal {
     }
 
     /// Each line of a text is an entry of its own there, so each gets the level.
-    static func entries(_ text: String, _ level: Logger.Level) -> String {
+    package static func entries(_ text: String, _ level: Logger.Level) -> String {
         text.split(separator: "\n").map { "<\(priority(level))>\($0)\n" }.joined()
     }
 

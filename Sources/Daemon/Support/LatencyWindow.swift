@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import Model
-internal import Store
+package import Store
 internal import Synchronization
 
 /// How long something took over the last minute: counts by duration, a second at a time, in 23 KiB whatever happens.
 ///
 /// Durations fall into classes 15 % wide: that is how exact the answer is.
-final class LatencyWindow: Sendable {
-    static let seconds = 60
+package final class LatencyWindow: Sendable {
+    package static let seconds = 60
     /// From 10 µs up to 6.9 s; the last one holds what is longer.
     private static let bounds: [Int64] = {
         var bounds: [Int64] = []
@@ -26,8 +27,10 @@ final class LatencyWindow: Sendable {
 
     private let slots = Mutex([Second](repeating: Second(), count: LatencyWindow.seconds))
 
+    package init() {}
+
     /// - Parameter now: monotonic, in milliseconds.
-    func record(microseconds: Int64, now: Int64) {
+    package func record(microseconds: Int64, now: Int64) {
         let index = Self.bounds.firstIndex { microseconds < $0 } ?? Self.bounds.count
         let number = now / 1000
         slots.withLock { slots in
@@ -41,7 +44,7 @@ final class LatencyWindow: Sendable {
     }
 
     /// Nil when there was nothing in the last minute.
-    func view(now: Int64) -> LatencyView? {
+    package func view(now: Int64) -> LatencyView? {
         let oldest = now / 1000 - Int64(Self.seconds) + 1
         var sums = [Int](repeating: 0, count: Self.bounds.count + 1)
         slots.withLock { slots in
@@ -69,22 +72,22 @@ final class LatencyWindow: Sendable {
 }
 
 /// A disk that tells how long its syncs take.
-final class TimedDisk: LogDirectory {
+package final class TimedDisk: LogDirectory {
     private let disk: any LogDirectory
     private let window: LatencyWindow
 
-    init(_ disk: any LogDirectory, into window: LatencyWindow) {
+    package init(_ disk: any LogDirectory, into window: LatencyWindow) {
         self.disk = disk
         self.window = window
     }
 
-    func list() throws(DiskError) -> [String] { try disk.list() }
-    func open(_ name: String) throws(DiskError) -> any LogStorage { TimedFile(try disk.open(name), window) }
-    func create(_ name: String) throws(DiskError) -> any LogStorage { TimedFile(try disk.create(name), window) }
-    func rename(_ name: String, to target: String) throws(DiskError) { try disk.rename(name, to: target) }
-    func remove(_ name: String) throws(DiskError) { try disk.remove(name) }
-    func sync() throws(DiskError) { try disk.sync() }
-    func freeBytes() throws(DiskError) -> Int { try disk.freeBytes() }
+    package func list() throws(DiskError) -> [String] { try disk.list() }
+    package func open(_ name: String) throws(DiskError) -> any LogStorage { TimedFile(try disk.open(name), window) }
+    package func create(_ name: String) throws(DiskError) -> any LogStorage { TimedFile(try disk.create(name), window) }
+    package func rename(_ name: String, to target: String) throws(DiskError) { try disk.rename(name, to: target) }
+    package func remove(_ name: String) throws(DiskError) { try disk.remove(name) }
+    package func sync() throws(DiskError) { try disk.sync() }
+    package func freeBytes() throws(DiskError) -> Int { try disk.freeBytes() }
 
     private final class TimedFile: LogStorage {
         private let file: any LogStorage

@@ -6,9 +6,9 @@ public struct ListenAddress: Hashable, Sendable, CustomStringConvertible {
     private static let everywhere = "0.0.0.0"
 
     /// IPv4.
-    let host: String
+    package let host: String
     /// In 1...65535.
-    let port: Int
+    package let port: Int
 
     /// Nil when the text is none of these.
     public init?(_ text: String) {
@@ -23,18 +23,20 @@ public struct ListenAddress: Hashable, Sendable, CustomStringConvertible {
 
     public var description: String { "\(host):\(port)" }
 
-    var bound: PeerAddress { PeerAddress(host: host, port: port) }
+    package var bound: PeerAddress { PeerAddress(host: host, port: port) }
     /// What clients are told.
-    var shown: PeerAddress { PeerAddress(host: host == Self.everywhere ? HostAddresses.primary() : host, port: port) }
+    package var shown: PeerAddress {
+        PeerAddress(host: host == Self.everywhere ? HostAddresses.primary() : host, port: port)
+    }
 
     /// Whether who connects there comes here.
-    func covers(_ address: PeerAddress) -> Bool {
+    package func covers(_ address: PeerAddress) -> Bool {
         address.port == port && (host == Self.everywhere || host == address.host)
     }
 
     /// Other nodes come to the address that a node has told them, whatever is asked for beside it.
     /// - Parameter advertised: nil for a node that is alone.
-    static func all(asked: ListenAddress?, advertised: PeerAddress?) -> [PeerAddress] {
+    package static func all(asked: ListenAddress?, advertised: PeerAddress?) -> [PeerAddress] {
         guard let asked else { return advertised.map { [$0] } ?? [] }
         guard let advertised, !asked.covers(advertised) else { return [asked.bound] }
         return [advertised, asked.bound]

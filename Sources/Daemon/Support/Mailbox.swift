@@ -4,7 +4,7 @@ internal import Synchronization
 /// A queue for one thread: many threads put items in, the owner waits for them and takes all at once, in order.
 ///
 /// It has no bound of its own: callers that act on requests from outside look at `count` first.
-final class Mailbox<Item: Sendable>: Sendable {
+package final class Mailbox<Item: Sendable>: Sendable {
     private struct Contents {
         var items: [Item] = []
         var isClosed = false
@@ -32,10 +32,12 @@ final class Mailbox<Item: Sendable>: Sendable {
     private let contents = Mutex(Contents())
     private let signal = Signal()
 
-    var count: Int { contents.withLock { $0.items.count } }
+    package init() {}
+
+    package var count: Int { contents.withLock { $0.items.count } }
 
     /// - Parameter canWait: does not end a patient wait; the item is taken together with the next one.
-    func put(_ item: Item, canWait: Bool = false) {
+    package func put(_ item: Item, canWait: Bool = false) {
         change { contents in
             contents.items.append(item)
             if !canWait { contents.isUrgent = true }
@@ -43,10 +45,10 @@ final class Mailbox<Item: Sendable>: Sendable {
     }
 
     /// Ends a wait, now or the next.
-    func nudge() { change { $0.isNudged = true } }
+    package func nudge() { change { $0.isNudged = true } }
 
     /// No more waiting from here on.
-    func close() { change { $0.isClosed = true } }
+    package func close() { change { $0.isClosed = true } }
 
     private func change(_ body: (inout Contents) -> Void) {
         let wakes = contents.withLock { contents in
@@ -58,7 +60,7 @@ final class Mailbox<Item: Sendable>: Sendable {
 
     /// Returns when there is something to take, or nothing more will come, or the time is over; sometimes for nothing.
     /// - Parameter isPatient: what can wait does not end the waiting.
-    func wait(milliseconds: Int64, isPatient: Bool = false) {
+    package func wait(milliseconds: Int64, isPatient: Bool = false) {
         let sleeps = contents.withLock { contents in
             guard milliseconds > 0, !contents.endsWait(isPatient) else {
                 contents.isNudged = false
@@ -77,7 +79,7 @@ final class Mailbox<Item: Sendable>: Sendable {
     }
 
     /// Everything there is. `isClosed` with no items: nothing more comes.
-    func takeAll() -> (items: [Item], isClosed: Bool) {
+    package func takeAll() -> (items: [Item], isClosed: Bool) {
         contents.withLock { contents in
             defer {
                 contents.items = []
@@ -88,7 +90,7 @@ final class Mailbox<Item: Sendable>: Sendable {
     }
 
     /// `takeAll` after `wait`.
-    func take(waitMilliseconds: Int64) -> (items: [Item], isClosed: Bool) {
+    package func take(waitMilliseconds: Int64) -> (items: [Item], isClosed: Bool) {
         wait(milliseconds: waitMilliseconds)
         return takeAll()
     }

@@ -2,7 +2,7 @@
 internal import CLinux
 internal import FoundationEssentials
 internal import Glibc
-internal import Logging
+package import Logging
 internal import ServiceLifecycle
 
 /// Decides when free memory is returned to the kernel: while the node is idle and has grown by more than `growthBytes` since
@@ -48,13 +48,17 @@ struct TrimSchedule: Hashable, Sendable {
 }
 
 /// Returns free memory to the kernel, as long as the node runs.
-struct MemoryTrimmer: Service {
+package struct MemoryTrimmer: Service {
     /// Between two looks.
-    static let interval = Duration.seconds(5)
+    package static let interval = Duration.seconds(5)
 
-    let log: Logger
+    package let log: Logger
 
-    func run() async throws {
+    package init(log: Logger) {
+        self.log = log
+    }
+
+    package func run() async throws {
         await cancelWhenGracefulShutdown {
             var schedule = TrimSchedule()
             var (looked, used) = (Clock.monotonic(), Self.processorMilliseconds())
@@ -92,7 +96,7 @@ struct MemoryTrimmer: Service {
     }
 
     /// Nil when the kernel does not say.
-    static func residentBytes() -> Int? {
+    package static func residentBytes() -> Int? {
         guard let data = FileManager.default.contents(atPath: "/proc/self/statm") else { return nil }
         let words = String(decoding: data, as: UTF8.self).split(separator: " ")
         guard words.count >= 2, let pages = Int(words[1]) else { return nil }

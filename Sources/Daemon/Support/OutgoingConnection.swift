@@ -3,14 +3,14 @@ internal import Glibc
 internal import Model
 internal import NIOCore
 internal import NIOPosix
-internal import NIOSSL
+package import NIOSSL
 internal import NIOTLS
 internal import Synchronization
 
 /// A TCP connection to somebody outside the cluster who does not speak HTTP, with TLS from the start or from later on.
 ///
 /// Waits end with `within`, with the task that waits, and with the connection.
-final class OutgoingConnection: Sendable {
+package final class OutgoingConnection: Sendable {
     /// For somebody who says more than anybody wants to know.
     private static let unreadBytesMax = 64 << 10
 
@@ -27,10 +27,10 @@ final class OutgoingConnection: Sendable {
     deinit { channel.close(promise: nil) }
 
     /// As far as is known here.
-    var isOpen: Bool { inbox.state.withLock { $0.end == nil } }
+    package var isOpen: Bool { inbox.state.withLock { $0.end == nil } }
 
     /// - Throws: `timeout` when nobody answers there, `conflict` when the host is not known or refuses.
-    static func open(host: String, port: Int, within limit: Duration) async throws -> OutgoingConnection {
+    package static func open(host: String, port: Int, within limit: Duration) async throws -> OutgoingConnection {
         let inbox = Inbox()
         do {
             let channel = try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
@@ -50,7 +50,7 @@ final class OutgoingConnection: Sendable {
 
     /// Speaks TLS from now on, with whoever has a certificate for this host.
     /// - Parameter roots: authorities to believe; nil for the system's, or those `SSL_CERT_FILE` names.
-    func secure(roots: NIOSSLTrustRoots? = nil) async throws {
+    package func secure(roots: NIOSSLTrustRoots? = nil) async throws {
         let (channel, inbox, host) = (channel, inbox, host)
         var configuration = TLSConfiguration.makeClientConfiguration()
         configuration.minimumTLSVersion = .tlsv12
@@ -74,13 +74,13 @@ final class OutgoingConnection: Sendable {
         }
     }
 
-    func write(_ bytes: [UInt8]) async throws {
+    package func write(_ bytes: [UInt8]) async throws {
         if let end = inbox.state.withLock({ $0.end }) { throw end }
         try await channel.writeAndFlush(channel.allocator.buffer(bytes: bytes)).get()
     }
 
     /// The next line without its end.
-    func line() async throws -> String {
+    package func line() async throws -> String {
         try await wait { $0.bytes.contains(UInt8(ascii: "\n")) }
         return inbox.state.withLock { state in
             var line = state.bytes.prefix { $0 != UInt8(ascii: "\n") }
@@ -104,7 +104,7 @@ final class OutgoingConnection: Sendable {
     }
 
     /// Waits until the other machine has said that it has every byte: a write alone says that this one has them.
-    func delivered() async throws {
+    package func delivered() async throws {
         while true {
             if let end = inbox.state.withLock({ $0.end }) { throw end }
             guard let options = channel as? any SocketOptionProvider else { return }
@@ -115,7 +115,7 @@ final class OutgoingConnection: Sendable {
     }
 
     /// Ends the connection, and with it what `body` waits for, when that takes longer.
-    func within<Value: Sendable>(
+    package func within<Value: Sendable>(
         _ limit: Duration, _ body: @Sendable () async throws -> Value
     ) async throws -> Value {
         let (channel, inbox, host) = (channel, inbox, host)
@@ -137,7 +137,7 @@ final class OutgoingConnection: Sendable {
 
     private static let silence = "it does not answer"
 
-    static func why(_ error: any Error) -> String {
+    package static func why(_ error: any Error) -> String {
         switch error {
         case let problem as Problem: problem.detail
         case let error as NIOConnectionError:

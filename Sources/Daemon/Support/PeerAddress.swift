@@ -2,22 +2,22 @@
 internal import Model
 
 /// Where a member listens for the others: `10.0.0.1:4484`, `[fd00::1]:4484`, `node-a.example:4484`; the port may be left out.
-struct PeerAddress: Hashable, Sendable, CustomStringConvertible {
+package struct PeerAddress: Hashable, Sendable, CustomStringConvertible {
     /// Of the API over TLS.
-    static let standardAPIPort = Int(StandardPorts.api)
-    static let standardPort = Int(StandardPorts.peers)
+    package static let standardAPIPort = Int(StandardPorts.api)
+    package static let standardPort = Int(StandardPorts.peers)
 
-    var host: String
+    package var host: String
     /// In 1...65535; 0 only to listen on any free one.
-    var port: Int
+    package var port: Int
 
-    init(host: String, port: Int = PeerAddress.standardPort) {
+    package init(host: String, port: Int = PeerAddress.standardPort) {
         self.host = host
         self.port = port
     }
 
     /// Nil when the text is not an address of that form.
-    init?(_ text: String) {
+    package init?(_ text: String) {
         var host = text[...]
         var port = Self.standardPort
         if text.hasPrefix("[") {
@@ -46,5 +46,5 @@ struct PeerAddress: Hashable, Sendable, CustomStringConvertible {
         return number
     }
 
-    var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+    package var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
 }

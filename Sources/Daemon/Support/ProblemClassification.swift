@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 
 extension Problem {
     /// What an effect room threw.
     /// - Parameter absent: of what is looked for and is not there; `notFound` also for a path in a container.
-    init(classifying error: any Error, absent: Code = .imageNotFound) {
+    package init(classifying error: any Error, absent: Code = .imageNotFound) {
         let reason = reason(for: error)
         let isAbsent =
             [.imageNotFound, .nodeDown].contains(reason.code)
@@ -16,7 +16,7 @@ extension Problem {
         if known?.isHostUnknown == true { status = 422 }
     }
 
-    init(_ reason: Reason) {
+    package init(_ reason: Reason) {
         let code: Code =
             switch reason.code {
             case .imageNotFound: .imageNotFound

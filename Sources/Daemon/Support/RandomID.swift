@@ -3,7 +3,7 @@ internal import Model
 internal import Raft
 
 /// 12 characters nobody had before.
-func newID() -> String {
+package func newID() -> String {
     // One question to the kernel, not one per character.
     var system = SystemRandomNumberGenerator()
     var random = SplitMix64(seed: system.next())

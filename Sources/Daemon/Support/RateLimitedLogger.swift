@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Logging
+package import Logging
 internal import Synchronization
 
 /// Logs the same thing once a minute at most: how often it happens is for strangers to decide.
-final class RateLimitedLogger: Sendable {
-    static let interval = Duration.seconds(60)
+package final class RateLimitedLogger: Sendable {
+    package static let interval = Duration.seconds(60)
     static let keysMax = 512
 
     private struct Seen {
@@ -15,12 +15,12 @@ final class RateLimitedLogger: Sendable {
     private let log: Logger
     private let seen = Mutex<[String: Seen]>([:])
 
-    init(_ log: Logger) {
+    package init(_ log: Logger) {
         self.log = log
     }
 
     /// - Parameter key: what counts as the same.
-    func log(
+    package func log(
         _ level: Logger.Level, _ message: Logger.Message, key: String, metadata: Logger.Metadata = [:]
     ) {
         let now = ContinuousClock.now

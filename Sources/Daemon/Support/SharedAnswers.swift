@@ -4,7 +4,7 @@ internal import Synchronization
 /// Answers that many want at about the same time, as all open pages do after a change: each is worked out once.
 ///
 /// A question has to name all that its answer depends on, such as the index of the state. Time only bounds the memory.
-final class SharedAnswers<Question: Hashable & Sendable, Answer: Sendable>: Sendable {
+package final class SharedAnswers<Question: Hashable & Sendable, Answer: Sendable>: Sendable {
     private let answers = Mutex<[Question: Task<Answer, any Error>]>([:])
     private let countMax: Int
     private let kept: Duration
@@ -12,13 +12,13 @@ final class SharedAnswers<Question: Hashable & Sendable, Answer: Sendable>: Send
     /// - Parameters:
     ///   - countMax: beyond so many questions nothing more is shared.
     ///   - kept: how long an answer is given to those who come later. A failure is only for those who wait already.
-    init(countMax: Int, kept: Duration = .seconds(1)) {
+    package init(countMax: Int, kept: Duration = .seconds(1)) {
         self.countMax = countMax
         self.kept = kept
     }
 
     /// - Parameter work: ends by itself; it goes on for the others when the first who asked is cancelled.
-    func answer(
+    package func answer(
         to question: Question, _ work: @escaping @Sendable () async throws -> Answer
     ) async throws -> Answer {
         let shared = answers.withLock { answers -> Task<Answer, any Error>? in

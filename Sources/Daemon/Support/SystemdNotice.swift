@@ -2,9 +2,9 @@
 internal import Glibc
 
 /// Tells systemd how far the daemon is (`Type=notify`); without systemd nothing happens.
-enum SystemdNotice {
+package enum SystemdNotice {
     /// - Parameter text: lines such as `READY=1` and `STATUS=…`.
-    static func send(_ text: String) {
+    package static func send(_ text: String) {
         guard let path = getenv("NOTIFY_SOCKET").map({ Array(String(cString: $0).utf8) }) else { return }
         var address = sockaddr_un()
         address.sun_family = sa_family_t(AF_UNIX)

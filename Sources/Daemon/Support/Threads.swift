@@ -5,12 +5,12 @@ internal import Threads
 /// A flag one thread raises and another waits for, with a deadline.
 ///
 /// `@unchecked Sendable`: every access to `raised` is under the pthread mutex, both of which live as long as the object.
-final class Signal: @unchecked Sendable {
+package final class Signal: @unchecked Sendable {
     private let mutex = UnsafeMutablePointer<pthread_mutex_t>.allocate(capacity: 1)
     private let condition = UnsafeMutablePointer<pthread_cond_t>.allocate(capacity: 1)
     private var raised = false
 
-    init() {
+    package init() {
         pthread_mutex_init(mutex, nil)
         var attributes = pthread_condattr_t()
         pthread_condattr_init(&attributes)
@@ -26,7 +26,7 @@ final class Signal: @unchecked Sendable {
         mutex.deallocate()
     }
 
-    func raise() {
+    package func raise() {
         pthread_mutex_lock(mutex)
         raised = true
         pthread_cond_signal(condition)
@@ -34,7 +34,7 @@ final class Signal: @unchecked Sendable {
     }
 
     /// Returns when raised, and lowers the flag, or when the time is over.
-    func wait(milliseconds: Int64) {
+    package func wait(milliseconds: Int64) {
         var until = timespec()
         clock_gettime(CLOCK_MONOTONIC, &until)
         let nanoseconds = Int64(until.tv_nsec) + milliseconds % 1000 * 1_000_000
@@ -46,17 +46,17 @@ final class Signal: @unchecked Sendable {
         pthread_mutex_unlock(mutex)
     }
 
-    func wait(seconds: Int64) { wait(milliseconds: seconds * 1000) }
+    package func wait(seconds: Int64) { wait(milliseconds: seconds * 1000) }
 }
 
 /// A thread for work that blocks.
-enum Thread {
-    static func spawn(_ run: @escaping @Sendable () -> Void) {
+package enum Thread {
+    package static func spawn(_ run: @escaping @Sendable () -> Void) {
         let status = PlainThread.start(run)
         precondition(status == 0, "no thread: errno \(status)")
     }
 
-    static func value<Value: Sendable>(_ make: @escaping @Sendable () -> Value) async -> Value {
+    package static func value<Value: Sendable>(_ make: @escaping @Sendable () -> Value) async -> Value {
         await withCheckedContinuation { continuation in spawn { continuation.resume(returning: make()) } }
     }
 }

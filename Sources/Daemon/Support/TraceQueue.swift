@@ -3,9 +3,9 @@ internal import Model
 internal import Synchronization
 
 /// Spans of this node that wait for those who want them. Nothing is kept while nobody does.
-final class TraceQueue: Sendable {
+package final class TraceQueue: Sendable {
     /// More are not kept: the oldest go.
-    static let spansMax = 2_000
+    package static let spansMax = 2_000
     /// Of requests that only read.
     private static let readsPerSpan = 10
 
@@ -18,7 +18,9 @@ final class TraceQueue: Sendable {
 
     private let state = Mutex(State())
 
-    func want(_ isWanted: Bool) {
+    package init() {}
+
+    package func want(_ isWanted: Bool) {
         state.withLock { state in
             if !isWanted, state.isWanted {
                 state.first += UInt64(state.spans.count)
@@ -28,7 +30,7 @@ final class TraceQueue: Sendable {
         }
     }
 
-    func add(_ spans: [TraceSpan]) {
+    package func add(_ spans: [TraceSpan]) {
         state.withLock { state in
             guard state.isWanted else { return }
             state.spans += spans
@@ -42,7 +44,7 @@ final class TraceQueue: Sendable {
 
     /// - Parameter number: what the last call gave back as `next`; 0 at first.
     /// - Returns: those that follow, and how many have gone since.
-    func spans(from number: UInt64, max: Int) -> (spans: [TraceSpan], next: UInt64, lost: Int) {
+    package func spans(from number: UInt64, max: Int) -> (spans: [TraceSpan], next: UInt64, lost: Int) {
         state.withLock { state in
             let start = Swift.max(number, state.first)
             let spans = state.spans.dropFirst(Int(start - state.first)).prefix(max)
@@ -51,7 +53,7 @@ final class TraceQueue: Sendable {
     }
 
     /// Every change, every fault of the node, every request whose client records it as well, and one in ten of the rest.
-    func answered(
+    package func answered(
         _ method: String, _ route: @autoclosure () -> String, status: Int, microseconds: UInt64, parent header: String?
     ) {
         guard state.withLock({ $0.isWanted }) else { return }

@@ -1,23 +1,38 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
-internal import Store
+package import Model
+package import Store
 
 /// Something that took time, as OpenTelemetry knows it.
-struct TraceSpan: Hashable, Sendable {
+package struct TraceSpan: Hashable, Sendable {
     /// 32 hexadecimal digits: the same for all that belongs together.
-    var trace: String
+    package var trace: String
     /// 16 of them.
-    var id: String
-    var parent: String?
-    var name: String
+    package var id: String
+    package var parent: String?
+    package var name: String
     /// Somebody asked for it from outside.
-    var isServer = false
+    package var isServer = false
     /// Nanoseconds since 1970.
-    var start: Int64
-    var end: Int64
-    var attributes: [String: String] = [:]
+    package var start: Int64
+    package var end: Int64
+    package var attributes: [String: String] = [:]
     /// Why it failed.
-    var failure: String?
+    package var failure: String?
+
+    package init(
+        trace: String, id: String, parent: String? = nil, name: String, isServer: Bool = false, start: Int64,
+        end: Int64, attributes: [String: String] = [:], failure: String? = nil
+    ) {
+        self.trace = trace
+        self.id = id
+        self.parent = parent
+        self.name = name
+        self.isServer = isServer
+        self.start = start
+        self.end = end
+        self.attributes = attributes
+        self.failure = failure
+    }
 }
 
 /// Whose work a request is part of, as its `traceparent` says (W3C Trace Context).
@@ -40,8 +55,8 @@ struct TraceParent: Hashable, Sendable {
 }
 
 /// Rollouts that have ended, as traces: one span for the deploy and one for each of its tasks until it ran. Pure.
-enum DeployTrace {
-    static func spans(of rollout: RolloutRow, _ tasks: [TaskRow], nodes: [NodeID: String]) -> [TraceSpan] {
+package enum DeployTrace {
+    package static func spans(of rollout: RolloutRow, _ tasks: [TaskRow], nodes: [NodeID: String]) -> [TraceSpan] {
         guard let end = rollout.endedAt else { return [] }
         func id(_ text: String) -> String { number(StableHash.of("\(rollout.id) \(rollout.startedAt) \(text)".utf8)) }
         let trace = id("trace") + id("trace, second half"), root = id("root")
@@ -73,7 +88,7 @@ enum DeployTrace {
     private static func nanoseconds(_ time: Timestamp) -> Int64 { time.milliseconds * 1_000_000 }
 
     /// 16 hexadecimal digits.
-    static func number(_ value: UInt64) -> String {
+    package static func number(_ value: UInt64) -> String {
         Hexadecimal.text((0..<8).map { UInt8(truncatingIfNeeded: value >> UInt64(56 - 8 * $0)) })
     }
 }

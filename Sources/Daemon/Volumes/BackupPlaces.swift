@@ -1,19 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 internal import Orchestrator
+package import Secrets
 internal import Store
 
 /// Directories of this node, buckets and repositories of restic, as places for backups. What opens them is opened here when it is
 /// needed, and nowhere kept.
-struct BackupPlaces: Sendable {
+package struct BackupPlaces: Sendable {
     /// This node may hear of a new secret a moment after the one that was asked.
     private static let patience = Duration.seconds(5)
 
-    let seal: ClusterSeal
+    package let seal: ClusterSeal
+
+    package init(seal: ClusterSeal) {
+        self.seal = seal
+    }
 
     /// - Parameter size: of the volume; nil when nobody knows.
     /// - Throws: `Problem` when nothing can be written there.
-    func begin(
+    package func begin(
         _ name: String, of volume: ObjectKey, _ order: VolumeBackupOrder, size: Int64?
     ) async throws -> any BackupTarget {
         if let repository = try await repository(order.directory, order.bucket, volume) {
@@ -26,7 +31,7 @@ struct BackupPlaces: Sendable {
     }
 
     /// Whether backups can be written there.
-    func check(_ order: VolumeBackupOrder, for volume: ObjectKey) async throws {
+    package func check(_ order: VolumeBackupOrder, for volume: ObjectKey) async throws {
         if let repository = try await repository(order.directory, order.bucket, volume) {
             return try await repository.check(creates: order.creates == true)
         }
@@ -39,7 +44,9 @@ struct BackupPlaces: Sendable {
     }
 
     /// Newest first.
-    func files(of volume: ObjectKey, in place: String, _ bucket: BucketAccess?) async throws -> [VolumeBackupFile] {
+    package func files(of volume: ObjectKey, in place: String, _ bucket: BucketAccess?) async throws
+        -> [VolumeBackupFile]
+    {
         let start = VolumeBackupPlan.nameStart(volume)
         let found: [(name: String, bytes: Int64)]
         if let repository = try await repository(place, bucket, volume) {
@@ -58,7 +65,7 @@ struct BackupPlaces: Sendable {
 
     /// No error for those that are gone already.
     /// - Returns: those that could not be removed, and why not.
-    func remove(
+    package func remove(
         _ files: [VolumeBackupFile], of volume: ObjectKey
     ) async -> (left: [VolumeBackupFile], fault: (any Error)?) {
         var (left, fault) = ([VolumeBackupFile](), (any Error)?.none)
@@ -94,7 +101,7 @@ struct BackupPlaces: Sendable {
     }
 
     /// - Returns: a session that gives all of it.
-    func open(
+    package func open(
         _ path: String, of volume: ObjectKey, _ bucket: BucketAccess?
     ) async throws -> any ContainerSession {
         if let repository = try await repository(VolumeBackupFile.place(of: path), bucket, volume) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Crypto
 internal import Model
+internal import Sessions
 internal import Synchronization
 
 /// What comes piece by piece, as a session that only reads.

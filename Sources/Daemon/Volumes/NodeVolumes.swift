@@ -1,20 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Logging
-internal import Model
+package import APIModel
+package import Logging
+package import Model
+package import Replication
+internal import Secrets
+internal import Sessions
 internal import Store
 
 /// Reads, replaces and clones the volumes of this node.
-struct NodeVolumes: Sendable {
-    let calls: NodeCalls
-    let runtime: any Runtime
-    let volumes: any VolumeDriver
-    let log: Logger
+package struct NodeVolumes: Sendable {
+    package let calls: NodeCalls
+    package let runtime: any Runtime
+    package let volumes: any VolumeDriver
+    package let log: Logger
 
-    var own: NodeID { calls.own }
+    package init(calls: NodeCalls, runtime: any Runtime, volumes: any VolumeDriver, log: Logger) {
+        self.calls = calls
+        self.runtime = runtime
+        self.volumes = volumes
+        self.log = log
+    }
+
+    package var own: NodeID { calls.own }
     private var state: StateMachine { calls.state }
 
     /// A volume nobody has used yet has no directory; asking for it makes one, so that its path is true.
-    func facts(of call: VolumesCall) async throws -> [VolumeFacts] {
+    package func facts(of call: VolumesCall) async throws -> [VolumeFacts] {
         var facts: [VolumeFacts] = []
         for key in call.keys {
             let path = try await volumes.ensure(key).path
@@ -26,13 +37,13 @@ struct NodeVolumes: Sendable {
         return facts
     }
 
-    func listFiles(_ key: ObjectKey, _ path: String) async throws -> VolumeFilesView {
+    package func listFiles(_ key: ObjectKey, _ path: String) async throws -> VolumeFilesView {
         try await state.read { try $0.checkHome(of: key, is: own) }
         return try await VolumeFolder(root: try await volumes.ensure(key).path, volume: key).list(path)
     }
 
     /// All files of a volume of this node.
-    func openVolume(_ key: ObjectKey, _ purpose: FilePurpose) async throws -> any ContainerSession {
+    package func openVolume(_ key: ObjectKey, _ purpose: FilePurpose) async throws -> any ContainerSession {
         switch purpose {
         case .read, .copy, .changes:
             return try await VolumeReading(node: own, state: state, runtime: runtime, volumes: volumes)
@@ -51,7 +62,7 @@ struct NodeVolumes: Sendable {
     }
 
     /// Those of volumes of this node.
-    var backups: VolumeBackupWork {
+    package var backups: VolumeBackupWork {
         // It opens what is sealed, and seals nothing.
         let seal = ClusterSeal(own: own, state: state, files: calls.files, calls: calls, makesKey: false, log: log)
         return VolumeBackupWork(
@@ -60,7 +71,7 @@ struct NodeVolumes: Sendable {
     }
 
     /// Copies all files of a volume, wherever it is, into one of this node.
-    func cloneVolume(_ source: ObjectKey, into target: ObjectKey) async throws -> any ContainerSession {
+    package func cloneVolume(_ source: ObjectKey, into target: ObjectKey) async throws -> any ContainerSession {
         let home = try await state.read { view in try view.volume(source)?.node.flatMap { try view.node($0) } }
         guard let home else { throw Problem(.notFound, "volume `\(source)` is on no node of the cluster") }
         let stream = VolumeStream(local: self)
@@ -91,7 +102,7 @@ struct NodeVolumes: Sendable {
 
 extension StateView {
     /// - Throws: `conflict` when a task that has not ended mounts it, or it is on its way to another node.
-    func checkUnused(_ key: ObjectKey) throws {
+    package func checkUnused(_ key: ObjectKey) throws {
         if let move = try volumeMove(of: key), !move.phase.isOver {
             throw Problem(
                 .conflict, "volume `\(key)` is being moved",

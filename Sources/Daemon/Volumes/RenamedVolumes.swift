@@ -1,15 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
-internal import Store
+package import Model
+package import Store
 
 /// The volumes of this node under the names they have in the state.
 ///
 /// Whoever asks first for one that was renamed has its directory renamed; who still has the old name gets the same volume.
-struct RenamedVolumes: VolumeDriver {
-    let base: any VolumeDriver
-    let state: StateMachine
+package struct RenamedVolumes: VolumeDriver {
+    package let base: any VolumeDriver
+    package let state: StateMachine
 
-    func ensure(_ key: ObjectKey) async throws -> VolumeState {
+    package init(base: any VolumeDriver, state: StateMachine) {
+        self.base = base
+        self.state = state
+    }
+
+    package func ensure(_ key: ObjectKey) async throws -> VolumeState {
         let name = try await settled(key)
         let volume = try await base.ensure(name)
         let present = try await settled(key)
@@ -18,16 +23,18 @@ struct RenamedVolumes: VolumeDriver {
         return try await base.ensure(present)
     }
 
-    func markSeeded(_ key: ObjectKey) async throws { try await base.markSeeded(try await settled(key)) }
-    func stage(_ key: ObjectKey) async throws -> String { try await base.stage(try await settled(key)) }
-    func replaceByStaged(_ key: ObjectKey) async throws { try await base.replaceByStaged(try await settled(key)) }
-    func discardStaged(_ key: ObjectKey) async throws { try await base.discardStaged(try await settled(key)) }
-    func usedBytes(_ key: ObjectKey) async throws -> Int64? { try await base.usedBytes(try await settled(key)) }
-    func list() async throws -> [ObjectKey] { try await base.list() }
-    func rename(_ key: ObjectKey, to name: String) async throws { try await base.rename(key, to: name) }
+    package func markSeeded(_ key: ObjectKey) async throws { try await base.markSeeded(try await settled(key)) }
+    package func stage(_ key: ObjectKey) async throws -> String { try await base.stage(try await settled(key)) }
+    package func replaceByStaged(_ key: ObjectKey) async throws {
+        try await base.replaceByStaged(try await settled(key))
+    }
+    package func discardStaged(_ key: ObjectKey) async throws { try await base.discardStaged(try await settled(key)) }
+    package func usedBytes(_ key: ObjectKey) async throws -> Int64? { try await base.usedBytes(try await settled(key)) }
+    package func list() async throws -> [ObjectKey] { try await base.list() }
+    package func rename(_ key: ObjectKey, to name: String) async throws { try await base.rename(key, to: name) }
 
     /// Of exactly that name: never of what was called so.
-    func delete(_ key: ObjectKey) async throws {
+    package func delete(_ key: ObjectKey) async throws {
         _ = try await settled(key)
         try await base.delete(key)
     }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import Logging
 internal import Model
+internal import Sessions
 internal import Store
 internal import Synchronization
 

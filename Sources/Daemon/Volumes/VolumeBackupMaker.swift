@@ -1,27 +1,42 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Logging
-internal import Model
+internal import DaemonSupport
+package import Logging
+package import Model
 internal import Orchestrator
+package import Replication
 internal import ServiceLifecycle
-internal import Store
+package import Store
 internal import Synchronization
 
 /// Makes the regular backups of this node's volumes when they are due, and deletes those whose time is over.
-struct VolumeBackupMaker: Service {
+package struct VolumeBackupMaker: Service {
     private static let interval = Duration.seconds(2)
     private static let deadline = Duration.seconds(10)
     /// So many at a time: each reads a whole volume.
     private static let most = 2
 
-    let node: NodeID
-    let core: CoreOwner
-    let state: StateMachine
-    let runtime: any Runtime
-    let volumes: any VolumeDriver
-    let places: BackupPlaces
-    let log: Logger
+    package let node: NodeID
+    package let core: CoreOwner
+    package let state: StateMachine
+    package let runtime: any Runtime
+    package let volumes: any VolumeDriver
+    package let places: BackupPlaces
+    package let log: Logger
 
-    func run() async throws {
+    package init(
+        node: NodeID, core: CoreOwner, state: StateMachine, runtime: any Runtime, volumes: any VolumeDriver,
+        places: BackupPlaces, log: Logger
+    ) {
+        self.node = node
+        self.core = core
+        self.state = state
+        self.runtime = runtime
+        self.volumes = volumes
+        self.places = places
+        self.log = log
+    }
+
+    package func run() async throws {
         await cancelWhenGracefulShutdown {
             let running = Running()
             await withDiscardingTaskGroup { group in

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import FoundationEssentials
-internal import Logging
-internal import Model
+package import Logging
+package import Model
 internal import Orchestrator
-internal import Store
+internal import Sessions
+package import Store
 
 /// What a node is asked to do with backups of its volumes.
-enum VolumeBackupCall: Codable, Sendable {
+package enum VolumeBackupCall: Codable, Sendable {
     /// A session that makes one now, and ends with a `VolumeBackupOutcome`.
     case make(ObjectKey, VolumeBackupOrder)
     /// A session that puts the files of one in the place of those of the volume.
@@ -22,25 +24,31 @@ enum VolumeBackupCall: Codable, Sendable {
 }
 
 /// A backup, and how to get at it.
-struct BackupSource: Codable, Sendable {
-    var file: VolumeBackupFile
+package struct BackupSource: Codable, Sendable {
+    package var file: VolumeBackupFile
     /// Nil for what is known of the place.
-    var bucket: BucketAccess?
+    package var bucket: BucketAccess?
     /// That has the file in a directory; nil for whoever is asked.
-    var node: NodeID?
+    package var node: NodeID?
+
+    package init(file: VolumeBackupFile, bucket: BucketAccess? = nil, node: NodeID? = nil) {
+        self.file = file
+        self.bucket = bucket
+        self.node = node
+    }
 }
 
 /// What was found in one place.
-struct SeenBackups: Codable, Sendable {
-    var place: String
-    var files: [VolumeBackupFile]
+package struct SeenBackups: Codable, Sendable {
+    package var place: String
+    package var files: [VolumeBackupFile]
     /// Why nobody could look.
-    var fault: Reason?
+    package var fault: Reason?
 }
 
 /// Carries out what a node is asked about backups.
-struct VolumeBackupWork: Sendable {
-    enum Answer: Sendable {
+package struct VolumeBackupWork: Sendable {
+    package enum Answer: Sendable {
         case session(any ContainerSession)
         case seen([SeenBackups])
         case done
@@ -48,15 +56,15 @@ struct VolumeBackupWork: Sendable {
 
     private static let lookLimit = Duration.seconds(15)
 
-    let own: NodeID
-    let state: StateMachine
-    let runtime: any Runtime
-    let volumes: any VolumeDriver
-    let local: NodeVolumes
-    let places: BackupPlaces
-    let log: Logger
+    package let own: NodeID
+    package let state: StateMachine
+    package let runtime: any Runtime
+    package let volumes: any VolumeDriver
+    package let local: NodeVolumes
+    package let places: BackupPlaces
+    package let log: Logger
 
-    func carryOut(_ call: VolumeBackupCall) async throws -> Answer {
+    package func carryOut(_ call: VolumeBackupCall) async throws -> Answer {
         switch call {
         case .make(let key, let order): return .session(make(key, order))
         case .restore(let key, let source): return .session(restore(key, source))

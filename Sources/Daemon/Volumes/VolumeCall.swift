@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+package import Model
 internal import Raft
+package import Replication
+package import Sessions
 
 /// Calls about a node's volumes and their backups.
-enum VolumeCall: NodeCall {
+package enum VolumeCall: NodeCall {
     /// Where the data of volumes lies there, and how much it is if that is to be measured.
     case volumes(VolumesCall)
     /// Opens a session for all files of a volume there.
@@ -15,30 +18,45 @@ enum VolumeCall: NodeCall {
     /// Backups of volumes there.
     case backups(VolumeBackupCall)
 
-    struct Answer: SessionAnswer {
-        var session: UInt64?
-        var volumes: [VolumeFacts]?
-        var backups: [SeenBackups]?
-        var files: VolumeFilesView?
+    package struct Answer: SessionAnswer {
+        package var session: UInt64?
+        package var volumes: [VolumeFacts]?
+        package var backups: [SeenBackups]?
+        package var files: VolumeFilesView?
+
+        package init(
+            session: UInt64? = nil, volumes: [VolumeFacts]? = nil, backups: [SeenBackups]? = nil,
+            files: VolumeFilesView? = nil
+        ) {
+            self.session = session
+            self.volumes = volumes
+            self.backups = backups
+            self.files = files
+        }
     }
 }
 
-struct VolumesCall: Codable, Sendable {
+package struct VolumesCall: Codable, Sendable {
     /// Volumes of that node alone.
-    var keys: [ObjectKey]
+    package var keys: [ObjectKey]
     var isMeasured: Bool
+
+    package init(keys: [ObjectKey], isMeasured: Bool) {
+        self.keys = keys
+        self.isMeasured = isMeasured
+    }
 }
 
-struct VolumeFacts: Codable, Sendable {
-    var key: ObjectKey
-    var path: String
-    var usedBytes: Int64?
+package struct VolumeFacts: Codable, Sendable {
+    package var key: ObjectKey
+    package var path: String
+    package var usedBytes: Int64?
     /// Another file system is mounted at the path.
-    var isMount: Bool?
+    package var isMount: Bool?
 }
 
 extension VolumeCall {
-    static func register(with calls: NodeCalls, local: NodeVolumes, sessions: ServedSessions) {
+    package static func register(with calls: NodeCalls, local: NodeVolumes, sessions: ServedSessions) {
         calls.register(Self.self) { call, member in
             switch call {
             case .volumes(let call): return Answer(volumes: try await local.ownVolumes(call))

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
+internal import Replication
 internal import Store
 internal import Synchronization
 
 /// The work of the node that volumes move to: a copy of all files, later one of what changed since.
-final class VolumeCopy: Sendable {
-    enum State: Hashable, Sendable {
+package final class VolumeCopy: Sendable {
+    package enum State: Hashable, Sendable {
         case copying
         case copied
         case finishing
@@ -62,11 +63,11 @@ final class VolumeCopy: Sendable {
             hint: "free space there, or name another node")
     }
 
-    var state: State { work.withLock { $0.state } }
-    var bytes: Int64 { work.withLock { $0.bytes } }
+    package var state: State { work.withLock { $0.state } }
+    package var bytes: Int64 { work.withLock { $0.bytes } }
 
     /// When nobody uses the volumes any more. Does nothing before the first copy is there, or a second time.
-    func finish() {
+    package func finish() {
         let isDue = work.withLock { work in
             guard work.state == .copied else { return false }
             work.state = .finishing
@@ -83,7 +84,7 @@ final class VolumeCopy: Sendable {
     }
 
     /// Returns when nothing is written any more.
-    func end() async {
+    package func end() async {
         let task = work.withLock { $0.task }
         task?.cancel()
         await task?.value
@@ -107,7 +108,7 @@ final class VolumeCopy: Sendable {
         work.withLock { $0.task = task }
     }
 
-    static func fault(_ error: any Error) -> Reason {
+    package static func fault(_ error: any Error) -> Reason {
         if let unread = error as? VolumeStream.Unread { return fault(unread.problem) }
         if let problem = error as? Problem { return Reason(.volumeFailed, problem.detail, hint: problem.hint) }
         if let error = error as? PeerError { return Reason(.volumeFailed, "the other node: \(error.message)") }

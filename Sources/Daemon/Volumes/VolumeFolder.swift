@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
 internal import CLinux
+internal import DaemonSupport
 internal import Glibc
 internal import Model
 

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Logging
-internal import Model
+internal import DaemonSupport
+package import Logging
+package import Model
 internal import Orchestrator
+package import Replication
 internal import ServiceLifecycle
-internal import Store
+package import Store
 internal import Volumes
 
 /// Carries out what moves of volumes ask of this node, and, while it leads, decides how they go on.
-struct VolumeMover: Service {
+package struct VolumeMover: Service {
     private static let interval = Duration.milliseconds(500)
     private static let deadline = Duration.seconds(5)
     /// So often it says how far a copy is.
@@ -15,14 +17,25 @@ struct VolumeMover: Service {
     /// After something could not be deleted.
     private static let pause = Duration.seconds(10)
 
-    let node: NodeID
-    let core: CoreOwner
-    let state: StateMachine
-    let stream: VolumeStream
-    let volumes: any VolumeDriver
-    let log: Logger
+    package let node: NodeID
+    package let core: CoreOwner
+    package let state: StateMachine
+    package let stream: VolumeStream
+    package let volumes: any VolumeDriver
+    package let log: Logger
 
-    func run() async throws {
+    package init(
+        node: NodeID, core: CoreOwner, state: StateMachine, stream: VolumeStream, volumes: any VolumeDriver, log: Logger
+    ) {
+        self.node = node
+        self.core = core
+        self.state = state
+        self.stream = stream
+        self.volumes = volumes
+        self.log = log
+    }
+
+    package func run() async throws {
         await cancelWhenGracefulShutdown {
             await withDiscardingTaskGroup { group in
                 group.addTask {

@@ -1,19 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
-internal import Store
+package import Model
+internal import Sessions
+package import Store
 internal import Synchronization
 
 /// Carries all files of a volume, mostly of another node, into a directory here.
-struct VolumeStream: Sendable {
+package struct VolumeStream: Sendable {
     /// When nothing has come for so long, nothing will.
-    static let silenceMax = Duration.seconds(300)
+    package static let silenceMax = Duration.seconds(300)
     private static let inputLimit = Duration.seconds(20)
     private static let textBytesMax = 4_096
 
     /// A file that became shorter while it was read makes the whole not fit together: then all is read again.
     private static let tries = 3
 
-    let local: NodeVolumes
+    package let local: NodeVolumes
+
+    package init(local: NodeVolumes) {
+        self.local = local
+    }
 
     /// In one go. Programs may change a file or two meanwhile, but not make it shorter each time.
     /// - Parameter directory: an empty one, for each try.
@@ -35,7 +40,7 @@ struct VolumeStream: Sendable {
 
     /// - Parameter count: told of bytes as they are written.
     /// - Throws: a `Problem` that says which side failed.
-    func copy(
+    package func copy(
         _ key: ObjectKey, _ purpose: FilePurpose, from node: NodeRow, into directory: String,
         count: @escaping @Sendable (Int) -> Void
     ) async throws {
@@ -139,11 +144,11 @@ struct VolumeStream: Sendable {
         return outcome
     }
 
-    struct Outcome: Sendable {
-        var code: Int
-        var text: String
+    package struct Outcome: Sendable {
+        package var code: Int
+        package var text: String
         /// What came out that was no error.
-        var output = ""
+        package var output = ""
     }
 
     /// When something came last.
@@ -163,7 +168,7 @@ struct VolumeStream: Sendable {
     }
 
     /// How a session ended that has little to say.
-    static func outcome(of session: any ContainerSession) async throws -> Outcome {
+    package static func outcome(of session: any ContainerSession) async throws -> Outcome {
         var text: [UInt8] = [], said: [UInt8] = []
         while let output = try await session.read() {
             switch output {

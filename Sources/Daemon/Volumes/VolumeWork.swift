@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
+internal import Sessions
 internal import Synchronization
 
 /// Work of a node on a volume, as a session: it says now and then how many bytes were copied, a line each, at last what came of it
@@ -61,36 +62,36 @@ final class VolumeWork: ReadOnlySession {
 }
 
 /// A new volume that goes again when its files do not come.
-final class NewVolumeSession: ReadOnlySession {
+package final class NewVolumeSession: ReadOnlySession {
     private let session: any ContainerSession
     private let remove: @Sendable () async -> Void
     private let isThere = Atomic(false)
 
-    init(_ session: any ContainerSession, remove: @escaping @Sendable () async -> Void) {
+    package init(_ session: any ContainerSession, remove: @escaping @Sendable () async -> Void) {
         (self.session, self.remove) = (session, remove)
     }
 
-    func read() async throws -> SessionOutput? {
+    package func read() async throws -> SessionOutput? {
         let output = try await session.read()
         if output == .ended(code: 0) { isThere.store(true, ordering: .relaxed) }
         return output
     }
 
-    func close() async {
+    package func close() async {
         await session.close()
         if !isThere.exchange(true, ordering: .relaxed) { await remove() }
     }
 }
 
 /// Tells somebody once how a work ended, before anybody else hears of it.
-final class NotedSession: ReadOnlySession {
+package final class NotedSession: ReadOnlySession {
     private let session: any ContainerSession
     private let note: @Sendable ([UInt8]?) async -> Void
     private let last = Mutex<[UInt8]>([])
     private let isNoted = Atomic(false)
 
     /// - Parameter note: gets its last line; nil when it failed or was broken off.
-    init(_ session: any ContainerSession, note: @escaping @Sendable ([UInt8]?) async -> Void) {
+    package init(_ session: any ContainerSession, note: @escaping @Sendable ([UInt8]?) async -> Void) {
         (self.session, self.note) = (session, note)
     }
 
@@ -98,7 +99,7 @@ final class NotedSession: ReadOnlySession {
         if !isNoted.exchange(true, ordering: .relaxed) { await note(line) }
     }
 
-    func read() async throws -> SessionOutput? {
+    package func read() async throws -> SessionOutput? {
         let output: SessionOutput?
         do { output = try await session.read() } catch {
             await end(nil)
@@ -112,7 +113,7 @@ final class NotedSession: ReadOnlySession {
         return output
     }
 
-    func close() async {
+    package func close() async {
         await session.close()
         await end(nil)
     }

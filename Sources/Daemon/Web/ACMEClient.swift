@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ContainerRuntime
 internal import Crypto
+internal import DaemonSupport
 internal import FoundationEssentials
 internal import HTTPClient
 internal import Model

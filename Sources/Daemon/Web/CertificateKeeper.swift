@@ -1,37 +1,40 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Crypto
+internal import DaemonSupport
 internal import FoundationEssentials
 internal import HTTPClient
-internal import Logging
-internal import Model
+package import Logging
+package import Model
 internal import Orchestrator
+package import Replication
+package import Secrets
 internal import ServiceLifecycle
-internal import Store
+package import Store
 
 /// Has a certificate ready for every domain with a web route, while this member leads: its own at once, one that browsers
 /// believe as soon as a public authority gives it.
-struct CertificateKeeper: Service {
-    static let interval = Duration.seconds(1)
+package struct CertificateKeeper: Service {
+    package static let interval = Duration.seconds(1)
     private static let stepsMax = 100
     /// So often a name server is asked to forget a proof, with longer and longer pauses.
     private static let withdrawalsMax = 3
     /// No authority's limits are for longer.
     private static let retrySecondsMax = 7 * 86_400
 
-    let core: CoreOwner
-    let state: StateMachine
-    let seal: ClusterSeal
-    let log: Logger
+    package let core: CoreOwner
+    package let state: StateMachine
+    package let seal: ClusterSeal
+    package let log: Logger
     private let http = HTTPClient(transfersMax: 2)
 
-    init(core: CoreOwner, state: StateMachine, seal: ClusterSeal, log: Logger) {
+    package init(core: CoreOwner, state: StateMachine, seal: ClusterSeal, log: Logger) {
         self.core = core
         self.state = state
         self.seal = seal
         self.log = log
     }
 
-    func run() async throws {
+    package func run() async throws {
         await cancelWhenGracefulShutdown {
             // A public authority takes minutes, and domains that come meanwhile have the cluster's certificate at once.
             await withDiscardingTaskGroup { group in
@@ -107,7 +110,7 @@ struct CertificateKeeper: Service {
         try await core.propose(.putWebCertificate(row), deadline: .seconds(10))
     }
 
-    static func why(_ error: any Error) -> String {
+    package static func why(_ error: any Error) -> String {
         switch error {
         case let fault as ACMEClient.Fault: fault.message
         case let fault as KeyPair.Fault: "it \(fault.message)"
@@ -202,7 +205,7 @@ struct CertificateKeeper: Service {
     }
 
     /// Whatever went wrong, there is a pause before the next try.
-    static func refused(_ row: WebCertificateRow, _ error: any Error, now: Timestamp) -> WebCertificateRow {
+    package static func refused(_ row: WebCertificateRow, _ error: any Error, now: Timestamp) -> WebCertificateRow {
         var row = row
         (row.fault, row.faults, row.triedAt) = (why(error), row.faults + 1, now)
         row.retryAt = (error as? ACMEClient.Fault)?.retrySeconds.map { seconds in

@@ -1,21 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ContainerRuntime
 internal import Glibc
-internal import Model
+package import Model
+package import NodeMetrics
 
 /// What was asked of this node's web proxy, in files that take no more than `filesMax * fileBytesMax`. Read as logs of tasks are.
-struct RequestLog: Sendable {
-    static let fileBytesMax = 8 << 20
+package struct RequestLog: Sendable {
+    package static let fileBytesMax = 8 << 20
     static let filesMax = 8
     /// The folder below `web` that takes the place of a task's.
     private static let folder: TaskID = "requests"
 
     private let store: TaskLogStore
 
-    init(dataDirectory: String) { store = TaskLogStore(directory: "\(dataDirectory)/web") }
+    package init(dataDirectory: String) { store = TaskLogStore(directory: "\(dataDirectory)/web") }
 
     /// - Parameter query: of whatever task.
-    func lines(_ query: TaskLogQuery) -> AsyncThrowingStream<TaskLogBatch, any Error> {
+    package func lines(_ query: TaskLogQuery) -> AsyncThrowingStream<TaskLogBatch, any Error> {
         var query = query
         query.task = Self.folder
         // What stands before the tab is never shown, so that nobody looks for it.
@@ -24,7 +25,7 @@ struct RequestLog: Sendable {
     }
 
     /// Blocks for as long as the disk takes.
-    func append(_ records: [RequestRecord]) throws(DiskFailure) {
+    package func append(_ records: [RequestRecord]) throws(DiskFailure) {
         let path = store.path(task: Self.folder, attempt: 0)
         var bytes: [UInt8] = []
         for record in records {

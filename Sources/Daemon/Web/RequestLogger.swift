@@ -1,22 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Logging
-internal import Model
+internal import DaemonSupport
+package import Logging
+package import Model
+internal import NodeMetrics
 internal import Orchestrator
 internal import ServiceLifecycle
-internal import Store
+package import Store
 
 /// Writes down what is asked of this node's web proxy, and who answered.
-struct RequestLogger: Service {
+package struct RequestLogger: Service {
     /// The pipe they come by holds some thousands.
     private static let interval = Duration.milliseconds(200)
     private static let busyInterval = Duration.milliseconds(100)
 
-    let state: StateMachine
-    let networking: any Networking
-    let requests: RequestLog
-    let log: Logger
+    package let state: StateMachine
+    package let networking: any Networking
+    package let requests: RequestLog
+    package let log: Logger
 
-    func run() async throws {
+    package init(state: StateMachine, networking: any Networking, requests: RequestLog, log: Logger) {
+        self.state = state
+        self.networking = networking
+        self.requests = requests
+        self.log = log
+    }
+
+    package func run() async throws {
         await cancelWhenGracefulShutdown {
             var fault: String?, pause = Self.interval
             while true {
@@ -68,7 +77,7 @@ struct RequestLogger: Service {
         var wasAnswered: Bool
     }
 
-    static func records(_ requests: [WebRequest], _ view: StateView) throws -> [RequestRecord] {
+    package static func records(_ requests: [WebRequest], _ view: StateView) throws -> [RequestRecord] {
         var known: [WebAddress: Known?] = [:]
         func find(_ address: WebAddress) throws -> Known? {
             if let found = known[address] { return found }

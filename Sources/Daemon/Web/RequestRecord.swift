@@ -1,38 +1,39 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+package import Model
 
 /// A web request as a line of the log: words for whoever looks for it, a tab, and what people see. Pure.
 ///
 /// Neither has spaces in its words: whatever clients choose is encoded.
-struct RequestRecord: Hashable {
+package struct RequestRecord: Hashable {
     /// Who answered, or was to.
-    struct Answerer: Hashable {
-        var app: ObjectKey
-        var service: String
+    package struct Answerer: Hashable {
+        package var app: ObjectKey
+        package var service: String
         /// Nil where nobody knows which of them.
-        var replica: Int?
-        var task: TaskID?
+        package var replica: Int?
+        package var task: TaskID?
     }
 
-    var request: WebRequest
+    package var request: WebRequest
     /// Of the route.
-    var namespace: String?
+    package var namespace: String?
     var answerer: Answerer?
 
-    init(_ request: WebRequest, namespace: String?, answerer: Answerer?) {
+    package init(_ request: WebRequest, namespace: String?, answerer: Answerer?) {
         self.request = request
         self.namespace = namespace
         self.answerer = answerer
     }
 
-    var text: String {
+    package var text: String {
         var bytes: [UInt8] = []
         append(to: &bytes)
         return String(decoding: bytes, as: UTF8.self)
     }
 
     /// Its `text`, without a string for each part: a busy node writes ten thousand in a second.
-    func append(to bytes: inout [UInt8]) {
+    package func append(to bytes: inout [UInt8]) {
         func put(_ word: String?, then end: String = " ") {
             bytes += (word ?? "-").utf8
             bytes += end.utf8
@@ -55,7 +56,7 @@ struct RequestRecord: Hashable {
     }
 
     /// Nil for what is no such line.
-    init?(_ text: String, endedAt: Timestamp) {
+    package init?(_ text: String, endedAt: Timestamp) {
         let parts = text.split(separator: "\t", maxSplits: 1)
         guard parts.count == 2 else { return nil }
         let head = parts[0].split(separator: " ").map(String.init),
@@ -83,7 +84,7 @@ struct RequestRecord: Hashable {
     }
 
     /// - Parameter node: where it was asked.
-    func line(node: String) -> AppLogLine {
+    package func line(node: String) -> AppLogLine {
         var line = AppLogLine(
             task: answerer?.task ?? "", service: answerer?.service ?? "", at: request.endedAt, stream: .stdout,
             text: text.split(separator: "\t", maxSplits: 1).last.map(String.init) ?? "")
@@ -96,7 +97,7 @@ struct RequestRecord: Hashable {
     /// - Parameters:
     ///   - namespace: nil for all, and for requests that no route was for.
     ///   - address: of a route, or what clients asked for; nil for all.
-    static func scope(namespace: String?, _ address: WebAddress?) throws(LinePattern.Flaw) -> LinePattern? {
+    package static func scope(namespace: String?, _ address: WebAddress?) throws(LinePattern.Flaw) -> LinePattern? {
         func literal(_ text: String) -> String {
             text.map { $0.isLetter || $0.isNumber || $0 == "/" || $0 == "-" ? String($0) : "\\\($0)" }.joined()
         }

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Crypto
-internal import FoundationEssentials
+package import FoundationEssentials
 internal import Model
+internal import Replication
 internal import SwiftASN1
-internal import X509
+package import X509
 
 /// Signs certificates for domains that no public authority knows. It is another one than that of the nodes: what it signs opens
 /// nothing in the cluster.
@@ -62,21 +63,21 @@ struct WebAuthority: Sendable {
 }
 
 /// The private key in a PEM text and the certificate that belongs to it, wherever they stand.
-struct KeyPair: Sendable {
-    let certificate: Certificate
-    let key: Certificate.PrivateKey
+package struct KeyPair: Sendable {
+    package let certificate: Certificate
+    package let key: Certificate.PrivateKey
     /// All of it in the order that servers show: the own certificate, those above it, the key.
-    let text: String
+    package let text: String
 
     private static let clockSeconds: TimeInterval = 3_600
 
-    struct Fault: Error {
-        var message: String
-        var hint: String
+    package struct Fault: Error {
+        package var message: String
+        package var hint: String
     }
 
     /// - Throws: `Fault`.
-    init(_ text: String) throws(Fault) {
+    package init(_ text: String) throws(Fault) {
         let hint = "cat fullchain.pem privkey.pem | hivemind secret set NAME"
         let documents = (try? PEMDocument.parseMultiple(pemString: text)) ?? []
         let chain = documents.filter { $0.discriminator == "CERTIFICATE" }
@@ -99,7 +100,7 @@ struct KeyPair: Sendable {
     }
 
     /// - Throws: `Fault` also for one that browsers would not take for this domain.
-    init(_ text: String, for domain: String) throws(Fault) {
+    package init(_ text: String, for domain: String) throws(Fault) {
         try self.init(text)
         guard isFor(domain) else {
             throw Fault(
@@ -109,7 +110,7 @@ struct KeyPair: Sendable {
     }
 
     /// Why browsers do not take it now; nil when they do.
-    func fault(at now: Date) -> Fault? {
+    package func fault(at now: Date) -> Fault? {
         let hint = "have it renewed, then: cat fullchain.pem privkey.pem | hivemind secret set NAME"
         if certificate.notValidAfter <= now {
             return Fault(message: "has ended at \(certificate.notValidAfter.timestamp)", hint: hint)
@@ -121,7 +122,7 @@ struct KeyPair: Sendable {
     }
 
     /// DNS names it is for.
-    var names: [String] {
+    package var names: [String] {
         ((try? certificate.extensions.subjectAlternativeNames)?.compactMap { name -> String? in
             if case .dnsName(let text) = name { text.lowercased() } else { nil }
         }) ?? []

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 internal import Raft
+package import Replication
 internal import Store
 
 /// Calls about a node's web proxy and the certificates of routes.
-enum WebCall: NodeCall {
+package enum WebCall: NodeCall {
     /// The certificate, with its key, that the cluster has for this domain.
     case webCertificate(String)
     /// What is in the way of web routes there, and whether this one is served.
@@ -12,23 +13,29 @@ enum WebCall: NodeCall {
     /// How many requests of these routes its web proxy has passed on until this moment.
     case forwarded(Set<WebAddress>)
 
-    struct Answer: Codable, Sendable {
-        var secret: SecretBytes?
-        var web: [WebObstacle]?
-        var forwarded: [ForwardedCount]?
+    package struct Answer: Codable, Sendable {
+        package var secret: SecretBytes?
+        package var web: [WebObstacle]?
+        package var forwarded: [ForwardedCount]?
+
+        package init(secret: SecretBytes? = nil, web: [WebObstacle]? = nil, forwarded: [ForwardedCount]? = nil) {
+            self.secret = secret
+            self.web = web
+            self.forwarded = forwarded
+        }
     }
 }
 
 /// Requests of a route that went on to one of its goals, since the daemon began.
-struct ForwardedCount: Codable, Sendable {
-    var address: WebAddress
+package struct ForwardedCount: Codable, Sendable {
+    package var address: WebAddress
     /// Place among the `goals` of the route.
-    var goal: Int
-    var requests: Int64
+    package var goal: Int
+    package var requests: Int64
 }
 
 extension WebCall {
-    static func register(with calls: NodeCalls, networking: any Networking, obstacles: WebObstacles) {
+    package static func register(with calls: NodeCalls, networking: any Networking, obstacles: WebObstacles) {
         calls.register(Self.self) { [state = calls.state, files = calls.files] call, _ in
             switch call {
             case .webState: return Answer(web: obstacles.all)

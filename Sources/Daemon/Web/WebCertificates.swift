@@ -1,19 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import FoundationEssentials
-internal import Model
-internal import Orchestrator
-internal import Store
+package import Model
+package import Orchestrator
+package import Replication
+package import Secrets
+package import Store
 internal import Synchronization
 
 /// Opens the certificates and password files that this node's web proxy needs, and remembers them: they are served on whoever
 /// answers.
-final class WebCertificates: Sendable {
+package final class WebCertificates: Sendable {
     private let seal: ClusterSeal
     private let held = Mutex<[WebPlan.Source: SecretBytes]>([:])
     /// By domain: one that is replaced by something else goes on.
     private let good = Mutex<[String: SecretBytes]>([:])
 
-    init(seal: ClusterSeal) { self.seal = seal }
+    package init(seal: ClusterSeal) { self.seal = seal }
 
     /// What cannot be opened now is left out.
     /// - Returns: the table, and why something is missing in it.
@@ -75,7 +78,7 @@ final class WebCertificates: Sendable {
         return (table, faults)
     }
 
-    func open(_ source: WebPlan.Source) async throws -> SecretBytes {
+    package func open(_ source: WebPlan.Source) async throws -> SecretBytes {
         if let known = held.withLock({ $0[source] }) { return known }
         let (state, files) = (seal.state, seal.files)
         let bytes: SecretBytes
@@ -97,7 +100,7 @@ final class WebCertificates: Sendable {
     }
 
     /// On a node that holds the cluster's key.
-    static func open(_ row: WebCertificateRow?, _ domain: String, _ files: ClusterFiles) throws -> SecretBytes {
+    package static func open(_ row: WebCertificateRow?, _ domain: String, _ files: ClusterFiles) throws -> SecretBytes {
         guard let sealed = row?.sealed else { throw Problem(.notFound, "there is no certificate of `\(domain)`") }
         guard let key = files.clusterKey() else {
             throw Problem(.conflict, "this node does not hold the cluster's key")

@@ -1,32 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Logging
-internal import Model
+internal import DaemonSupport
+package import Logging
+package import Model
 internal import Orchestrator
+package import Replication
+package import Secrets
 internal import ServiceLifecycle
-internal import Store
+package import Store
 internal import Synchronization
 
 /// Something in the way of web routes on a node.
-struct WebObstacle: Hashable, Codable, Sendable {
+package struct WebObstacle: Hashable, Codable, Sendable {
     /// Nil: of all.
-    var domain: String?
-    var reason: Reason
+    package var domain: String?
+    package var reason: Reason
 }
 
 /// What is in the way of web routes on this node, as its last look found it.
-final class WebObstacles: Sendable {
+package final class WebObstacles: Sendable {
     /// Where the proxy of this node listens.
-    let ports: WebPorts
+    package let ports: WebPorts
     private let found = Mutex<(obstacles: [WebObstacle], index: UInt64)>(([], 0))
 
-    init(ports: WebPorts) { self.ports = ports }
+    package init(ports: WebPorts) { self.ports = ports }
 
-    var all: [WebObstacle] { found.withLock { $0.obstacles } }
+    package var all: [WebObstacle] { found.withLock { $0.obstacles } }
     /// The state up to here is in force.
-    var index: UInt64 { found.withLock { $0.index } }
+    package var index: UInt64 { found.withLock { $0.index } }
 
     /// - Returns: what was there before.
-    func replace(by obstacles: [WebObstacle], index: UInt64) -> [WebObstacle] {
+    package func replace(by obstacles: [WebObstacle], index: UInt64) -> [WebObstacle] {
         found.withLock { old in
             defer { old = (obstacles, index) }
             return old.obstacles
@@ -35,7 +38,7 @@ final class WebObstacles: Sendable {
 }
 
 /// Has this node's web proxy serve what the state says, within a moment of every change.
-final class WebPublisher: Service {
+package final class WebPublisher: Service {
     /// Between two looks at a state that changes all the time.
     private static let pause = Duration.milliseconds(100)
     /// A proxy that ended is back after it.
@@ -49,7 +52,7 @@ final class WebPublisher: Service {
     private let obstacles: WebObstacles
     private let log: Logger
 
-    init(
+    package init(
         node: NodeID, core: CoreOwner, state: StateMachine, networking: any Networking, seal: ClusterSeal,
         obstacles: WebObstacles, log: Logger
     ) {
@@ -62,7 +65,7 @@ final class WebPublisher: Service {
         self.log = log
     }
 
-    func run() async throws {
+    package func run() async throws {
         await cancelWhenGracefulShutdown { [self] in
             var wasServing = true
             while !Task.isCancelled {

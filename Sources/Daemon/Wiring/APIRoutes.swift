@@ -1,5 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+internal import Backend
+internal import HTTPAPI
 internal import Model
+internal import Routes
 
 extension RouteTable {
     /// All routes of a node. Each feature has one line here.

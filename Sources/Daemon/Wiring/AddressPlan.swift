@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import Logging
 internal import Model
+internal import Replication
 internal import Store
 
 /// The addresses this node starts with: those its state has, or those its configuration asks for while they can still change.

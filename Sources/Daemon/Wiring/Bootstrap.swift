@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import Glibc
 internal import Logging
 internal import Model
 internal import Raft
+internal import Replication
 internal import ServiceLifecycle
 internal import Store
 

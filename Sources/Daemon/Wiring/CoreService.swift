@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Raft
+internal import Replication
 internal import ServiceLifecycle
 
 /// What the core needs done outside of its threads, from the start of the node to its end.

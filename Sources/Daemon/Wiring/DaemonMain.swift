@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+public import APIModel
+internal import ClusterMembership
+public import DaemonSupport
 internal import Glibc
 internal import Logging
-public import Model
+internal import Model
 internal import Orchestrator
 internal import Raft
+internal import Replication
 internal import Store
 
 /// The daemon's process: it holds the data directory, and runs the node in it.

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import Model
 
 /// Why a node cannot take other address ranges, and what is left to do when the host has a route into them. Pure.

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import CLinux
+internal import DaemonSupport
 internal import Discovery
 internal import Glibc
 internal import Logging
 internal import Model
 internal import NIOPosix
+internal import OfflineTools
 internal import Synchronization
 internal import Threads
 

@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ContainerRuntime
+internal import DaemonSupport
+internal import HTTPAPI
 internal import Logging
 internal import Model
+internal import NodeMetrics
 internal import Orchestrator
+internal import Replication
 internal import ServiceLifecycle
+internal import SimulatedEffects
 internal import Store
 
 /// A runtime that tells at once what its tasks have used so far.

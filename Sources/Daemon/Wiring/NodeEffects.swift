@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ContainerNetwork
 internal import ContainerRuntime
+internal import DaemonSupport
+internal import Images
 internal import Logging
 internal import Model
+internal import NodeAgent
+internal import SimulatedEffects
 internal import Synchronization
 internal import Volumes
 

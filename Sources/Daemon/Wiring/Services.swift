@@ -1,11 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+internal import Alerts
+internal import Backend
+internal import ClusterMembership
+internal import Controllers
+internal import DaemonSupport
+internal import HTTPAPI
+internal import Images
+internal import LogShipper
 internal import Logging
+internal import Logs
 internal import Model
+internal import ModelWeights
 internal import NIOPosix
+internal import NodeAgent
+internal import NodeMetrics
 internal import Orchestrator
 internal import Raft
+internal import Replication
+internal import Secrets
 internal import ServiceLifecycle
+internal import Sessions
+internal import SimulatedEffects
 internal import Store
+internal import VolumeData
+internal import WebRouting
 
 /// Wiring only: makes the parts of a node in the order in which they need one another, and runs them as services.
 struct Services {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Discovery
 internal import Glibc
+internal import OfflineTools
 internal import Programs
 
 /// Begins the process that becomes the stand-in of the name server when this daemon has ended. Until then it is the small

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 // Alerts and who is told of them. Names are pinned in docs/reference/api.md.
 

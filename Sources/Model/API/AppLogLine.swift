@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
 internal import JSONTree
+public import Model
 
 /// One line of `GET /v1/logs`, `GET /v1/apps/{name}/logs` and `GET /v1/route-logs` (newline-delimited JSON).
 public struct AppLogLine: Hashable, Codable, Sendable {

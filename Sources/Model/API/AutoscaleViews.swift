@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 /// A service whose replicas follow what they use.
 public struct AutoscaleView: Hashable, Codable, Sendable {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 // How a node and its cluster agree. Names are pinned in docs/reference/api.md; absent values are written as null, so that
 // every name is always there.

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 // What a Compose file would become. Names are pinned in docs/reference/api.md.
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 // What the API answers. Names are pinned in docs/reference/api.md; JSON.encode writes them in snake_case.
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 /// One change of one object: `data` of `GET /v1/events`.
 public struct EventView: Hashable, Sendable {

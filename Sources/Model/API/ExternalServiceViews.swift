@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 // Names of the cluster that lead out of it. Names are pinned in docs/reference/api.md.
 

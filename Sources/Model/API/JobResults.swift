@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 /// `GET /v1/jobs/{name}/results`: how each copy of a job ended, and what it said with `::result TEXT`.
 ///

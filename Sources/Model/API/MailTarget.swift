@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 /// A mail server, and whom it brings messages.
 public struct MailTarget: Hashable, Codable, Sendable {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 // Models as clients of model managers read them, beside our names; see `ManagerViews`.
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 // What clients of model managers read. Names are written as they stand here, not in snake_case: those clients know them so.
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 // How nodes come to a cluster and leave it. Names are pinned in docs/reference/api.md.
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 // What monitors ask for that were written for node agents of PipeOps: the names are theirs. Pinned in docs/reference/api.md.
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 // Network policies, and who may call whom. Names are pinned in docs/reference/api.md.
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 /// `GET /v1/why/{kind}/{name}`: why something is as it is.
 public struct WhyView: Hashable, Codable, Sendable {

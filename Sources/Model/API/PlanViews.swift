@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 // What a deploy would do, told before it does. Names are pinned in docs/reference/api.md.
 

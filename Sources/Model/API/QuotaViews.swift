@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 /// How much a namespace may have, and what of it is taken. Names are pinned in docs/reference/api.md.
 public struct QuotaView: Hashable, Codable, Sendable {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 /// An item of `GET /v1/apps/{name}/releases`, the newest first.
 public struct ReleaseView: Hashable, Codable, Sendable {

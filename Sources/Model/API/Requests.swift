@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 /// `PUT /v1/apps/{name}`
 public struct PutAppRequest: Hashable, Codable, Sendable {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 // What nodes show one another, and who vouches for it. Names are pinned in docs/reference/api.md.
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 /// What comes out of a session, as it travels: kind u8, length u32 big-endian, payload.
 public enum SessionFrame: Hashable, Sendable {

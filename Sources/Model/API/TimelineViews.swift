@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 /// An item of `GET /v1/timeline`, the newest first: what somebody did, or what happened by itself.
 public struct TimelineView: Hashable, Codable, Sendable {

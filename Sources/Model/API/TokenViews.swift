@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 // Who may use the API. Names are pinned in docs/reference/api.md.
 

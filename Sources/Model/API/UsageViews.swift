@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 /// What a task uses, and where it runs.
 public struct TaskStatsView: Hashable, Codable, Sendable {

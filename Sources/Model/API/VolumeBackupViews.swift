@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 /// A backup that was made.
 public struct VolumeBackupOutcome: Hashable, Codable, Sendable {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 /// What is in one directory of a volume.
 public struct VolumeFilesView: Hashable, Codable, Sendable {

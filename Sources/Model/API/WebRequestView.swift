@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import JSONTree
+public import Model
 
 /// What a line of `GET /v1/route-logs` says of a request, besides who answered it.
 public struct WebRequestView: Hashable, Codable, Sendable {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 // Web routes and their certificates. Names are pinned in docs/reference/api.md.
 

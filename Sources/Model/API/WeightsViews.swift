@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 // Weights of models. Names are pinned in docs/reference/api.md.
 

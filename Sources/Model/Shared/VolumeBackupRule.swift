@@ -110,7 +110,7 @@ public struct VolumeBackupOrder: Hashable, Codable, Sendable {
     }
 
     /// A directory, bucket or repository, or a file or object there, with one spelling.
-    static func place(_ text: String, _ bucket: BucketAccess?) throws(Problem) -> String {
+    package static func place(_ text: String, _ bucket: BucketAccess?) throws(Problem) -> String {
         if text.hasPrefix(BucketPlace.scheme) {
             _ = try bucket?.validated()
             return try BucketPlace(text).description

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
+internal import CommandSupport
+internal import Console
 internal import Model
 
 struct AppAbort: AsyncParsableCommand {

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
 
-struct AppCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct AppCommand: ParsableCommand {
+    package init() {}
+
+    package static let configuration = CommandConfiguration(
         commandName: "app", abstract: "Deploy and look after apps.",
         subcommands: [
             AppDeploy.self, AppPlan.self, AppUpdate.self, AppList.self, AppInfo.self, AppScale.self, AppAutoscale.self,

@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+package import CommandSupport
+package import Console
 internal import Model
 
-struct AppDelete: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct AppDelete: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "delete", abstract: "Stop apps and remove them; their volumes stay.",
         discussion: "Example:\n  hivemind app delete web --yes", aliases: ["rm"])
 
-    @OptionGroup var apps: AppNamesArgument
+    @OptionGroup package var apps: AppNamesArgument
     @Flag(name: [.customShort("y"), .long], help: "Do not ask.")
     var yes = false
     @Flag(
@@ -15,9 +19,11 @@ struct AppDelete: AsyncParsableCommand {
         help: "Delete the volumes that its images asked for, with all data in them.")
     var deletesVolumes = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
+
+    package init() {}
 
     /// Volumes that only this app uses, and those of replicas it once had.
     private func volumes(of app: String, _ client: Client) async -> [String] {
@@ -36,7 +42,7 @@ struct AppDelete: AsyncParsableCommand {
         }
     }
 
-    func run() async throws {
+    package func run() async throws {
         let terminal = Terminal.current
         let words = try apps.required()
         let output = try global.result(namespace: scope.namespace)

@@ -1,9 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+package import CommandSupport
+package import Console
 internal import Model
+internal import NetworkCommands
+package import Parse
 
-struct AppDeploy: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct AppDeploy: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "deploy",
         abstract: "Create an app or replace it by a new release.",
         discussion: """
@@ -25,7 +31,7 @@ struct AppDeploy: AsyncParsableCommand {
               hivemind app deploy -f compose.yaml
             """)
 
-    @OptionGroup var app: AppNameArgument
+    @OptionGroup package var app: AppNameArgument
     @Option(
         name: [.customShort("f"), .long],
         help: ArgumentHelp(
@@ -35,9 +41,9 @@ struct AppDeploy: AsyncParsableCommand {
     var file: [String] = []
     @Option(help: ArgumentHelp("Services of this profile of the Compose file, too; repeatable.", valueName: "name"))
     var profile: [String] = []
-    @OptionGroup(title: "What runs") var service: ServiceOptions
+    @OptionGroup(title: "What runs") package var service: ServiceOptions
     @OptionGroup(visibility: .hidden) var docker: DockerOptions
-    @OptionGroup(title: "What runs") var health: HealthOptions
+    @OptionGroup(title: "What runs") package var health: HealthOptions
     @OptionGroup(title: "How a release comes in") var update: UpdateOptions
     @OptionGroup(title: "What few need") var container: ContainerFlags
     @Option(
@@ -52,13 +58,15 @@ struct AppDeploy: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Do what this plan of `hivemind app plan` says, or nothing.", valueName: "id"))
     var plan: String?
     @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
 
     @Argument(parsing: .postTerminator, help: ArgumentHelp("After --: command and arguments in place of the image's."))
-    var command: [String] = []
+    package var command: [String] = []
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         let terminal = Terminal.current
         let started = terminal.elapsed()
         var app = app

@@ -1,19 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+package import CommandSupport
+package import Console
 internal import Model
 
-struct AppInfo: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct AppInfo: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "info", abstract: "Show one app, its last rollout and its tasks.",
         discussion: "Example:\n  hivemind app info web")
 
-    @OptionGroup var apps: NamesArgument
-    @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup package var apps: NamesArgument
+    @OptionGroup package var watch: WatchOption
+    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup(title: "Common") package var read: ReadOption
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
 
-    func run() async throws { try await watch.repeating { try await showOnce() } }
+    package init() {}
+
+    package func run() async throws { try await watch.repeating { try await showOnce() } }
 
     private func showOnce() async throws {
         let words = try apps.required("app")

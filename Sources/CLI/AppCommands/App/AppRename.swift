@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+internal import CommandSupport
+package import Console
 internal import Model
 
-struct AppRename: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct AppRename: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "rename", abstract: "Give an app another name, while it runs.",
         discussion: """
             Tasks, addresses, ports, volumes, routes, policies and history stay. Others
@@ -15,14 +19,16 @@ struct AppRename: AsyncParsableCommand {
             """)
 
     @Argument(help: "Name of the app.", completion: .custom(completeAppNames))
-    var name: String
+    package var name: String
     @Argument(help: ArgumentHelp("Its new name.", valueName: "new-name"))
     var newName: String
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         let name = try await AppWords.app(name, client)

@@ -1,20 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+package import CommandSupport
+package import Console
 internal import Model
 
-struct AppRestart: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct AppRestart: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "restart", abstract: "Replace the tasks of an app one by one by new ones.",
         discussion: "Examples:\n  hivemind app restart web\n  hivemind app restart shop/db")
 
-    @OptionGroup var apps: AppNamesArgument
+    @OptionGroup package var apps: AppNamesArgument
     @OptionGroup var part: ServiceChoice
     @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         let terminal = Terminal.current
         let started = terminal.elapsed()
         let words = try apps.requiredOrLocal(terminal)

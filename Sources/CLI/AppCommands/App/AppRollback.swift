@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+package import CommandSupport
+package import Console
 internal import Model
 
-struct AppRollback: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct AppRollback: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "rollback", abstract: "Go back to an earlier release.",
         discussion: """
             Without --to, to the last one before the present that worked and is another
@@ -16,15 +20,17 @@ struct AppRollback: AsyncParsableCommand {
               hivemind app rollback web --to 3
             """)
 
-    @OptionGroup var apps: AppNamesArgument
+    @OptionGroup package var apps: AppNamesArgument
     @Option(help: ArgumentHelp("Number of the release, see `hivemind app history`.", valueName: "release"))
     var to: Int?
     @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         let terminal = Terminal.current
         let words = try apps.requiredOrLocal(terminal)
         guard to == nil || words.count == 1 else {

@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+package import CommandSupport
+package import Console
 internal import Model
 
-struct AppStart: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct AppStart: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "start", abstract: "Run stopped apps again.",
         discussion: """
             They have the replicas, address, ports and volumes they had. Where a release
@@ -15,14 +19,16 @@ struct AppStart: AsyncParsableCommand {
               hivemind app start shop/db
             """)
 
-    @OptionGroup var apps: AppNamesArgument
+    @OptionGroup package var apps: AppNamesArgument
     @OptionGroup var part: ServiceChoice
     @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         let terminal = Terminal.current
         let started = terminal.elapsed()
         let words = try apps.requiredOrLocal(terminal)

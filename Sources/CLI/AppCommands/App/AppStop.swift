@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+package import CommandSupport
+package import Console
 internal import Model
 
-struct AppStop: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct AppStop: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "stop", abstract: "End the tasks of apps and keep everything else.",
         discussion: """
             Each task gets its stop signal and its time. Number of replicas, address, ports
@@ -16,14 +20,16 @@ struct AppStop: AsyncParsableCommand {
               hivemind app stop shop/db
             """)
 
-    @OptionGroup var apps: AppNamesArgument
+    @OptionGroup package var apps: AppNamesArgument
     @OptionGroup var part: ServiceChoice
     @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         let terminal = Terminal.current
         let started = terminal.elapsed()
         let words = try apps.requiredOrLocal(terminal)

@@ -1,8 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
 internal import ArgumentParser
+internal import CommandSupport
 internal import Compose
+internal import Console
 internal import FoundationEssentials
+internal import Kubernetes
 internal import Model
+internal import Projects
 
 struct ImportKube: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

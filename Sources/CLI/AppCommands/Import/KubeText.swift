@@ -1,5 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+internal import Console
+internal import Kubernetes
 internal import Model
+internal import Projects
 
 /// What an import makes, for people and programs.
 enum KubeText {

@@ -1,5 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import CommandSupport
+internal import Console
+internal import Kubernetes
 internal import Model
+internal import NetworkCommands
+internal import Projects
 
 /// Who comes to apps, whom they call, and how many replicas that takes. What is there already is left alone.
 struct KubeWays: Sendable {

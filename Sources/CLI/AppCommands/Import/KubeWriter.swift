@@ -1,5 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import CommandSupport
+internal import Console
+internal import Kubernetes
 internal import Model
+internal import Projects
 
 /// Makes what a plan says: what apps need first, then one app after the other as far as they speak of one another.
 struct KubeWriter: Sendable {

@@ -1,7 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
 internal import ArgumentParser
+internal import CommandSupport
 internal import Compose
+internal import Console
 internal import Model
+internal import Projects
+internal import StorageCommands
+internal import Transfers
 
 struct AppBuild: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

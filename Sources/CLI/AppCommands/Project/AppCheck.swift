@@ -1,8 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
 internal import ArgumentParser
+internal import CommandSupport
 internal import Compose
+internal import Console
 internal import FoundationEssentials
 internal import Model
+internal import Projects
 
 struct AppCheck: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

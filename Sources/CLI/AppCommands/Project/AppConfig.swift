@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
+internal import CommandSupport
 internal import Compose
+internal import Console
 
 struct AppConfig: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

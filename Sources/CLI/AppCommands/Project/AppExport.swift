@@ -1,7 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
 internal import ArgumentParser
+internal import CommandSupport
+internal import Console
 internal import JSONTree
+internal import Kubernetes
 internal import Model
+internal import Projects
 
 struct AppExport: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,10 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+package import CommandSupport
 internal import Compose
+package import Console
 internal import Model
+internal import Projects
 
-struct DownCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct DownCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "down", abstract: "Stop the app of a Compose file and remove it; its volumes stay.",
         discussion: """
             Examples:
@@ -13,18 +18,20 @@ struct DownCommand: AsyncParsableCommand {
               hivemind down --volumes --dry-run
             """)
 
-    @OptionGroup(title: "Compose file") var project: ProjectOptions
+    @OptionGroup(title: "Compose file") package var project: ProjectOptions
     @Flag(name: [.customShort("v"), .long], help: "Delete the volumes that the file declares, with all data in them.")
-    var volumes = false
+    package var volumes = false
     @Flag(help: .hidden) var removeOrphans = false
     /// It never asks.
     @Flag(name: [.customShort("y"), .long], help: .hidden) var yes = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         let terminal = Terminal.current
         let started = terminal.elapsed()
         let output = try global.result(namespace: scope.namespace)

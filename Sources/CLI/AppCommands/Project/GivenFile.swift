@@ -1,5 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import Console
 internal import Model
+internal import Projects
 
 extension ProjectPlan.GivenFile {
     /// Writes it; a config that says the same already stays as it is.

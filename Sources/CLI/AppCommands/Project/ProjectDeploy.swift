@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import CommandSupport
 internal import Compose
 internal import Model
+internal import NetworkCommands
+internal import Projects
 
 /// What `hivemind up` sends for a project to the cluster as it is now.
 struct ProjectDeploy: Sendable {

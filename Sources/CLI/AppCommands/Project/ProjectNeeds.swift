@@ -1,7 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import Console
 internal import FoundationEssentials
 internal import Glibc
 internal import Model
+internal import Projects
+internal import Transfers
 
 /// What has to be there before services of a project run.
 extension ProjectPlan {

@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import CommandSupport
 internal import Compose
+internal import Console
 internal import Model
+internal import Projects
 
 /// What one service of a project needs of the others before a command is run beside it.
 struct RunNeeds: Sendable {

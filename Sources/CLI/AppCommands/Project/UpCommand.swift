@@ -1,11 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+package import CommandSupport
 internal import Compose
+package import Console
 internal import FoundationEssentials
 internal import Model
+internal import NetworkCommands
+package import Projects
 
-struct UpCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct UpCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "up", abstract: "Run the app of a Compose file, or bring it up to date.",
         discussion: """
             All services are one release: they begin in the order of depends_on, and when
@@ -21,7 +27,7 @@ struct UpCommand: AsyncParsableCommand {
               hivemind up --plan 17-3fa9c1d2-88ab01cd-0c11aa20-5b7d9e10
             """)
 
-    @OptionGroup(title: "Compose file") var project: ProjectOptions
+    @OptionGroup(title: "Compose file") package var project: ProjectOptions
     @Argument(help: "Only these services; the first may stand in the directory's place.")
     var services: [String] = []
     @Flag(help: "Say what would change, and change nothing.")
@@ -47,8 +53,10 @@ struct UpCommand: AsyncParsableCommand {
     @Flag(help: .hidden) var quietPull = false
     @Flag(help: .hidden) var noBuild = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
+
+    package init() {}
 
     private struct Report: Codable {
         var app: String
@@ -56,7 +64,7 @@ struct UpCommand: AsyncParsableCommand {
         var changes: [SpecChange]
     }
 
-    func run() async throws {
+    package func run() async throws {
         let terminal = Terminal.current
         let started = terminal.elapsed()
         let output = try global.result(namespace: scope.namespace)
@@ -178,7 +186,7 @@ struct UpCommand: AsyncParsableCommand {
     }
 
     /// `note: web: volumes[/data]: … (compose.yaml:7)`
-    static func text(_ finding: KeyFinding) -> String {
+    package static func text(_ finding: KeyFinding) -> String {
         let file = finding.file.split(separator: "/").last ?? ""
         let key = (finding.service.map { "\($0): " } ?? "") + finding.key
         return "note: \(key): \(finding.message) (\(file):\(finding.line))".printable

@@ -1,9 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+internal import CommandSupport
+internal import Console
 internal import Model
 
-struct RolloutCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct RolloutCommand: ParsableCommand {
+    package init() {}
+
+    package static let configuration = CommandConfiguration(
         commandName: "rollout", abstract: "Have a release that is coming in rest, or go on.",
         subcommands: [RolloutPause.self, RolloutResume.self])
 }

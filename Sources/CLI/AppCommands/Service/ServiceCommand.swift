@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIModel
+package import ArgumentParser
+internal import Console
 internal import Model
 
-struct ServiceCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct ServiceCommand: ParsableCommand {
+    package init() {}
+
+    package static let configuration = CommandConfiguration(
         commandName: "service", abstract: "Look at the services of apps, and name what is outside.",
         subcommands: [ServiceList.self, ServiceInfo.self, ServiceCreate.self, ServiceRemove.self])
 }

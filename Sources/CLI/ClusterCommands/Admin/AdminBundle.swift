@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
 internal import ArgumentParser
+internal import Console
 internal import Glibc
 internal import Model
+internal import MonitoringCommands
 
 struct AdminBundle: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
 internal import BackupFormat
+internal import Console
 internal import Model
 
 /// Checks a backup while it arrives.

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
 internal import Archive
 internal import CUnpack
+internal import Console
 internal import Model
 
 /// Files for whoever looks for a fault, as they come together.

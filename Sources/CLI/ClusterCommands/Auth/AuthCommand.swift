@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
 
-struct AuthCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct AuthCommand: ParsableCommand {
+    package init() {}
+
+    package static let configuration = CommandConfiguration(
         commandName: "auth", abstract: "Say who may use the cluster from elsewhere.",
         subcommands: [AuthTokenCommand.self, AuthCanI.self, AuthWhoAmI.self])
 }

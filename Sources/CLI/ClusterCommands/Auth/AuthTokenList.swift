@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
 internal import ArgumentParser
+internal import Console
 internal import Model
 
 struct AuthTokenList: AsyncParsableCommand {

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
+internal import DaemonVerbs
 
-struct ClusterCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct ClusterCommand: ParsableCommand {
+    package init() {}
+
+    package static let configuration = CommandConfiguration(
         commandName: "cluster", abstract: "Look after the members that agree on the state.",
         subcommands: [
             ClusterInit.self, ClusterJoin.self, ClusterLeave.self, ClusterTokenCommand.self, ClusterStatus.self,

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
 internal import Model
 
 /// Waits for a node that founds, joins or leaves a cluster: its daemon starts anew and does not answer for a moment.

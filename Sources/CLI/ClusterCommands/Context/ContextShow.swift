@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
 internal import ArgumentParser
+internal import Console
 internal import Model
 
 struct ContextShow: ParsableCommand {

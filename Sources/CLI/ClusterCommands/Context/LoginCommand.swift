@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+internal import Console
 internal import Model
 
-struct LoginCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct LoginCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "login", abstract: "Use a cluster from here: asks for a token and keeps it.",
         discussion: """
             The same as `context add` and `context use`.
@@ -14,11 +17,13 @@ struct LoginCommand: AsyncParsableCommand {
             """)
 
     @Option(help: ArgumentHelp("What the context is called (default `default`).", valueName: "name"))
-    var name = "default"
+    package var name = "default"
     @OptionGroup var access: ClusterAccessOptions
     @OptionGroup(title: "Common") var shown: ShowOptions
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         try Context.checkName(name)
         let output = try shown.result()
         let (context, who) = try await access.context(name, output.terminal)

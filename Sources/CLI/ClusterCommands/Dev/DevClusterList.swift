@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
+internal import Console
 internal import Model
 
 struct DevClusterList: AsyncParsableCommand {

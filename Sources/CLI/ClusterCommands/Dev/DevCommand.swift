@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
 
-struct DevCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct DevCommand: ParsableCommand {
+    package init() {}
+
+    package static let configuration = CommandConfiguration(
         commandName: "dev", abstract: "Try things on this machine alone.", subcommands: [DevClusterCommand.self])
 }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
 internal import Model
 
 /// The tasks that are still on a drained node, by what the daemon says of each.

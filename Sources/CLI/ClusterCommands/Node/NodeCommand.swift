@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
 
-struct NodeCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct NodeCommand: ParsableCommand {
+    package init() {}
+
+    package static let configuration = CommandConfiguration(
         commandName: "node", abstract: "Look after the machines.",
         subcommands: [
             NodeList.self, NodeInfo.self, NodeLabel.self, NodeTaint.self, NodeRole.self, NodeCordon.self,

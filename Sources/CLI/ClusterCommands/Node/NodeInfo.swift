@@ -1,17 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+package import CommandSupport
+package import Console
 internal import Model
+internal import MonitoringCommands
 
-struct NodeInfo: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct NodeInfo: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "info", abstract: "Show one node; without a name, the one that answers.",
         discussion: "Example:\n  hivemind node info")
 
-    @OptionGroup var nodes: NamesArgument
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
+    @OptionGroup package var nodes: NamesArgument
+    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup(title: "Common") package var read: ReadOption
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         let output = try global.result()
         let client = global.client()
         guard nodes.names.isEmpty, nodes.nameOption == nil else {

@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
 internal import ArgumentParser
+internal import CommandSupport
+internal import Console
 internal import Model
+internal import StorageCommands
 
 /// The volumes that keep tasks on a drained node, and where they could go.
 struct StayingVolumes {

@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIModel
+package import ArgumentParser
+internal import CommandSupport
+internal import Console
 internal import Model
 
-struct QuotaCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct QuotaCommand: ParsableCommand {
+    package init() {}
+
+    package static let configuration = CommandConfiguration(
         commandName: "quota", abstract: "Limit how much the apps of a namespace may have together.",
         subcommands: [QuotaSet.self, QuotaList.self, QuotaInfo.self, QuotaDelete.self])
 }

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
 internal import ArgumentParser
+internal import Console
 internal import Model
+internal import Parse
 
 struct QuotaSet: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

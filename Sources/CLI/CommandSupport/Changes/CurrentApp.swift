@@ -1,22 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
+package import APIModel
 internal import FoundationEssentials
 internal import JSONTree
-internal import Model
+package import Model
 
 /// An app as it is, to be changed and written back whole.
-struct CurrentApp: Sendable {
-    let name: String
+package struct CurrentApp: Sendable {
+    package let name: String
     /// For `If-Match`.
-    let version: UInt64
+    package let version: UInt64
     /// With the replicas of the last scaling.
-    let services: [ServiceSpec]
+    package let services: [ServiceSpec]
     let formerNames: [String]
     /// Names of services that people have stopped.
-    let stopped: Set<String>
+    package let stopped: Set<String>
     private let body: [UInt8]
 
     /// Nil when there is none, or it is being deleted.
-    static func find(_ name: String, _ client: Client) async throws -> CurrentApp? {
+    package static func find(_ name: String, _ client: Client) async throws -> CurrentApp? {
         let answer: Answer<AppView>
         do {
             answer = try await client.call(AppAPI.get, name)
@@ -26,7 +28,7 @@ struct CurrentApp: Sendable {
         return answer.value.status == .deleting ? nil : CurrentApp(name: name, answer)
     }
 
-    init(name: String, _ answer: Answer<AppView>) {
+    package init(name: String, _ answer: Answer<AppView>) {
         self.name = name
         version = answer.value.version
         services = Self.specs(of: answer.value)
@@ -37,7 +39,7 @@ struct CurrentApp: Sendable {
     }
 
     /// With the replicas of the last scaling.
-    static func specs(of app: AppView) -> [ServiceSpec] {
+    package static func specs(of app: AppView) -> [ServiceSpec] {
         app.services.map { service in
             var spec = service.spec
             if !spec.isGlobal { spec.replicas = service.replicas.desired }
@@ -47,7 +49,7 @@ struct CurrentApp: Sendable {
 
     /// A deploy says what runs, and not how many of a service that follows its use.
     /// - Returns: the spec with the replicas that it would come to have.
-    func keepingScale(_ spec: ServiceSpec, _ client: Client) async throws -> ServiceSpec {
+    package func keepingScale(_ spec: ServiceSpec, _ client: Client) async throws -> ServiceSpec {
         // Fewer ones alone are worth the question.
         guard let present = services.first(where: { $0.name == spec.name }), !present.isGlobal, !spec.isGlobal,
             spec.replicas < present.replicas
@@ -64,12 +66,12 @@ struct CurrentApp: Sendable {
     }
 
     /// Whether a mount is of a volume that the service's image asked for.
-    func isOfImage(_ mount: MountSpec, _ service: String) -> Bool {
+    package func isOfImage(_ mount: MountSpec, _ service: String) -> Bool {
         ImageVolumes.made(mount, service: service, app: name, formerly: formerNames)
     }
 
     /// Volumes that images of its services asked for.
-    var imageVolumes: [String] {
+    package var imageVolumes: [String] {
         services.flatMap { service in
             service.mounts.compactMap { mount -> String? in
                 guard case .volume(let name) = mount.source, isOfImage(mount, service.name) else { return nil }
@@ -79,13 +81,13 @@ struct CurrentApp: Sendable {
     }
 
     /// The only one, or the one named like the app, when `wanted` is nil.
-    func service(_ wanted: String?) -> Int? {
+    package func service(_ wanted: String?) -> Int? {
         if let wanted { return services.firstIndex { $0.name == wanted } }
         return services.count == 1 ? 0 : services.firstIndex { $0.name == name }
     }
 
     /// A newer daemon may know more of a service than this program, which would take it away by writing back the rest.
-    func checkThatAllIsKnown() throws {
+    package func checkThatAllIsKnown() throws {
         struct Services: Encodable {
             struct Service: Encodable { var spec: ServiceSpec }
             var services: [Service]

@@ -1,20 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIClient
+package import APIModel
+package import Console
+package import Model
+package import Projects
 
 /// What a deploy would do: asked of the daemon, and shown.
-struct DeployPlan: Sendable {
-    let app: String
-    let request: PutAppRequest
+package struct DeployPlan: Sendable {
+    package let app: String
+    package let request: PutAppRequest
     /// Domains that would lead to it.
-    var routes: [ProjectRoute] = []
+    package var routes: [ProjectRoute] = []
+
+    package init(app: String, request: PutAppRequest, routes: [ProjectRoute] = []) {
+        self.app = app
+        self.request = request
+        self.routes = routes
+    }
 
     /// - Parameter id: of an earlier plan; the daemon refuses when that does not hold any more.
-    func ask(_ client: Client, holding id: String? = nil) async throws -> Answer<AppPlanView> {
+    package func ask(_ client: Client, holding id: String? = nil) async throws -> Answer<AppPlanView> {
         try await client.call(AppAPI.plan, app, query: [("plan", id)], body: request)
     }
 
     /// - Parameter command: does it, without `hivemind` and the plan's id; nil for a verb that takes none.
-    func show(_ client: Client, _ output: Output, next command: String?) async throws {
+    package func show(_ client: Client, _ output: Output, next command: String?) async throws {
         let answer = try await ask(client)
         let plan = answer.value
         try output.show(json: answer.body, names: [plan.id]) { Self.text(plan, routes, $0) }
@@ -24,7 +34,7 @@ struct DeployPlan: Sendable {
 
     // MARK: - For people
 
-    static func text(_ plan: AppPlanView, _ routes: [ProjectRoute], _ style: Style) -> String {
+    package static func text(_ plan: AppPlanView, _ routes: [ProjectRoute], _ style: Style) -> String {
         let isIdle = plan.services.allSatisfy { $0.action == .unchanged && $0.nodes.allSatisfy { $0.starts == 0 } }
         var text = ""
         if isIdle, routes.isEmpty {
@@ -62,7 +72,7 @@ struct DeployPlan: Sendable {
     private static let nodesMax = 8
 
     /// `new on a, b x2; 3 stay`
-    static func tasks(_ service: ServicePlanView) -> String {
+    package static func tasks(_ service: ServicePlanView) -> String {
         guard service.action != .removed else { return "none" }
         let new = service.nodes.filter { $0.starts > 0 }
         var names = new.prefix(nodesMax).map { $0.starts > 1 ? "\($0.node) x\($0.starts)" : $0.node }
@@ -77,7 +87,7 @@ struct DeployPlan: Sendable {
     }
 
     /// Where the nodes that need it get it from.
-    static func image(_ service: ServicePlanView) -> String {
+    package static func image(_ service: ServicePlanView) -> String {
         guard let image = service.image else { return "-" }
         let words: [(PlacementPlanView.Source, String)] = [
             (.here, "on its nodes"), (.node, "from another node"), (.registry, "from its registry"),

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIClient
+package import Console
+package import Model
 
 /// What a deploy would do to the app that is there, said before it happens.
-struct DeployReview: Sendable {
-    let app: String
-    let losses: [Loss]
+package struct DeployReview: Sendable {
+    package let app: String
+    package let losses: [Loss]
     private let writes: SharedWrites
     private let current: CurrentApp?
 
     /// - Parameter change: made of the same flags as `spec`.
-    init(app: String, spec: ServiceSpec, change: ServiceChange, current: CurrentApp?) {
+    package init(app: String, spec: ServiceSpec, change: ServiceChange, current: CurrentApp?) {
         self.app = app
         self.current = current
         let services = current?.services ?? []
@@ -33,7 +35,7 @@ struct DeployReview: Sendable {
     /// Warns, and asks on a terminal about what is grave.
     /// - Returns: headers for the write: a yes is about the app as it was shown.
     /// - Throws: `CLIError` after a no.
-    func settle(_ terminal: Terminal, yes: Bool) throws(CLIError) -> [String: String] {
+    package func settle(_ terminal: Terminal, yes: Bool) throws(CLIError) -> [String: String] {
         for loss in losses { terminal.note("warning: \(loss.text.printable)") }
         if !losses.isEmpty { terminal.note("hint: \(way(terminal).printable)") }
         let isAsking = losses.contains(where: \.isGrave) && !yes && terminal.canAsk
@@ -55,7 +57,7 @@ struct DeployReview: Sendable {
 
     /// The same words for an update.
     /// - Parameter hidesValues: of variables and of the command: the output of a script is kept, and read by others.
-    static func update(insteadOf arguments: [String], hidesValues: Bool) -> String {
+    package static func update(insteadOf arguments: [String], hidesValues: Bool) -> String {
         func value(_ variable: String) -> String {
             guard hidesValues, let equals = variable.firstIndex(of: "=") else { return quoted(variable) }
             return variable[..<equals] + "=…"

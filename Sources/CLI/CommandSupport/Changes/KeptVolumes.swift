@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+package import Model
 
 /// Volumes of replicas that do not run any more: their data is there until somebody deletes it.
-struct KeptVolumes: Sendable {
+package struct KeptVolumes: Sendable {
     /// In the order of their replicas.
-    let names: [String]
+    package let names: [String]
     /// So many are named one by one.
     static let namedMax = 10
 
     /// - Parameters:
     ///   - services: with the replicas they are to have.
     ///   - volumes: those there are, of any namespace.
-    init(of services: [ServiceSpec], in namespace: String, among volumes: [VolumeView]) {
+    package init(of services: [ServiceSpec], in namespace: String, among volumes: [VolumeView]) {
         let templates = services.flatMap { service in
             service.mounts.compactMap { mount -> (name: String, replicas: Int)? in
                 guard case .volume(let name) = mount.source, ReplicaVolumes.isOwn(name) else { return nil }
@@ -33,7 +34,7 @@ struct KeptVolumes: Sendable {
     }
 
     /// `volumes data-2, data-3`; nil when there are none.
-    var text: String? {
+    package var text: String? {
         guard !names.isEmpty else { return nil }
         let more = names.count > Self.namedMax ? " and \(names.count - Self.namedMax) more" : ""
         return (names.count == 1 ? "volume " : "volumes ") + names.prefix(Self.namedMax).joined(separator: ", ") + more

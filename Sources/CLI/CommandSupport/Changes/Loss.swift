@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+internal import Console
+package import Model
 
 /// Something that a deploy takes away from an app because it was not named again.
-struct Loss: Hashable, Sendable {
+package struct Loss: Hashable, Sendable {
     /// Clients or data are affected: the user is asked first.
     var isGrave: Bool
     /// ``"`web` loses port 8080:80/tcp"``
-    var text: String
+    package var text: String
 
     /// - Parameters:
     ///   - kept: the services as an update with the same flags would leave them.
     ///   - written: the services as the deploy writes them.
     /// - Returns: what makes the difference, grave things first.
-    static func all(from kept: [ServiceSpec], to written: [ServiceSpec]) -> [Loss] {
+    package static func all(from kept: [ServiceSpec], to written: [ServiceSpec]) -> [Loss] {
         var losses: [Loss] = []
         for old in kept {
             guard let new = written.first(where: { $0.name == old.name }) else {

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
 internal import ArgumentParser
-internal import Model
+internal import Console
+package import Model
 
 /// The flags of an update that take something away from a service.
-struct RemovalOptions: ParsableArguments {
+package struct RemovalOptions: ParsableArguments {
     @Option(help: ArgumentHelp("A variable; repeatable.", valueName: "name"))
     var envRm: [String] = []
 
@@ -40,6 +42,8 @@ struct RemovalOptions: ParsableArguments {
 
     @Option(help: ArgumentHelp("Back to what a new app has; repeatable.", valueName: "flag"))
     var reset: [Setting] = []
+
+    package init() {}
 
     /// What has one value, by the name of its flag.
     enum Setting: String, CaseIterable, ExpressibleByArgument {
@@ -93,14 +97,14 @@ struct RemovalOptions: ParsableArguments {
         }
     }
 
-    var isEmpty: Bool {
+    package var isEmpty: Bool {
         [envRm, portRm, volumeRm, secretRm, configRm, labelRm, constraintRm, spreadRm, tolerationRm, capRm].allSatisfy(
             \.isEmpty)
             && reset.isEmpty
     }
 
     /// - Throws: `.usage` for what is not there, with what is.
-    func applied(to service: ServiceSpec) throws(CLIError) -> ServiceSpec {
+    package func applied(to service: ServiceSpec) throws(CLIError) -> ServiceSpec {
         var spec = service
         for name in try Self.chosen(envRm, "--env-rm", of: service.environment.keys.sorted(), matches: { $0 == $1 }) {
             spec.environment[name] = nil

@@ -1,20 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIClient
+package import Console
+package import Model
+package import Parse
 
 /// The change that the flags of an update make to a service: what they do not name stays.
-struct ServiceChange: Sendable {
+package struct ServiceChange: Sendable {
     private let options: ServiceFlags
     /// Made of the flags alone.
     private let given: ServiceSpec
     /// A service made of no flags at all.
     private let blank: ServiceSpec
     /// No flag was given.
-    let isEmpty: Bool
+    package let isEmpty: Bool
     /// Times for the health check that the service has; nil where the flags make a whole check.
     private let times: HealthOptions.Times?
 
     /// - Parameter made: what `options` make of a new service.
-    init(_ options: ServiceFlags, made: ServiceSpec, times: HealthOptions.Times? = nil) {
+    package init(_ options: ServiceFlags, made: ServiceSpec, times: HealthOptions.Times? = nil) {
         self.times = times
         self.options = options
         given = Self.normalised(made)
@@ -28,7 +31,7 @@ struct ServiceChange: Sendable {
     }
 
     /// For a service whose image may stay.
-    init(_ options: ServiceFlags, command: [String], terminal: Terminal) throws {
+    package init(_ options: ServiceFlags, command: [String], terminal: Terminal) throws {
         var complete = options
         complete.image = options.image ?? "unchanged"
         complete.health.forgetTimes()
@@ -38,7 +41,7 @@ struct ServiceChange: Sendable {
     }
 
     /// Why it cannot be made of this service.
-    func fault(of service: ServiceSpec) -> CLIError? {
+    package func fault(of service: ServiceSpec) -> CLIError? {
         guard let times, !times.isEmpty, given.health == nil, service.health == nil else { return nil }
         return .usage(
             "service `\(service.name)` has no health check of its own whose times could change",
@@ -55,10 +58,10 @@ struct ServiceChange: Sendable {
     }
 
     /// In the spelling of the daemon. What it would refuse stays as it is: the daemon says what is wrong with it.
-    static func normalised(_ spec: ServiceSpec) -> ServiceSpec { (try? Validation.service(spec)) ?? spec }
+    package static func normalised(_ spec: ServiceSpec) -> ServiceSpec { (try? Validation.service(spec)) ?? spec }
 
     /// `service` with what was named, and nothing else, changed.
-    func applied(to service: ServiceSpec) -> ServiceSpec {
+    package func applied(to service: ServiceSpec) -> ServiceSpec {
         var spec = service
         if options.image != nil {
             spec.image = given.image
@@ -141,7 +144,7 @@ struct ServiceChange: Sendable {
 
     /// A port takes the place of the one with the same host port, else of the only one that leads to the same port of the
     /// container. Of several nobody can tell which one is meant: all stay.
-    static func ports(_ current: [PortSpec], with given: [PortSpec]) -> [PortSpec] {
+    package static func ports(_ current: [PortSpec], with given: [PortSpec]) -> [PortSpec] {
         var ports = current
         var open = Array(ports.indices)
         var rest: [PortSpec] = []

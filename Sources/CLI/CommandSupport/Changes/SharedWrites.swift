@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIClient
+internal import Console
+package import Model
 
 /// Several replicas that write the same files. Few programs are made for it, and databases are not among them.
-struct SharedWrites: Sendable {
+package struct SharedWrites: Sendable {
     /// `volume data`, `/srv/data of a node`.
     private(set) var sources: [String] = []
-    private(set) var replicas = 0
+    package private(set) var replicas = 0
     /// No replicas shared any of it before.
-    private(set) var isNew = false
+    package private(set) var isNew = false
 
     /// What more replicas write after a change than before it.
     /// - Parameter old: nil for a service that is not there yet.
-    init(from old: ServiceSpec?, to new: ServiceSpec) {
+    package init(from old: ServiceSpec?, to new: ServiceSpec) {
         let before = old.map(Self.sources) ?? []
         let after = Self.sources(new)
         sources = after.filter { !before.contains($0) || new.replicas > (old?.replicas ?? 0) }
@@ -19,11 +21,11 @@ struct SharedWrites: Sendable {
         isNew = !sources.allSatisfy(before.contains)
     }
 
-    var warnings: [String] {
+    package var warnings: [String] {
         sources.map { "\(replicas) replicas write \($0) at the same time: databases lose data that way" }
     }
 
-    static let hint =
+    package static let hint =
         "safe are a volume for each replica, --volume data-{replica}:/path, one replica, or mounts that are only read, "
         + "--volume data:/path:ro"
 
@@ -43,7 +45,7 @@ struct SharedWrites: Sendable {
 extension Terminal {
     /// Says what replicas would do to one another's data; on a terminal asks when they did not do so before.
     /// - Parameter question: what is about to be done.
-    func warn(of writes: SharedWrites, before question: String, yes: Bool) throws(CLIError) {
+    package func warn(of writes: SharedWrites, before question: String, yes: Bool) throws(CLIError) {
         guard !writes.sources.isEmpty else { return }
         for warning in writes.warnings { note("warning: \(warning.printable)") }
         note("hint: \(SharedWrites.hint)")

@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
+package import APIModel
+package import Console
 internal import Model
 
 extension Client {
@@ -8,7 +11,7 @@ extension Client {
 
     /// Has a job begin. The daemon knows the request again by its key: where the answer is lost it is asked once more, and there is
     /// one job all the same.
-    func beginJob<Body: Codable & Sendable>(
+    package func beginJob<Body: Codable & Sendable>(
         _ endpoint: Endpoint<Body, JobView>, _ parameters: [String], body: Body?, timeout: Duration = .seconds(60),
         _ terminal: Terminal
     ) async throws -> Answer<JobView> {
@@ -31,7 +34,7 @@ extension Client {
         }
     }
 
-    func beginJob(_ request: JobRequest, _ terminal: Terminal) async throws -> Answer<JobView> {
+    package func beginJob(_ request: JobRequest, _ terminal: Terminal) async throws -> Answer<JobView> {
         // The registry may be asked for its image first.
         try await beginJob(JobAPI.create, [], body: request, timeout: .seconds(300), terminal)
     }

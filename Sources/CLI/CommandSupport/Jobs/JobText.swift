@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+package import Console
+package import Model
 
 /// Jobs as a person reads them.
-enum JobText {
+package enum JobText {
     /// `job result` has all.
     private static let resultsMax = 20
     private static let barColumns = 20
 
-    static func table(_ jobs: [JobView], now: Timestamp) -> Table {
+    package static func table(_ jobs: [JobView], now: Timestamp) -> Table {
         var table = Table(["ID", .wide("NAMESPACE"), "STATE", "AGE", "TOOK", "EXIT", "COPIES", "REASON"])
         table.columns[1].isWide = !AppText.spansNamespaces(jobs.map(\.namespace))
         table.rows = jobs.map { job in
@@ -21,11 +23,11 @@ enum JobText {
         return table
     }
 
-    static func took(_ job: JobView, now: Timestamp) -> String? {
+    package static func took(_ job: JobView, now: Timestamp) -> String? {
         job.startedAt.map { Format.duration(seconds: max(0, ((job.endedAt ?? now) - $0) / 1000)) }
     }
 
-    static func block(_ job: JobView, results: JobResults?, now: Timestamp) -> Block {
+    package static func block(_ job: JobView, results: JobResults?, now: Timestamp) -> Block {
         var block = Block()
         block.add("job", job.id)
         block.add("namespace", job.namespace)
@@ -66,7 +68,7 @@ enum JobText {
     }
 
     /// `████████░░░░░░░░░░░░ 42 % downloading`; the words alone where it says no per cent.
-    static func bar(_ job: JobView) -> String? {
+    package static func bar(_ job: JobView) -> String? {
         guard let words = progress(job) else { return nil }
         guard let percent = job.progress else { return words }
         let full: Int = min(max(percent, 0), 100) * barColumns / 100
@@ -76,7 +78,7 @@ enum JobText {
     }
 
     /// `42 % downloading`
-    static func progress(_ job: JobView) -> String? {
+    package static func progress(_ job: JobView) -> String? {
         let words = [job.progress.map { "\($0) %" }, job.progressText].compactMap { $0 }
         return words.isEmpty ? nil : words.joined(separator: " ")
     }

@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
-internal import Model
+internal import APIClient
+package import APIModel
+package import ArgumentParser
+package import Console
+package import Model
+internal import Parse
 
 /// `--param`: variables of a job's containers, whose names a label keeps.
-struct ParameterOption: ParsableArguments {
+package struct ParameterOption: ParsableArguments {
     private static let label = "hivemind.parameters"
 
     @Option(
@@ -11,10 +15,12 @@ struct ParameterOption: ParsableArguments {
         help: ArgumentHelp(
             "A variable that `job info` shows, and a retry or trigger may change; repeatable.", valueName: "name=value")
     )
-    var given: [String] = []
+    package var given: [String] = []
+
+    package init() {}
 
     /// Each takes the place of a variable of its name.
-    func add(to service: inout ServiceSpec, _ terminal: Terminal) throws {
+    package func add(to service: inout ServiceSpec, _ terminal: Terminal) throws {
         guard !given.isEmpty else { return }
         let all = try values(terminal)
         service.environment.merge(all) { _, new in new }
@@ -22,12 +28,12 @@ struct ParameterOption: ParsableArguments {
     }
 
     /// Of a retry or a trigger.
-    func body(_ terminal: Terminal) throws -> JobParameters? {
+    package func body(_ terminal: Terminal) throws -> JobParameters? {
         given.isEmpty ? nil : JobParameters(parameters: try values(terminal))
     }
 
     /// Those that a job has: `DAY=monday LIMIT=5`.
-    static func text(of service: ServiceSpec) -> String {
+    package static func text(of service: ServiceSpec) -> String {
         let names = (service.labels[label] ?? "").split(separator: " ").map { String($0) }
         let pairs: [String] = names.compactMap { name in service.environment[name].map { "\(name)=\($0)" } }
         return pairs.joined(separator: " ")

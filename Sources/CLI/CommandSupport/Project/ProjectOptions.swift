@@ -1,36 +1,43 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
-internal import Compose
+package import APIClient
+internal import APIModel
+package import ArgumentParser
+package import Compose
+package import Console
 internal import Model
+package import Projects
 
 extension ArgumentHelp {
     // Also of the verb whose `-p` is a port.
-    static let projectVariables = ArgumentHelp("File of variables in place of .env; repeatable.", valueName: "file")
-    static let projectProfile = ArgumentHelp("Services of this profile, too; repeatable.", valueName: "name")
-    static let projectName = ArgumentHelp("Name of the app (default that of the directory).", valueName: "name")
-    static let projectDirectory = ArgumentHelp(
+    package static let projectVariables = ArgumentHelp(
+        "File of variables in place of .env; repeatable.", valueName: "file")
+    package static let projectProfile = ArgumentHelp("Services of this profile, too; repeatable.", valueName: "name")
+    package static let projectName = ArgumentHelp("Name of the app (default that of the directory).", valueName: "name")
+    package static let projectDirectory = ArgumentHelp(
         "Where relative paths begin (default where the first file is).", valueName: "directory")
 }
 
 /// Which Compose file is meant, in the words of `docker compose`.
-struct ProjectOptions: ParsableArguments {
+package struct ProjectOptions: ParsableArguments {
     @Option(
         name: [.customShort("f"), .long],
         help: ArgumentHelp("Compose file, or - for standard input; later ones change earlier ones.", valueName: "file"),
         completion: .file(extensions: ["yaml", "yml"]))
-    var file: [String] = []
+    package var file: [String] = []
 
-    @Option(help: .projectVariables, completion: .file()) var envFile: [String] = []
-    @Option(help: .projectProfile) var profile: [String] = []
-    @Option(name: [.customShort("p"), .customLong("project-name")], help: .projectName) var projectName: String?
-    @Option(help: .projectDirectory, completion: .directory) var projectDirectory: String?
+    @Option(help: .projectVariables, completion: .file()) package var envFile: [String] = []
+    @Option(help: .projectProfile) package var profile: [String] = []
+    @Option(name: [.customShort("p"), .customLong("project-name")], help: .projectName) package var projectName: String?
+    @Option(help: .projectDirectory, completion: .directory) package var projectDirectory: String?
 
     @Argument(help: "Where the Compose file is (default here, or above).", completion: .directory)
-    var directory: String?
+    package var directory: String?
+
+    package init() {}
 
     /// Tells services from the directory, as in `up shop` and `up web db`.
     /// - Parameter more: words after the first.
-    func parted(from more: [String], _ terminal: Terminal) -> (project: ProjectOptions, services: [String]) {
+    package func parted(from more: [String], _ terminal: Terminal) -> (project: ProjectOptions, services: [String]) {
         guard let first = directory, !first.contains("/"), first != ".", first != ".." else { return (self, more) }
         var here = self
         here.directory = nil
@@ -61,24 +68,24 @@ struct ProjectOptions: ParsableArguments {
 
     /// - Parameter services: whoever names one turns its profiles on.
     /// - Throws: `CLIError` with everything that is wrong with the files.
-    func load(_ terminal: Terminal, naming services: [String] = []) throws(CLIError) -> Project {
+    package func load(_ terminal: Terminal, naming services: [String] = []) throws(CLIError) -> Project {
         var source = source
         source.namedServices = services
         return try source.load(terminal)
     }
 
     /// To be printed, also where its services cannot all be up together.
-    func loadToShow(_ terminal: Terminal) throws(CLIError) -> Project {
+    package func loadToShow(_ terminal: Terminal) throws(CLIError) -> Project {
         var request = try source.request(terminal)
         request.isForShowing = true
         do { return try request.load(LocalFiles.real.access) } catch { throw .faults(error) }
     }
 
     /// What `load` reads.
-    func request(_ terminal: Terminal) throws(CLIError) -> ComposeRequest { try source.request(terminal) }
+    package func request(_ terminal: Terminal) throws(CLIError) -> ComposeRequest { try source.request(terminal) }
 
     /// For what its services, volumes and files are called: nothing is to run.
-    func loadNames(_ terminal: Terminal) throws(CLIError) -> Project {
+    package func loadNames(_ terminal: Terminal) throws(CLIError) -> Project {
         var source = source
         source.isForNames = true
         return try source.load(terminal)
@@ -87,12 +94,12 @@ struct ProjectOptions: ParsableArguments {
 
 extension ProjectSource {
     /// - Throws: `CLIError` with everything that is wrong with the files.
-    func load(_ terminal: Terminal) throws(CLIError) -> Project {
+    package func load(_ terminal: Terminal) throws(CLIError) -> Project {
         let request = try request(terminal)
         do { return try request.load(LocalFiles.real.access) } catch { throw .faults(error) }
     }
 
-    func request(_ terminal: Terminal) throws(CLIError) -> ComposeRequest {
+    package func request(_ terminal: Terminal) throws(CLIError) -> ComposeRequest {
         let start = directory.map(terminal.absolutePath) ?? terminal.workingDirectory
         if let directory, LocalFiles.real.kind(start) != .directory {
             let isFile = LocalFiles.real.kind(start) == .file
@@ -127,7 +134,7 @@ extension ProjectPlan.Ground {
     /// - Parameters:
     ///   - isSocket: the daemon of this machine is asked.
     ///   - present: the app of that name, as it is now.
-    static func find(_ client: Client, isSocket: Bool, present: CurrentApp?) async throws -> Self {
+    package static func find(_ client: Client, isSocket: Bool, present: CurrentApp?) async throws -> Self {
         var ground = Self(isThisMachine: false, files: .real, present: present?.services ?? [])
         guard isSocket else { return ground }
         let nodes = try await client.call(NodeAPI.list, query: [("consistency", "local")])

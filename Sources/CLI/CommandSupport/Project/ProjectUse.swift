@@ -1,14 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
-internal import Model
+package import APIClient
+package import APIModel
+package import ArgumentParser
+package import Console
+package import Model
+internal import Projects
 
 /// On lists that `docker compose` has for some services of a project.
-struct ProjectServices: ParsableArguments {
-    @Argument(help: .hidden) var services: [String] = []
+package struct ProjectServices: ParsableArguments {
+    @Argument(help: .hidden) package var services: [String] = []
+
+    package init() {}
 
     /// What a command line in the words of `docker compose` is about.
     /// - Returns: nil for other command lines, which are about the whole cluster.
-    func use(_ client: Client, _ terminal: Terminal) async throws -> ProjectUse? {
+    package func use(_ client: Client, _ terminal: Terminal) async throws -> ProjectUse? {
         guard terminal.project != nil else {
             guard let first = services.first else { return nil }
             throw CLIError.usage("unexpected argument `\(first)`", hint: "leave it out: all are listed")
@@ -18,7 +24,7 @@ struct ProjectServices: ParsableArguments {
 }
 
 /// The images, volumes and events that are of a project's services. What others have stays out of sight, as with Docker.
-struct ProjectUse: Sendable {
+package struct ProjectUse: Sendable {
     private let app: String
     private let namespace: String
     /// Those that are there, stopped ones too; only the chosen ones where some are.
@@ -57,7 +63,7 @@ struct ProjectUse: Sendable {
         declaredVolumes = names.isEmpty ? LocalProject.volumes(terminal) : []
     }
 
-    func images(_ all: [ImageSummary]) -> [ImageSummary] {
+    package func images(_ all: [ImageSummary]) -> [ImageSummary] {
         var used: Set<ImageSummary> = []
         for service in services {
             let names = Self.fullNames(service.spec.image)
@@ -68,7 +74,7 @@ struct ProjectUse: Sendable {
         return all.filter { used.contains($0) }
     }
 
-    func volumes(_ all: [VolumeView]) -> [VolumeView] {
+    package func volumes(_ all: [VolumeView]) -> [VolumeView] {
         all.filter { volume in
             guard volume.namespace == namespace else { return false }
             return isDeclared(volume.name) || services.contains { Self.mounts($0.spec, volume.name) }
@@ -76,7 +82,7 @@ struct ProjectUse: Sendable {
     }
 
     /// - Parameter tasks: ids of those that were the project's before: an event may say no more of a task.
-    func concerns(_ event: EventView, tasks: inout Set<String>) -> Bool {
+    package func concerns(_ event: EventView, tasks: inout Set<String>) -> Bool {
         guard event.namespace == namespace else { return false }
         switch event.kind {
         case "app": return chosen == nil && event.name == app

@@ -1,10 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
+internal import APIModel
+package import Console
 internal import Model
 
 /// Gives the cluster the login that Docker has here for a registry that refused it, and tries again.
-struct LoginHandover: Sendable {
-    let client: Client
-    let terminal: Terminal
+package struct LoginHandover: Sendable {
+    package let client: Client
+    package let terminal: Terminal
+
+    package init(client: Client, terminal: Terminal) {
+        self.client = client
+        self.terminal = terminal
+    }
 
     private struct Found {
         var login: RegistryLogin
@@ -15,7 +23,7 @@ struct LoginHandover: Sendable {
     ///   - request: is made a second time when there was a login to hand over.
     ///   - clearing: takes away what stands in the way of lines on the terminal.
     /// - Throws: what the request throws; a login that could not be handed over is said beside it.
-    func retrying<Value: Sendable>(
+    package func retrying<Value: Sendable>(
         _ request: () async throws -> Value, clearing: () -> Void = {}
     ) async throws -> Value {
         do { return try await request() } catch var refusal as CLIError {

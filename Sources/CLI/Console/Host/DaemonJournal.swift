@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
 
 /// What systemd keeps of the daemon's output.
 enum DaemonJournal {

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
 internal import Glibc
 
 /// `hivemindd`, which is installed in the same directory as `hivemind`.
-enum DaemonProgram {
+package enum DaemonProgram {
     /// - Throws: `notFound` if only the client is installed.
-    static func path() throws(CLIError) -> String {
+    package static func path() throws(CLIError) -> String {
         let own = try OwnProgram.path()
         let path = own.prefix(upTo: own.lastIndex(of: "/") ?? own.startIndex) + "/hivemindd"
         guard access(String(path), F_OK) == 0 else {
@@ -16,7 +17,7 @@ enum DaemonProgram {
     }
 
     /// Replaces this process with `hivemindd`. The pid, the environment and the standard streams stay the same.
-    static func exec(_ arguments: [String]) throws(CLIError) -> Never {
+    package static func exec(_ arguments: [String]) throws(CLIError) -> Never {
         let path = try path()
         let number = OwnProgram.replace(with: [path] + arguments)
         throw CLIError(

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
 internal import FoundationEssentials
-internal import Glibc
+package import Glibc
 internal import Programs
 
 /// Programs of the host.
-enum HostCommand {
+package enum HostCommand {
     /// Runs it to its end.
     /// - Throws: `CLIError` with what it wrote when it fails or is not installed.
-    static func run(_ arguments: String...) throws(CLIError) {
+    package static func run(_ arguments: String...) throws(CLIError) {
         let (status, text) = try output(arguments)
         guard status == 0 else {
             throw CLIError(.general, "`\(arguments.joined(separator: " "))` failed: \(text)")
@@ -15,7 +16,7 @@ enum HostCommand {
     }
 
     /// Its exit code and what it wrote, at most 64 KiB of it.
-    static func output(_ arguments: [String]) throws(CLIError) -> (status: Int32, text: String) {
+    package static func output(_ arguments: [String]) throws(CLIError) -> (status: Int32, text: String) {
         let start = ProgramStart.command(arguments, files: [0: .nothing])
         let outcome: ProgramStart.Outcome?
         do { outcome = try start.run(bytesMax: 64 << 10, within: nil) } catch { throw cannotRun(arguments[0], error) }
@@ -25,7 +26,7 @@ enum HostCommand {
 
     /// Begins a program that outlives this one, in a session of its own, writing to the end of a file.
     /// - Returns: its process id.
-    static func begin(_ arguments: [String], log path: String) throws(CLIError) -> pid_t {
+    package static func begin(_ arguments: [String], log path: String) throws(CLIError) -> pid_t {
         let file = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o640)
         guard file >= 0 else { throw fault("cannot open `\(path)`", errno) }
         defer { close(file) }

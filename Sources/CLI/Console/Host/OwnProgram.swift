@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
+internal import ClientPlatform
 internal import Glibc
 
 /// The program that this process runs.
-enum OwnProgram {
+package enum OwnProgram {
     /// The path of its file, with symbolic links resolved.
-    static func path() throws(CLIError) -> String {
+    package static func path() throws(CLIError) -> String {
         guard let path = ThisProcess.executablePath else { throw CLIError(.general, "cannot find this program's file") }
         return path
     }
 
     /// Calls `execv`, and returns `errno` if that fails.
     /// - Parameter words: the path of the program, then its arguments.
-    static func replace(with words: [String]) -> Int32 {
+    package static func replace(with words: [String]) -> Int32 {
         // Dispatch's worker threads block nearly all signals, and the new program would inherit the mask.
         var (none, before) = (sigset_t(), sigset_t())
         sigemptyset(&none)

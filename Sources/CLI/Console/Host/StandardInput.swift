@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Glibc
-internal import Model
+package import Model
 internal import Threads
 
 /// Standard input as bytes, and the terminal behind it.
-enum StandardInput {
+package enum StandardInput {
     private static let chunkBytes = 256 << 10
 
     /// What comes next; empty at the end. Waits on a thread of its own.
-    static func next(of descriptor: Int32 = STDIN_FILENO) async -> [UInt8] {
+    package static func next(of descriptor: Int32 = STDIN_FILENO) async -> [UInt8] {
         await withCheckedContinuation { continuation in
             let status = PlainThread.start {
                 var count = 0
@@ -26,11 +26,11 @@ enum StandardInput {
 
     /// Hands every key on as it is pressed, Ctrl-C among them.
     /// - Returns: what makes the terminal as it was.
-    static func makeRaw() -> @Sendable () -> Void { change { cfmakeraw(&$0) } }
+    package static func makeRaw() -> @Sendable () -> Void { change { cfmakeraw(&$0) } }
 
     /// The same without showing them, while signals and output stay as they are. Ctrl-Q is a key like any other.
     /// - Returns: what makes the terminal as it was.
-    static func makeQuiet() -> @Sendable () -> Void {
+    package static func makeQuiet() -> @Sendable () -> Void {
         change {
             $0.c_lflag &= ~tcflag_t(ICANON | ECHO)
             $0.c_iflag &= ~tcflag_t(IXON)
@@ -50,7 +50,7 @@ enum StandardInput {
         }
     }
 
-    static func size() -> TerminalSize {
+    package static func size() -> TerminalSize {
         var size = winsize()
         for descriptor in [STDIN_FILENO, STDOUT_FILENO]
         where ioctl(descriptor, UInt(TIOCGWINSZ), &size) == 0 && size.ws_col > 0 {

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+package import Model
 
 /// Apps, services and tasks as text.
-enum AppText {
+package enum AppText {
     /// How it stands and where it answers.
-    static func summary(_ app: AppView) -> Block {
+    package static func summary(_ app: AppView) -> Block {
         var block = Block()
         block.add("app", app.name)
         block.add("status", app.status.rawValue, .state(app.status.rawValue))
@@ -57,7 +58,7 @@ enum AppText {
         }
     }
 
-    static func apps(_ apps: [AppView], now: Timestamp) -> Table {
+    package static func apps(_ apps: [AppView], now: Timestamp) -> Table {
         var table = Table([
             "NAME", .wide("NAMESPACE"), "STATUS", "REPLICAS", .wide("RELEASE"), "IMAGE", .wide("ADDRESS"), "PORTS",
             "AGE", .wide("REASON"),
@@ -74,7 +75,7 @@ enum AppText {
     }
 
     /// For below a list: releases that wait for somebody, or can still go back at once, and the commands for that.
-    static func standings(_ apps: [AppView]) -> [String] {
+    package static func standings(_ apps: [AppView]) -> [String] {
         let shownMax: Int = 10
         var lines: [String] = []
         for app in apps {
@@ -87,7 +88,7 @@ enum AppText {
         return Array(lines.prefix(shownMax)) + ["note: and \(lines.count - shownMax) more such releases"]
     }
 
-    static func tasks(_ tasks: [TaskView], unplaced: [TaskListView.Unplaced] = [], now: Timestamp) -> Table {
+    package static func tasks(_ tasks: [TaskView], unplaced: [TaskListView.Unplaced] = [], now: Timestamp) -> Table {
         var table = Table([
             "ID", .wide("NAMESPACE"), "APP", "SERVICE", .wide("REPLICA"), "NODE", "STATE", "ADDRESS", "RESTARTS",
             "AGE", .wide("RELEASE"), .wide("PID"), .wide("EXIT"), .wide("CONTAINER"), .wide("IMAGE"), "REASON",
@@ -120,7 +121,7 @@ enum AppText {
         return Cell("\(task.restarts) (\(Format.duration(seconds: max(0, (now - last.at) / 1000))) ago)")
     }
 
-    static func services(_ services: [ServiceView]) -> Table {
+    package static func services(_ services: [ServiceView]) -> Table {
         var table = Table([
             "NAME", .wide("NAMESPACE"), "APP", "REPLICAS", "IMAGE", "MODE", "ADDRESS", "PORTS", .wide("ENDPOINTS"),
             .wide("DIGEST"), .wide("REASON"),
@@ -138,7 +139,7 @@ enum AppText {
         return table
     }
 
-    static func info(_ app: AppView, tasks: [TaskView], now: Timestamp) -> Block {
+    package static func info(_ app: AppView, tasks: [TaskView], now: Timestamp) -> Block {
         var block = summary(app)
         block.fields.insert(("namespace", Cell(app.namespace)), at: 1)
         block.add("age", Format.age(app.createdAt, now: now))
@@ -156,7 +157,7 @@ enum AppText {
         return block
     }
 
-    static func info(_ service: ServiceView, tasks: [TaskView], now: Timestamp) -> Block {
+    package static func info(_ service: ServiceView, tasks: [TaskView], now: Timestamp) -> Block {
         var block = Block()
         block.add("service", service.name)
         block.add("app", service.app)
@@ -201,7 +202,7 @@ enum AppText {
     }
 
     /// Whether the column of namespaces is worth showing: there is another one than the default.
-    static func spansNamespaces(_ names: [String]) -> Bool {
+    package static func spansNamespaces(_ names: [String]) -> Bool {
         names.contains { $0 != ObjectKey.defaultNamespace }
     }
 }

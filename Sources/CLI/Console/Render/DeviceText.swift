@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
 internal import Model
 
 extension DeviceView {
     /// `nvidia.com/gpu=0, NVIDIA A100-PCIE-40GB, free`
-    var text: String {
+    package var text: String {
         let owner = task.map { "task \($0)" }
         let state = gone == true ? "gone, \(owner ?? "a task") has it" : owner ?? "free"
         return [name, model, memoryBytes.map { Format.bytes($0) }, state].compactMap(\.self).joined(separator: ", ")
@@ -12,7 +13,7 @@ extension DeviceView {
 
 extension NodeView {
     /// How many of each kind tasks have, of how many there are: `1/2 nvidia.com/gpu`.
-    var deviceCounts: String {
+    package var deviceCounts: String {
         let kinds = Dictionary(grouping: (devices ?? []).filter { $0.gone != true }, by: \.kind)
         return kinds.sorted { $0.key < $1.key }.map { kind, devices in
             "\(devices.count { $0.task != nil })/\(devices.count) \(kind)"

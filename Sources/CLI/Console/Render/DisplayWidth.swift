@@ -7,7 +7,7 @@ extension String {
     /// As one safe line: line ends and tabs become spaces, other control characters `?`.
     ///
     /// Text of containers and registries must not move the cursor or set colours.
-    var printable: String {
+    package var printable: String {
         guard unicodeScalars.contains(where: { $0.value < 32 || (127...159).contains($0.value) }) else { return self }
         var clean = String.UnicodeScalarView()
         var isAfterReturn = false
@@ -24,7 +24,7 @@ extension String {
     }
 
     /// At most `columns` wide, cut with `…`.
-    func truncated(to columns: Int) -> String {
+    package func truncated(to columns: Int) -> String {
         guard displayWidth > columns else { return self }
         var width = 0
         var cut = ""
@@ -36,7 +36,9 @@ extension String {
         return cut + "…"
     }
 
-    func padded(to columns: Int) -> String { self + String(repeating: " ", count: max(0, columns - displayWidth)) }
+    package func padded(to columns: Int) -> String {
+        self + String(repeating: " ", count: max(0, columns - displayWidth))
+    }
 }
 
 extension Character {

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
 internal import JSONTree
 internal import Model
 

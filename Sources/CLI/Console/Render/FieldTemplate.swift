@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import JSONTree
+package import JSONTree
 
 /// `-o jsonpath=…`, as kubectl has it: text, and in braces what is taken from the JSON.
 ///
 /// `{.items[*].name}`, `{.items[?(@.state=="running")].id}`, `{range .items[*]}{.name}{"\n"}{end}`. Several values are separated by
 /// blanks; what is not there is nothing.
-struct FieldTemplate: Hashable, Sendable {
+package struct FieldTemplate: Hashable, Sendable {
     private indirect enum Part: Hashable, Sendable {
         case text(String)
         case value(FieldPath)
@@ -13,8 +13,8 @@ struct FieldTemplate: Hashable, Sendable {
     }
 
     /// What cannot be understood, for an error.
-    struct Flaw: Error {
-        var message: String
+    package struct Flaw: Error {
+        package var message: String
         init(_ message: String) { self.message = message }
     }
 
@@ -89,10 +89,10 @@ struct FieldTemplate: Hashable, Sendable {
 
     // MARK: - Filling in
 
-    func filled(with value: JSONValue) -> String { Self.filled(parts, value) }
+    package func filled(with value: JSONValue) -> String { Self.filled(parts, value) }
 
     /// Nothing for an answer without a body.
-    func filled(withJSON json: [UInt8]) throws -> [UInt8] {
+    package func filled(withJSON json: [UInt8]) throws -> [UInt8] {
         json.isEmpty ? [] : Array(filled(with: try JSONText.value(json)).utf8)
     }
 

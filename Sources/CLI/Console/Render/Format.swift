@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIModel
+package import Model
 
 /// Values as a person reads them.
-enum Format {
+package enum Format {
     /// `45s`, `12m`, `3h`, `9d`.
-    static func age(_ from: Timestamp?, now: Timestamp) -> String? {
+    package static func age(_ from: Timestamp?, now: Timestamp) -> String? {
         guard let from else { return nil }
         return duration(seconds: max(0, (now - from) / 1000))
     }
 
-    static func duration(seconds: Int64) -> String {
+    package static func duration(seconds: Int64) -> String {
         switch seconds {
         case ..<120: "\(seconds)s"
         case ..<7200: "\(seconds / 60)m"
@@ -19,17 +20,17 @@ enum Format {
     }
 
     /// `0.4 ms`, `12 ms`.
-    static func milliseconds(_ value: Double) -> String {
+    package static func milliseconds(_ value: Double) -> String {
         value < 10 ? "\(Double(Int64(value * 10 + 0.5)) / 10) ms" : "\(Int64(value + 0.5)) ms"
     }
 
     /// `80 ms ago`, `3s ago`.
-    static func contact(milliseconds: Int64) -> String {
+    package static func contact(milliseconds: Int64) -> String {
         milliseconds < 2000 ? "\(milliseconds) ms ago" : "\(duration(seconds: milliseconds / 1000)) ago"
     }
 
     /// `512 B`, `1.5 MiB`.
-    static func bytes(_ count: Int64) -> String {
+    package static func bytes(_ count: Int64) -> String {
         guard count >= 1024 else { return "\(count) B" }
         var unit = 0
         var scale: Int64 = 1024
@@ -43,7 +44,7 @@ enum Format {
     }
 
     /// `34 of 120 MiB`, `1.2 of 3 MiB`: both in the unit of the whole.
-    static func share(_ part: Int64, of whole: Int64) -> String {
+    package static func share(_ part: Int64, of whole: Int64) -> String {
         let unit = bytes(whole).split(separator: " ").last.map(String.init) ?? "B"
         guard let power = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"].firstIndex(of: unit) else { return bytes(part) }
         let scale = Int64(1) << (10 * Int64(power))
@@ -55,7 +56,7 @@ enum Format {
     }
 
     /// Thousandths of a core: `0.5`, `2`.
-    static func cpu(millis: Int) -> String {
+    package static func cpu(millis: Int) -> String {
         let rest = millis % 1000
         guard rest > 0 else { return "\(millis / 1000)" }
         var digits = String(1000 + rest).dropFirst()
@@ -63,13 +64,13 @@ enum Format {
         return "\(millis / 1000).\(digits)"
     }
 
-    static func replicas(_ counts: ReplicaCounts) -> Cell {
+    package static func replicas(_ counts: ReplicaCounts) -> Cell {
         let paint: Paint = counts.ready >= counts.desired ? .plain : .busy
         return Cell("\(counts.ready)/\(counts.desired)", paint)
     }
 
     /// `8080->80/tcp, 53/udp, host:443->443/tcp`
-    static func ports(_ ports: [PortView]) -> String {
+    package static func ports(_ ports: [PortView]) -> String {
         ports.map { port in
             (port.mode == .host ? "host:" : "") + (port.hostAddress.map { "\($0.host):" } ?? "")
                 + (port.hostPort.map { "\($0)->" } ?? "") + "\(port.containerPort)/\(port.protocol.rawValue)"
@@ -77,7 +78,7 @@ enum Format {
     }
 
     /// `release 3, 1/2 updated`; of one that failed, what runs instead.
-    static func progress(of rollout: RolloutView) -> String {
+    package static func progress(of rollout: RolloutView) -> String {
         let count = "\(rollout.updated)/\(rollout.total)"
         return switch rollout.state {
         case .running where rollout.rest == .paused: "release \(rollout.release), \(count) updated, paused"
@@ -96,7 +97,7 @@ enum Format {
     }
 
     /// `GET / at port 80, every 30s, 3 tries`
-    static func health(_ check: HealthCheck) -> String {
+    package static func health(_ check: HealthCheck) -> String {
         let port = { (port: UInt16?) in port.map { " at port \($0)" } ?? "" }
         let question: String
         switch check.probe {
@@ -109,9 +110,9 @@ enum Format {
             "\(question), every \(DurationText.text(milliseconds: check.intervalMilliseconds)), \(check.retries) tries"
     }
 
-    static func reason(_ reason: Reason?) -> String? { reason.map { "\($0.message)" } }
+    package static func reason(_ reason: Reason?) -> String? { reason.map { "\($0.message)" } }
 
-    static func mount(_ mount: MountSpec) -> String {
+    package static func mount(_ mount: MountSpec) -> String {
         let source =
             switch mount.source {
             case .volume(let name): "volume \(name)"
@@ -123,15 +124,15 @@ enum Format {
     }
 
     /// Where a secret or config is, never what it says.
-    static func file(_ file: FileSpec) -> String {
+    package static func file(_ file: FileSpec) -> String {
         "\(file.name) \(file.variable.map { "in the variable \($0)" } ?? "on \(file.target ?? "")")"
     }
 
     /// `web.default.hive.internal`
-    static func name(_ labels: String...) -> String { (labels + ["hive.internal"]).joined(separator: ".") }
+    package static func name(_ labels: String...) -> String { (labels + ["hive.internal"]).joined(separator: ".") }
 
     /// `sha256:0123456789ab…` is enough to tell digests apart.
-    static func digest(_ digest: String) -> String {
+    package static func digest(_ digest: String) -> String {
         guard let colon = digest.firstIndex(of: ":") else { return digest }
         return String(digest[digest.index(after: colon)...].prefix(12))
     }

@@ -1,25 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
-internal import JSONTree
+package import JSONTree
 internal import Yams
 
 /// The API's answer as text: only white space changes in JSON, YAML is made of the same values.
-enum JSONText {
+package enum JSONText {
     /// Indents by two. Keys, order, strings and numbers stay byte for byte as they came.
-    static func pretty(_ json: [UInt8]) -> [UInt8] {
+    package static func pretty(_ json: [UInt8]) -> [UInt8] {
         let text = JSONWriter.indented(json)
         return text.isEmpty ? text : text + [UInt8(ascii: "\n")]
     }
 
     /// Keys sorted, block style.
-    static func yaml(_ json: [UInt8]) throws -> String { try yaml(value(json)) }
+    package static func yaml(_ json: [UInt8]) throws -> String { try yaml(value(json)) }
 
-    static func yaml(_ value: JSONValue) throws -> String {
+    package static func yaml(_ value: JSONValue) throws -> String {
         try Yams.serialize(node: value.node(), width: -1, allowUnicode: true)
     }
 
     /// Plain decoding: keys are to stay as they came.
-    static func value(_ json: [UInt8]) throws -> JSONValue {
+    package static func value(_ json: [UInt8]) throws -> JSONValue {
         try JSONDecoder().decode(JSONValue.self, from: Data(json))
     }
 }

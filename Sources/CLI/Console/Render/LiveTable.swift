@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// Text on standard output that is drawn again and again: in place on a terminal, else one after the other.
-struct LiveTable {
+package struct LiveTable {
     private let terminal: Terminal
     private var drawnLines = 0
 
-    init(terminal: Terminal) { self.terminal = terminal }
+    package init(terminal: Terminal) { self.terminal = terminal }
 
     /// Lines that the window has no room for are counted.
     /// - Parameter lines: with their colours, without their ends.
-    mutating func draw(_ lines: [String]) {
+    package mutating func draw(_ lines: [String]) {
         guard terminal.isOutputTTY else {
             return terminal.write(Array((lines.joined(separator: "\n") + "\n").utf8))
         }
@@ -25,5 +25,5 @@ struct LiveTable {
     }
 
     /// What stands there stays; the next one comes below.
-    mutating func leave() { drawnLines = 0 }
+    package mutating func leave() { drawnLines = 0 }
 }

@@ -3,7 +3,7 @@
 extension String {
     /// A line of a log for a terminal. Its colours stay where colours are wanted, and end with it; all else that would move
     /// the cursor or change the terminal is shown as `?`.
-    func onTerminal(usesColor: Bool) -> String {
+    package func onTerminal(usesColor: Bool) -> String {
         // 0xC2 begins the control characters behind ASCII, among others.
         guard utf8.contains(where: { $0 < 32 && $0 != 9 || $0 == 127 || $0 == 0xC2 }) else { return self }
         var clean = String.UnicodeScalarView()

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import Model
 
 /// What was used in the course of time, a line for each series.
-struct MetricsText {
+package struct MetricsText {
     static let chartColumns = 30
     private static let blocks = Array("▁▂▃▄▅▆▇█")
     private static let nameLabel = "__name__"
@@ -14,7 +15,7 @@ struct MetricsText {
     private let begin: Double
     private let end: Double
 
-    init(_ view: MetricsRangeView) {
+    package init(_ view: MetricsRangeView) {
         let names = Set(view.series.compactMap { $0.labels[Self.nameLabel] })
         var shown: [MetricsRangeView.Series] = []
         for one in view.series {
@@ -34,9 +35,9 @@ struct MetricsText {
         end = (times.max() ?? 0) + Double(max(1, view.step))
     }
 
-    var names: [String] { series.map { Self.subject($0.labels) } }
+    package var names: [String] { series.map { Self.subject($0.labels) } }
 
-    var table: Table {
+    package var table: Table {
         var table = Table([
             .wide("NAMESPACE"), "OF", .wide("TASK"), .wide("NODE"), "WHAT", Table.Column("LAST", right: true),
             Table.Column("MEAN", right: true), Table.Column("MOST", right: true), "CHART",
@@ -118,7 +119,7 @@ struct MetricsText {
 
 extension MetricsRangeView {
     /// Without tasks of which nothing was measured any more while others went on. Their nodes may be a few steps behind.
-    var present: MetricsRangeView {
+    package var present: MetricsRangeView {
         func last(_ series: Series) -> Double { series.points.last?.first ?? 0 }
         let newest = series.map(last).max() ?? 0
         var view = self

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
 internal import ArgumentParser
 
-enum OutputFormat: ExpressibleByArgument, Hashable, Sendable {
+package enum OutputFormat: ExpressibleByArgument, Hashable, Sendable {
     case table, wide, json, yaml, name
     /// `jsonpath=…`
     case fields(FieldTemplate)
@@ -31,7 +32,7 @@ enum OutputFormat: ExpressibleByArgument, Hashable, Sendable {
     }
 
     /// Why a template cannot be understood; nil for all other texts.
-    static func flaw(in argument: String) -> String? {
+    package static func flaw(in argument: String) -> String? {
         do throws(FieldTemplate.Flaw) {
             if argument.hasPrefix(prefix) {
                 _ = try FieldTemplate(String(argument.dropFirst(prefix.count)))
@@ -43,10 +44,10 @@ enum OutputFormat: ExpressibleByArgument, Hashable, Sendable {
     }
 
     /// A program reads it: hints and notes are left out.
-    var isForPrograms: Bool { self != .table && self != .wide }
+    package var isForPrograms: Bool { self != .table && self != .wide }
 
     /// By flag, else by `HIVEMIND_OUTPUT`, else a table.
-    static func chosen(_ flag: OutputFormat?, _ terminal: Terminal) throws(CLIError) -> OutputFormat {
+    package static func chosen(_ flag: OutputFormat?, _ terminal: Terminal) throws(CLIError) -> OutputFormat {
         guard flag == nil, let text = terminal.setting("HIVEMIND_OUTPUT") else { return flag ?? .table }
         guard let format = OutputFormat(argument: text) else {
             throw .usage("HIVEMIND_OUTPUT is `\(text)`", hint: "use one of table, wide, json, yaml, name, jsonpath=…")
@@ -56,16 +57,22 @@ enum OutputFormat: ExpressibleByArgument, Hashable, Sendable {
 }
 
 /// Where and how a command shows its result.
-struct Output: Sendable {
+package struct Output: Sendable {
     /// What the caller calls this program.
-    @TaskLocal static var program = "hivemind"
+    @TaskLocal package static var program = "hivemind"
 
-    let format: OutputFormat
-    let terminal: Terminal
+    package let format: OutputFormat
+    package let terminal: Terminal
     /// Flags that make a suggested command reach the same objects, ` --namespace blue`.
-    var context = ""
+    package var context = ""
 
-    var style: Style {
+    package init(format: OutputFormat, terminal: Terminal, context: String = "") {
+        self.format = format
+        self.terminal = terminal
+        self.context = context
+    }
+
+    package var style: Style {
         Style(
             isWide: format == .wide, usesColor: terminal.usesColor,
             width: terminal.isOutputTTY ? terminal.width : nil)
@@ -76,7 +83,7 @@ struct Output: Sendable {
     ///   - json: the API's answer; nothing is printed when it is empty.
     ///   - names: one per line with `-o name`.
     ///   - text: for a person, ending with a line end.
-    func show(json: [UInt8], names: [String], text: (Style) -> String) throws {
+    package func show(json: [UInt8], names: [String], text: (Style) -> String) throws {
         guard DryRun.current == nil else { return }
         let heard = ResultSeries.heard
         heard?.hear(json)
@@ -108,7 +115,7 @@ struct Output: Sendable {
 
     /// The next useful commands, each without the leading `hivemind`.
     /// - Parameter afterReading: the command only showed something; a script is not told what to do next.
-    func next(_ commands: String..., afterReading: Bool = false) {
+    package func next(_ commands: String..., afterReading: Bool = false) {
         guard DryRun.current == nil, !format.isForPrograms, !afterReading || terminal.isErrorTTY else { return }
         for (index, command) in commands.enumerated() {
             let label = Paint.dim.applied(to: index == 0 ? "next:" : "     ", terminal.usesErrorColor)
@@ -117,7 +124,7 @@ struct Output: Sendable {
     }
 
     /// Something worth knowing beside the data, on standard error.
-    func note(_ text: String) {
+    package func note(_ text: String) {
         if DryRun.current == nil, !format.isForPrograms { terminal.note(text) }
     }
 }

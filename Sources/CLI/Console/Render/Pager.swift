@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+package import ArgumentParser
 internal import Synchronization
 
 /// Holds back what a verb shows to a person until it has ended, and hands it to a pager when it is longer than the window.
-final class Pager: Sendable {
+package final class Pager: Sendable {
     /// They show something and end; none asks a question.
     private static let verbs: Set<String> = [
         "ls", "list", "ls-files", "ps", "info", "inspect", "status", "history", "diff", "logs", "timeline", "query",
@@ -40,7 +41,7 @@ final class Pager: Sendable {
     }
 
     /// Runs a verb, and pages what it shows if it is one for that.
-    static func around(_ verb: any ParsableCommand, _ run: () async throws -> Void) async throws {
+    package static func around(_ verb: any ParsableCommand, _ run: () async throws -> Void) async throws {
         let terminal = Terminal.current
         guard terminal.isOutputTTY, isPaged(verb, terminal), let pager = Pager(terminal) else { return try await run() }
         var holding = terminal
@@ -52,7 +53,7 @@ final class Pager: Sendable {
     }
 
     /// As `Terminal.print`.
-    static func print(_ text: String, on terminal: Terminal) {
+    package static func print(_ text: String, on terminal: Terminal) {
         guard let pager = Pager(terminal) else { return terminal.print(text) }
         pager.take(Piece(isError: false, bytes: Array("\(text)\n".utf8)))
         pager.end()

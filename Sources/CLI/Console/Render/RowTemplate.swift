@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import JSONTree
-internal import Model
+package import Model
 
 /// `--format '{{.Names}}: {{.Status}}'`, as docker has it: a line for each thing of an answer. Pure.
 ///
 /// `table {{.ID}}\t{{.Names}}` sets tabs as columns under a head. Within braces also `json .`, `json .Labels`, a text in quotes, and
 /// `range .NetworkSettings.Networks` … `end`.
-struct RowTemplate: Hashable, Sendable {
+package struct RowTemplate: Hashable, Sendable {
     private indirect enum Part: Hashable, Sendable {
         case text(String)
         case field([String])
@@ -19,7 +19,7 @@ struct RowTemplate: Hashable, Sendable {
     private let cells: [[Part]]
 
     /// Whether a text is one, and not the name of a format.
-    static func isMeant(by text: String) -> Bool { text.contains("{{") }
+    package static func isMeant(by text: String) -> Bool { text.contains("{{") }
 
     init(_ template: String) throws(FieldTemplate.Flaw) {
         var text = template[...]
@@ -108,7 +108,7 @@ struct RowTemplate: Hashable, Sendable {
 
     /// With a line end behind each line.
     /// - Throws: a usage error for a field that nothing in the answer has.
-    func filled(withJSON json: [UInt8], now: Timestamp) throws -> [UInt8] {
+    package func filled(withJSON json: [UInt8], now: Timestamp) throws -> [UInt8] {
         guard !json.isEmpty else { return [] }
         let rows = Self.items(of: try JSONText.value(json)).map { DockerRow(own: $0, now: now) }
         // One may lack what the others have.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// Meaning of a cell, shown as a colour on a terminal.
-enum Paint: String, Sendable {
+package enum Paint: String, Sendable {
     case plain = ""
     case good = "32"
     case busy = "33"
@@ -9,12 +9,12 @@ enum Paint: String, Sendable {
     case dim = "2"
     case strong = "1"
 
-    func applied(to text: String, _ isOn: Bool) -> String {
+    package func applied(to text: String, _ isOn: Bool) -> String {
         isOn && self != .plain && !text.isEmpty ? "\u{1B}[\(rawValue)m\(text)\u{1B}[0m" : text
     }
 
     /// Of the states of tasks, apps, nodes and rollouts.
-    static func state(_ state: String) -> Paint {
+    package static func state(_ state: String) -> Paint {
         switch state {
         case "running", "ready", "succeeded": .good
         case "failed", "down", "rolled_back": .bad
@@ -24,61 +24,67 @@ enum Paint: String, Sendable {
     }
 }
 
-struct Cell: Sendable, Hashable, ExpressibleByStringLiteral {
-    var text: String
-    var paint: Paint
+package struct Cell: Sendable, Hashable, ExpressibleByStringLiteral {
+    package var text: String
+    package var paint: Paint
 
     /// Nil and empty are shown as `-`.
-    init(_ text: String?, _ paint: Paint = .plain) {
+    package init(_ text: String?, _ paint: Paint = .plain) {
         let clean = (text ?? "").printable
         self.text = clean.isEmpty ? "-" : clean
         self.paint = paint
     }
 
-    init(stringLiteral value: String) { self.init(value) }
-    init(_ number: some BinaryInteger) { self.init(String(number)) }
+    package init(stringLiteral value: String) { self.init(value) }
+    package init(_ number: some BinaryInteger) { self.init(String(number)) }
 
-    static func state(_ state: String) -> Cell { Cell(state, .state(state)) }
+    package static func state(_ state: String) -> Cell { Cell(state, .state(state)) }
 }
 
 /// What the output can show: colours, width, all columns.
-struct Style: Sendable, Hashable {
-    var isWide = false
-    var usesColor = false
+package struct Style: Sendable, Hashable {
+    package var isWide = false
+    package var usesColor = false
     /// Columns to fit into; nil where lines may be any length.
-    var width: Int?
+    package var width: Int?
 
-    static let plain = Style()
+    package init(isWide: Bool = false, usesColor: Bool = false, width: Int? = nil) {
+        self.isWide = isWide
+        self.usesColor = usesColor
+        self.width = width
+    }
+
+    package static let plain = Style()
 }
 
 /// The one table: left-aligned columns two spaces apart, no trailing blanks.
 ///
 /// Only the last column is cut to fit a terminal, and never with `-o wide`.
-struct Table: Sendable {
-    struct Column: Sendable, ExpressibleByStringLiteral {
-        var title: String
-        var isWide: Bool
-        var isRight: Bool
+package struct Table: Sendable {
+    package struct Column: Sendable, ExpressibleByStringLiteral {
+        package var title: String
+        package var isWide: Bool
+        package var isRight: Bool
 
-        init(_ title: String, wide: Bool = false, right: Bool = false) {
+        package init(_ title: String, wide: Bool = false, right: Bool = false) {
             self.title = title
             isWide = wide
             isRight = right
         }
 
-        init(stringLiteral value: String) { self.init(value) }
-        static func wide(_ title: String) -> Self { Self(title, wide: true) }
+        package init(stringLiteral value: String) { self.init(value) }
+        package static func wide(_ title: String) -> Self { Self(title, wide: true) }
     }
 
-    var columns: [Column]
-    var rows: [[Cell]]
+    package var columns: [Column]
+    package var rows: [[Cell]]
 
-    init(_ columns: [Column], _ rows: [[Cell]] = []) {
+    package init(_ columns: [Column], _ rows: [[Cell]] = []) {
         self.columns = columns
         self.rows = rows
     }
 
-    func rendered(_ style: Style) -> String {
+    package func rendered(_ style: Style) -> String {
         let shown = columns.indices.filter { style.isWide || !columns[$0].isWide }
         let header = columns.map { Cell($0.title, .strong) }
         let lines = [header] + rows
@@ -105,23 +111,28 @@ struct Table: Sendable {
 }
 
 /// One object for a person: labelled lines, then titled tables.
-struct Block: Sendable {
-    var fields: [(String, Cell)] = []
+package struct Block: Sendable {
+    package var fields: [(String, Cell)] = []
     var sections: [(String, Table)] = []
 
+    package init(fields: [(String, Cell)] = [], sections: [(String, Table)] = []) {
+        self.fields = fields
+        self.sections = sections
+    }
+
     /// A line, left out when there is nothing to say.
-    mutating func add(_ label: String, _ text: String?, _ paint: Paint = .plain) {
+    package mutating func add(_ label: String, _ text: String?, _ paint: Paint = .plain) {
         guard let text, !text.isEmpty else { return }
         fields.append((label, Cell(text, paint)))
     }
 
-    mutating func add(_ label: String, _ number: some BinaryInteger) { add(label, String(number)) }
+    package mutating func add(_ label: String, _ number: some BinaryInteger) { add(label, String(number)) }
 
-    mutating func add(_ title: String, _ table: Table) {
+    package mutating func add(_ title: String, _ table: Table) {
         if !table.rows.isEmpty { sections.append((title, table)) }
     }
 
-    func rendered(_ style: Style) -> String {
+    package func rendered(_ style: Style) -> String {
         let width = fields.map { $0.0.displayWidth + 1 }.max() ?? 0
         var text = ""
         for (label, cell) in fields {

@@ -1,23 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import Model
 
 /// What the tasks of an app, or those on a node, use together.
-struct UsageSum: Hashable, Codable, Sendable {
+package struct UsageSum: Hashable, Codable, Sendable {
     /// Of an app.
-    var namespace: String?
-    var app: String?
-    var node: String?
-    var tasks = 0
-    var cpuPercent = 0.0
-    var memoryBytes: Int64 = 0
+    package var namespace: String?
+    package var app: String?
+    package var node: String?
+    package var tasks = 0
+    package var cpuPercent = 0.0
+    package var memoryBytes: Int64 = 0
     var networkReceivedBytes: Int64 = 0
     var networkSentBytes: Int64 = 0
     var diskReadBytes: Int64 = 0
     var diskWrittenBytes: Int64 = 0
-    var processes = 0
+    package var processes = 0
 
     /// Sorted by name.
-    static func byApp(_ tasks: [TaskStatsView]) -> [UsageSum] {
+    package static func byApp(_ tasks: [TaskStatsView]) -> [UsageSum] {
         Dictionary(grouping: tasks) { ObjectKey(namespace: $0.namespace, name: $0.app) }.sorted { $0.key < $1.key }.map
         {
             UsageSum(namespace: $0.namespace, app: $0.name).adding($1)
@@ -25,7 +26,7 @@ struct UsageSum: Hashable, Codable, Sendable {
     }
 
     /// Sorted by name.
-    static func byNode(_ tasks: [TaskStatsView]) -> [UsageSum] {
+    package static func byNode(_ tasks: [TaskStatsView]) -> [UsageSum] {
         Dictionary(grouping: tasks, by: \.node).sorted { $0.key < $1.key }.map { UsageSum(node: $0).adding($1) }
     }
 

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import Model
 
 /// What tasks use, as text.
-enum UsageText {
-    static func tasks(_ tasks: [TaskStatsView]) -> Table {
+package enum UsageText {
+    package static func tasks(_ tasks: [TaskStatsView]) -> Table {
         var table = Table([
             .wide("TASK"), .wide("NAMESPACE"), "NAME", "NODE", .right("CPU %"), .right("MEMORY"), .right("LIMIT"),
             .right("MEM %"), .right("PEAK", wide: true), .right("PIDS"), .right("THREADS", wide: true),
@@ -24,7 +25,7 @@ enum UsageText {
         return table
     }
 
-    static func sums(_ sums: [UsageSum]) -> Table {
+    package static func sums(_ sums: [UsageSum]) -> Table {
         var table = Table([
             "NAMESPACE", Table.Column(sums.first?.app == nil ? "NODE" : "APP"), .right("TASKS"), .right("CPU %"),
             .right("MEMORY"), .right("PIDS"), .right("NET IN"), .right("NET OUT"), .right("READ"), .right("WRITTEN"),
@@ -62,7 +63,7 @@ enum UsageText {
     }
 
     /// `0.3`, `104.5`
-    static func percent(_ value: Double) -> String { "\((value * 10).rounded() / 10)" }
+    package static func percent(_ value: Double) -> String { "\((value * 10).rounded() / 10)" }
 }
 
 extension Table.Column {

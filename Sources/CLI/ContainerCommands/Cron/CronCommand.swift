@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
 
-struct CronCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct CronCommand: ParsableCommand {
+    package init() {}
+
+    package static let configuration = CommandConfiguration(
         commandName: "cron", abstract: "Run jobs by a schedule.",
         subcommands: [
             CronCreate.self, CronList.self, CronInfo.self, CronPause.self, CronResume.self, CronTrigger.self,

@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+internal import CommandSupport
+internal import Console
 internal import Model
 
 /// Schedules as a person reads them.

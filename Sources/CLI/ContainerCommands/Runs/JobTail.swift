@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
 internal import Model
 
 /// The last lines of each copy of a job, of all that pass by.

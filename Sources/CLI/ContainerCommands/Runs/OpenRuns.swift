@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import Console
 internal import Model
 
 /// The jobs of a schedule that wait or run: they go on when it is paused or deleted.

@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+internal import CommandSupport
+package import Console
 internal import Model
+internal import Transfers
 
-struct AttachCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct AttachCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "attach", abstract: "Follow a running container, and talk to it where it listens.",
         discussion: """
             Shows what its program writes from now on and ends with its exit code. Ctrl-C
@@ -24,10 +29,12 @@ struct AttachCommand: AsyncParsableCommand {
         help: ArgumentHelp("Pass signals on; false: they end this command alone.", valueName: "true|false"))
     var passesSignals = true
     @Flag(help: "Leave its input alone.") var noStdin = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         let terminal = Terminal.current
         let client = global.client(namespace: scope.namespace)
         let task = try await TaskTarget.named(target).one(client, terminal)

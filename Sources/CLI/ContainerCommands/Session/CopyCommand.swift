@@ -1,11 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
 internal import Archive
-internal import ArgumentParser
+package import ArgumentParser
+internal import CommandSupport
+package import Console
 internal import Glibc
 internal import Model
+internal import Transfers
 
-struct CopyCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct CopyCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "cp", abstract: "Copy files into a running container or out of it.",
         discussion: """
             One side is TARGET:/path: an app, APP/SERVICE, APP.N or a task id. As for
@@ -21,12 +26,14 @@ struct CopyCommand: AsyncParsableCommand {
 
     @Flag(name: [.customShort("a"), .long], help: "Keep user and group of the files.")
     var archive = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
     @Argument(help: "File or directory, TARGET:/path or -.", completion: .file())
-    var source: String
+    package var source: String
     @Argument(help: "Where to, TARGET:/path, file, directory or -.", completion: .file())
     var destination: String
+
+    package init() {}
 
     private enum Side {
         case here(String)
@@ -44,7 +51,7 @@ struct CopyCommand: AsyncParsableCommand {
         }
     }
 
-    func run() async throws {
+    package func run() async throws {
         let terminal = Terminal.current
         let client = global.client(namespace: scope.namespace)
         let output = try global.result(namespace: scope.namespace)

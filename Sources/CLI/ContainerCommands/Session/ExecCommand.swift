@@ -1,9 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+internal import CommandSupport
+package import Console
 internal import Model
+internal import Parse
+internal import Transfers
 
-struct ExecCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct ExecCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "exec", abstract: "Run a program in a running container.",
         discussion: """
             Takes an app, APP/SERVICE, APP.N for its N-th replica, or the id of a task; of
@@ -32,14 +38,16 @@ struct ExecCommand: AsyncParsableCommand {
     var workdir: String?
     /// Of `docker compose exec`, which gives a program the input, and a terminal where there is one, unless told not to.
     @Flag(name: [.customShort("T"), .customLong("no-tty"), .customLong("no-TTY")], help: .hidden) var noTerminal = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
     @Argument(
         parsing: .captureForPassthrough, help: ArgumentHelp("The target, then the program and its arguments."),
         completion: .custom(completeTargets))
-    var words: [String] = []
+    package var words: [String] = []
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         let terminal = Terminal.current
         if CommandWords.asksForHelp(words) { throw CleanExit.helpRequest(self) }
         if let words = CommandWords.inOrder(words, terminal.arguments) { return try await Self.asyncParse(words).run() }

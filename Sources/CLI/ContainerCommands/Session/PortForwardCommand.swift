@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+internal import CommandSupport
+package import Console
 internal import Model
+internal import Transfers
 
-struct PortForwardCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct PortForwardCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "port-forward", abstract: "Reach a port of a container from this machine, published or not.",
         discussion: """
             Until Ctrl-C. Also what listens on the container's own 127.0.0.1 is reached.
@@ -20,9 +25,11 @@ struct PortForwardCommand: AsyncParsableCommand {
         help: ArgumentHelp("Port here and in the container; `:80` takes a free one here.", valueName: "[[local]:]port"))
     var ports: [String]
     @Option(help: ArgumentHelp("Address to listen on (default 127.0.0.1).", valueName: "address"))
-    var address: String = "127.0.0.1"
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    package var address: String = "127.0.0.1"
+    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
+
+    package init() {}
 
     private struct Pair {
         var local: UInt16
@@ -53,7 +60,7 @@ struct PortForwardCommand: AsyncParsableCommand {
         var remote: Int
     }
 
-    func run() async throws {
+    package func run() async throws {
         let terminal = Terminal.current
         let output = try global.result(namespace: scope.namespace)
         guard let address = IPv4Address(address == "localhost" ? "127.0.0.1" : address) else {

@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+package import ArgumentParser
+package import CommandSupport
+package import Console
 internal import Model
+package import Parse
+internal import Transfers
 
-struct RunCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct RunCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "run", abstract: "Run one container to its end.",
         discussion: """
             Takes the flags of `hivemind app deploy`, before the image. Its output and exit
@@ -24,19 +29,21 @@ struct RunCommand: AsyncParsableCommand {
     @Flag(name: [.customShort("t"), .long], help: "Give it a terminal.")
     var tty = false
     @Option(help: ArgumentHelp("Name of the app it is (default made from the image's).", valueName: "name"))
-    var name: String?
-    @OptionGroup(title: "What runs") var service: ServiceOptions
+    package var name: String?
+    @OptionGroup(title: "What runs") package var service: ServiceOptions
     @OptionGroup(visibility: .hidden) var docker: DockerOptions
-    @OptionGroup(title: "What runs") var health: HealthOptions
+    @OptionGroup(title: "What runs") package var health: HealthOptions
     @OptionGroup(title: "What few need") var container: ContainerFlags
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
     @Argument(
         parsing: .captureForPassthrough,
         help: ArgumentHelp("The image, then command and arguments in place of its own."))
-    var words: [String] = []
+    package var words: [String] = []
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         let terminal = Terminal.current
         if CommandWords.asksForHelp(words) { throw CleanExit.helpRequest(self) }
         // With `--image` there are none but the command's.

@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIModel
+package import ArgumentParser
+internal import CommandSupport
+package import Console
 internal import Model
+internal import Transfers
 
-struct ShellCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct ShellCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "shell", abstract: "Open a shell in a running container.",
         discussion: """
             Bash where the image has it, else its sh.
@@ -17,10 +21,12 @@ struct ShellCommand: AsyncParsableCommand {
     var target: String
     @Option(name: [.customShort("u"), .long], help: ArgumentHelp("User in the container.", valueName: "user[:group]"))
     var user: String?
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         let terminal = Terminal.current
         let client = global.client(namespace: scope.namespace)
         let task = try await TaskTarget.named(target).one(client, terminal)

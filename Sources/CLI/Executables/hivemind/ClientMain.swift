@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import CCrashReports
-internal import CLI
+internal import RootCommand
 
 @main
 enum ClientMain {

@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
 
-struct AlertCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct AlertCommand: ParsableCommand {
+    package init() {}
+
+    package static let configuration = CommandConfiguration(
         commandName: "alert", abstract: "See what needs somebody's attention.",
         subcommands: [AlertList.self, AlertAck.self, AlertSilence.self, AlertRuleCommand.self])
 }
 
-struct NotifyCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct NotifyCommand: ParsableCommand {
+    package init() {}
+
+    package static let configuration = CommandConfiguration(
         commandName: "notify", abstract: "Have people told of alerts.",
         subcommands: [NotifyAdd.self, NotifyList.self, NotifyTest.self, NotifyDelete.self])
 }

@@ -1,9 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+internal import Console
 internal import Model
+internal import Parse
 
-struct AuditCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct AuditCommand: ParsableCommand {
+    package init() {}
+
+    package static let configuration = CommandConfiguration(
         commandName: "audit", abstract: "See who changed or entered what.", subcommands: [AuditList.self])
 }
 

@@ -1,28 +1,46 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
+internal import APIModel
+internal import Console
 internal import Model
 
 /// Everything the API says of a cluster's health, as a list of what is wrong: what concerns most comes first.
-struct Checkup: Sendable {
-    struct Finding: Hashable, Codable, Sendable {
+package struct Checkup: Sendable {
+    package struct Finding: Hashable, Codable, Sendable {
         /// Such as "node `a`".
-        var about: String
-        var problem: String
+        package var about: String
+        package var problem: String
         var remedy: String?
+
+        package init(about: String, problem: String, remedy: String? = nil) {
+            self.about = about
+            self.problem = problem
+            self.remedy = remedy
+        }
     }
 
-    struct Report: Codable {
-        var items: [Finding]
+    package struct Report: Codable {
+        package var items: [Finding]
         /// What this machine cannot do, as long as it is as it is: nothing is to be done.
-        var limits: [String]
+        package var limits: [String]
+
+        package init(items: [Finding], limits: [String]) {
+            self.items = items
+            self.limits = limits
+        }
     }
 
-    let client: Client
+    package let client: Client
+
+    package init(client: Client) {
+        self.client = client
+    }
 
     /// Certificates renew themselves long before.
     private static let daysMin = 20
     private static let freeShareMin = 0.1
 
-    func report() async throws -> Report {
+    package func report() async throws -> Report {
         // Without an answer to this one there is nothing to look at.
         let status = try await client.call(SystemAPI.status)
         async let nodes = part("nodes", nodes)

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
+package import Console
 internal import Model
 
-struct DoctorCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct DoctorCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "doctor", abstract: "Look at the whole cluster and say what is to be done.",
         discussion: """
             Nodes, the network between them, disks, certificates and apps: a line for each
@@ -14,9 +15,11 @@ struct DoctorCommand: AsyncParsableCommand {
               hivemind doctor
             """)
 
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") package var global: GlobalOptions
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         let output = try global.result()
         let report = try await Checkup(client: global.client()).report()
         let findings = report.items

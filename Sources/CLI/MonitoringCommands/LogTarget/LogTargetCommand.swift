@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
 
-struct LogTargetCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct LogTargetCommand: ParsableCommand {
+    package init() {}
+
+    package static let configuration = CommandConfiguration(
         commandName: "log-target", abstract: "Send what containers write to syslog, Loki or OpenTelemetry.",
         subcommands: [LogTargetAdd.self, LogTargetList.self, LogTargetTest.self, LogTargetDelete.self])
 }

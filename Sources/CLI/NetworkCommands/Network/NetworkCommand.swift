@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
+internal import DaemonVerbs
 
-struct NetworkCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct NetworkCommand: ParsableCommand {
+    package init() {}
+
+    package static let configuration = CommandConfiguration(
         commandName: "network", abstract: "Look at addresses and at what lies between nodes.",
         subcommands: [
             NetworkList.self, NetworkInfo.self, NetworkIPAMCommand.self, NetworkDoctor.self, NetworkExposure.self,

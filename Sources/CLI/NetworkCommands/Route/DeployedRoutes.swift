@@ -1,15 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIClient
+package import APIModel
+internal import CommandSupport
+package import Console
+package import Model
+package import Projects
 
 /// Domains that a deploy names for its app, by flags or in a Compose file.
-struct DeployedRoutes {
-    let routes: [ProjectRoute]
-    let app: String
+package struct DeployedRoutes {
+    package let routes: [ProjectRoute]
+    package let app: String
     /// A route that is there becomes what is said here; else it stays as it is.
     let isDeclared: Bool
 
     /// - Throws: `CLIError` of wrong use, before anything is deployed.
-    init(_ domains: [String], app: String) throws {
+    package init(_ domains: [String], app: String) throws {
         routes = try domains.map { text in
             do throws(Problem) {
                 return ProjectRoute(address: try WebAddress(text), spec: WebRouteSpec(app: app))
@@ -21,14 +26,14 @@ struct DeployedRoutes {
         isDeclared = false
     }
 
-    init(_ plan: ProjectPlan) {
+    package init(_ plan: ProjectPlan) {
         routes = plan.routes
         app = plan.app
         isDeclared = true
     }
 
     /// For the id of a plan, which holds as long as they are the same.
-    func given() throws -> [String: String] {
+    package func given() throws -> [String: String] {
         var given: [String: String] = [:]
         for route in routes {
             given["route/\(route.address)"] = String(decoding: try JSON.encode(route.spec), as: UTF8.self)
@@ -38,7 +43,7 @@ struct DeployedRoutes {
 
     /// Before anything is deployed.
     /// - Throws: `CLIError` of conflict for a domain that leads to another app, or belongs to another namespace.
-    func check(_ client: Client) async throws {
+    package func check(_ client: Client) async throws {
         guard !routes.isEmpty else { return }
         // Of all namespaces; a token that is bound to one is shown only that.
         let everywhere: Client = Client(transport: client.transport, namespace: nil).silent
@@ -79,7 +84,7 @@ struct DeployedRoutes {
 
     /// Asks the daemon about routes that name no port, and whose services publish none: it knows what images say.
     /// - Throws: `CLIError` before anything is deployed.
-    func checkPorts(_ client: Client, of services: [ServiceSpec], _ request: () async throws -> PutAppRequest)
+    package func checkPorts(_ client: Client, of services: [ServiceSpec], _ request: () async throws -> PutAppRequest)
         async throws
     {
         let open = try await due(client).map(\.route).filter { route in
@@ -102,7 +107,7 @@ struct DeployedRoutes {
     }
 
     /// Those that would be made or changed, with what is there now.
-    func due(_ client: Client) async throws -> [(route: ProjectRoute, known: WebRouteView?)] {
+    package func due(_ client: Client) async throws -> [(route: ProjectRoute, known: WebRouteView?)] {
         try await pairs(client).filter { route, known in
             guard let known else { return true }
             return isDeclared && !Self.isSame(known.spec, route.spec)
@@ -125,14 +130,14 @@ struct DeployedRoutes {
         return known == wanted
     }
 
-    static func conflict(_ address: WebAddress, _ other: String) -> CLIError {
+    package static func conflict(_ address: WebAddress, _ other: String) -> CLIError {
         CLIError(
             .conflict, "`\(address)` leads to app `\(other)`: nothing was changed",
             hint: "take it away there first: hivemind route rm \(address)")
     }
 
     /// Makes those that are missing, or are not as the file says.
-    func ensure(_ client: Client, _ output: Output) async throws {
+    package func ensure(_ client: Client, _ output: Output) async throws {
         let changed: [ProjectRoute] = try await due(client).map { $0.route }
         for route in changed {
             let answer: Answer<WebRouteView>

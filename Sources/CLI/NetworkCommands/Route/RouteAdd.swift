@@ -1,9 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+package import APIModel
+package import ArgumentParser
+internal import CommandSupport
+package import Console
 internal import Model
+internal import Parse
+internal import Projects
 
-struct RouteAdd: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct RouteAdd: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "add", abstract: "Let a domain lead to an app, or change how it does.",
         discussion: """
             Every node serves it on ports 80 and 443; let the domain lead to any of them at
@@ -24,16 +30,16 @@ struct RouteAdd: AsyncParsableCommand {
               hivemind route add shop.example.com --match-header 'X-Canary: always' --app web-next
             """)
 
-    @OptionGroup var target: RouteArgument
+    @OptionGroup package var target: RouteArgument
     @Option(
         help: ArgumentHelp("App that answers (default the one it leads to now).", valueName: "name"),
         completion: .custom(completeAppNames))
-    var app: String?
+    package var app: String?
     @Option(help: ArgumentHelp("Service of the app (default the one named like it).", valueName: "name"))
-    var service: String?
+    package var service: String?
     @Option(
         help: ArgumentHelp("Port it listens at in its container (default the one it publishes).", valueName: "port"))
-    var port: UInt16?
+    package var port: UInt16?
     @Option(
         help: ArgumentHelp(
             "Share the requests with other apps: APP, APP/SERVICE or APP:PORT, each with its weight; repeatable.",
@@ -44,7 +50,7 @@ struct RouteAdd: AsyncParsableCommand {
             "auto (http leads to https once browsers believe the certificate), only or off.", valueName: "mode"))
     var https: WebRouteSpec.HTTPS?
     @Option(help: ArgumentHelp("Secret with a certificate and its key, PEM.", valueName: "secret"))
-    var certificate: String?
+    package var certificate: String?
     @Flag(help: "The app sees /users where the client asked for /api/users.")
     var stripPath = false
     @Option(help: ArgumentHelp("Send clients there instead, with their path.", valueName: "url"))
@@ -52,7 +58,7 @@ struct RouteAdd: AsyncParsableCommand {
     @Flag(inversion: .prefixedNo, help: "Tell everybody to come back later, or let them in again.")
     var maintenance: Bool?
     @Option(help: ArgumentHelp("Give up when the app says nothing for so long (default 5m).", valueName: "time"))
-    var timeout: String?
+    package var timeout: String?
     @Option(help: ArgumentHelp("Refuse larger uploads, as 20m.", valueName: "size"))
     var maxBody: String?
     @Option(help: ArgumentHelp("Requests per second of one client; more are refused.", valueName: "n"))
@@ -77,11 +83,13 @@ struct RouteAdd: AsyncParsableCommand {
     var logQueries: Bool?
     @Flag(help: "Begin anew: forget what the route was before, also to which app it led.")
     var reset = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         let address = try target.address()
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
@@ -156,8 +164,8 @@ struct RouteAdd: AsyncParsableCommand {
 }
 
 /// Words for routes that several verbs share.
-enum RouteText {
-    static func goal(_ route: WebRouteView) -> String {
+package enum RouteText {
+    package static func goal(_ route: WebRouteView) -> String {
         if let redirect = route.spec.redirect { return redirect }
         let goals = route.spec.goals
         return goals.count == 1

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
-internal import Model
+package import APIClient
+package import ArgumentParser
+package import Model
 
-struct RouteCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct RouteCommand: ParsableCommand {
+    package init() {}
+
+    package static let configuration = CommandConfiguration(
         commandName: "route", abstract: "Let domains lead to apps, over http and https.",
         subcommands: [
             RouteAdd.self, RouteList.self, RouteLogs.self, RouteCheck.self, RouteDelete.self, RouteAuthority.self,
@@ -12,17 +15,19 @@ struct RouteCommand: ParsableCommand {
 }
 
 /// The domain, and path, a verb is about.
-struct RouteArgument: ParsableArguments {
+package struct RouteArgument: ParsableArguments {
     @Argument(help: ArgumentHelp("Domain, with a path if it is for that alone.", valueName: "domain[/path]"))
-    var route: String
+    package var route: String
     @Option(
         help: ArgumentHelp(
             "The route for requests with this header; repeatable. `*` at an end of the value is anything.",
             valueName: "name: value"))
     var matchHeader: [String] = []
 
+    package init() {}
+
     /// - Throws: `CLIError` of wrong use.
-    func address() throws(CLIError) -> WebAddress {
+    package func address() throws(CLIError) -> WebAddress {
         let address = try Self.address(route)
         guard !matchHeader.isEmpty else { return address }
         guard address.match == nil else {
@@ -39,7 +44,7 @@ struct RouteArgument: ParsableArguments {
         return (String(parts[0]), parts.count == 2 ? String(parts[1]) : "")
     }
 
-    static func address(_ route: String) throws(CLIError) -> WebAddress {
+    package static func address(_ route: String) throws(CLIError) -> WebAddress {
         do throws(Problem) { return try WebAddress(route) } catch {
             throw .usage(error.detail, hint: error.hint ?? "write it like shop.example.com/api")
         }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
 internal import Model
 
 /// What came by a route to all nodes within the last minute.

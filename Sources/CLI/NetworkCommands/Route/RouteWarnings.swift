@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
 internal import Model
+internal import Projects
 
 /// What is allowed of a route, and seldom meant. Pure.
 enum RouteWarnings {

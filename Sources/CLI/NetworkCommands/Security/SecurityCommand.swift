@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
 
-struct SecurityCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct SecurityCommand: ParsableCommand {
+    package init() {}
+
+    package static let configuration = CommandConfiguration(
         commandName: "security", abstract: "Look after what nodes show one another, and who may call whom.",
         subcommands: [SecurityCertsCommand.self, SecurityNetworkPolicyCommand.self])
 }

@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import CommandSupport
+internal import Console
+internal import Parse
 
 /// Commands as fingers know them from docker, docker compose and kubectl, in the words of this program. Looked at only where there is
 /// no command of that name, so they never change what is valid. Pure.

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Parse
 
 /// `stop -t 5 web`: how long containers are to get for their end, which here is a matter of their service. Pure.
 struct EndTime: Hashable, Sendable {

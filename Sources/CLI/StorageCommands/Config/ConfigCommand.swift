@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
 
-struct ConfigCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct ConfigCommand: ParsableCommand {
+    package init() {}
+
+    package static let configuration = CommandConfiguration(
         commandName: "config", abstract: "Keep small versioned documents.",
         subcommands: [ConfigSet.self, ConfigGet.self, ConfigList.self, ConfigDelete.self])
 }

@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+package import Console
 internal import Model
+internal import Projects
+internal import Transfers
 
-struct BuildCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct BuildCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "build", abstract: "Build an image from a Dockerfile, for every node.",
         discussion: """
             The work is done by docker, podman, buildah or BuildKit's buildctl, the first
@@ -22,22 +27,24 @@ struct BuildCommand: AsyncParsableCommand {
     @Option(
         name: [.customShort("f"), .long],
         help: ArgumentHelp("Dockerfile, where it is not in the directory.", valueName: "path"), completion: .file())
-    var file: String?
+    package var file: String?
     @Option(help: ArgumentHelp("Value for an ARG of the Dockerfile; repeatable.", valueName: "name[=value]"))
     var buildArg: [String] = []
     @Option(help: ArgumentHelp("Stage to stop at.", valueName: "name"))
-    var target: String?
+    package var target: String?
     @Option(help: ArgumentHelp("Label of the image; repeatable.", valueName: "name=value"))
     var label: [String] = []
     @Flag(help: "Make every step anew.")
     var noCache = false
     @Flag(help: "Ask the registry for newer images that it builds on.")
-    var pull = false
+    package var pull = false
     @Argument(help: "Directory with the Dockerfile and what it copies.", completion: .directory)
-    var context: String = "."
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    package var context: String = "."
+    @OptionGroup(title: "Common") package var global: GlobalOptions
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         let output = try global.result()
         let image = try tag.first ?? Self.name(like: context, output.terminal)
         let build = ImageBuild(

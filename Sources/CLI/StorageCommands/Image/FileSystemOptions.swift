@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
 internal import ArgumentParser
+internal import Console
 internal import Glibc
 internal import Model
+internal import Projects
+internal import Transfers
 
 /// For an image that is made of a root file system, as `docker import` has them.
 struct FileSystemOptions: ParsableArguments {

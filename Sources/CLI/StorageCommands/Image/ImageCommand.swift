@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
 
-struct ImageCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct ImageCommand: ParsableCommand {
+    package init() {}
+
+    package static let configuration = CommandConfiguration(
         commandName: "image", abstract: "Fetch, push and remove images of this node, log in to registries.",
         subcommands: [
             ImagePull.self, ImageList.self, ImageInspect.self, ImageHistory.self, ImageTag.self, ImagePush.self,

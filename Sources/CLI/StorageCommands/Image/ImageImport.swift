@@ -1,7 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
 internal import ArgumentParser
+internal import Console
 internal import Glibc
 internal import Model
+internal import Parse
+internal import Projects
+internal import Transfers
 
 struct ImageImport: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,19 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
-internal import Model
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+package import CommandSupport
+package import Console
+package import Model
 
-struct ImageList: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct ImageList: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List the images of this node.",
         discussion: "Example:\n  hivemind image ls", aliases: ["list"])
 
     /// Of Docker, which hides some.
     @Flag(name: .shortAndLong, help: .hidden) var all = false
-    @OptionGroup var part: ProjectServices
-    @OptionGroup var watch: WatchOption
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup package var part: ProjectServices
+    @OptionGroup package var watch: WatchOption
+    @OptionGroup(title: "Common") package var global: GlobalOptions
 
-    func run() async throws { try await watch.repeating { try await show() } }
+    package init() {}
+
+    package func run() async throws { try await watch.repeating { try await show() } }
 
     private func show() async throws {
         let output = try global.result()
@@ -30,7 +36,7 @@ struct ImageList: AsyncParsableCommand {
         if images.value.items.isEmpty { output.next(use == nil ? "image pull IMAGE" : "up") }
     }
 
-    static func table(_ images: [ImageSummary], now: Timestamp, isWide: Bool) -> Table {
+    package static func table(_ images: [ImageSummary], now: Timestamp, isWide: Bool) -> Table {
         // A daemon of 0.1.0 does not say whose they are.
         let isNamed = images.contains { $0.node != nil }
         var columns: [Table.Column] = ["NAME", "DIGEST", .init("SIZE", right: true), "AGE"]

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
 internal import ArgumentParser
+internal import CommandSupport
+internal import Console
 internal import Model
+internal import Parse
 
 struct ImagePull: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

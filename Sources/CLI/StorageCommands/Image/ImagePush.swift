@@ -1,6 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
 internal import ArgumentParser
+internal import CommandSupport
+internal import Console
 internal import Model
+internal import Parse
+internal import Projects
+internal import Transfers
 
 struct ImagePush: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
 
-struct ModelCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct ModelCommand: ParsableCommand {
+    package init() {}
+
+    package static let configuration = CommandConfiguration(
         commandName: "model", abstract: "Install models from a hub, and serve them.",
         subcommands: [
             ModelSearch.self, ModelInfo.self, ModelRefresh.self, ModelInstall.self, ModelList.self, ModelVerify.self,

@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
 internal import ArgumentParser
+internal import Console
 internal import FoundationEssentials
 internal import Model
+internal import Parse
 
 struct ModelServeCall: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

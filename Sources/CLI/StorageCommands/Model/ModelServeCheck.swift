@@ -1,5 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import CommandSupport
+package import Console
 internal import Model
+internal import ModelFiles
+internal import Projects
 
 /// What keeps a model from being served, found before anything moves.
 struct ModelServeCheck: Sendable {
@@ -223,7 +229,7 @@ struct ModelServeCheck: Sendable {
 }
 
 extension ServedModelReport {
-    var table: Table {
+    package var table: Table {
         let paints: [Verdict: Paint] = [.pass: .good, .warn: .busy, .fail: .bad]
         return Table(
             ["CHECK", "RESULT", "WHAT"],

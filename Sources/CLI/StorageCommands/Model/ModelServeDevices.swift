@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Compose
 internal import Model
+internal import Projects
 
 /// Devices of this machine, by path or by the name that a CDI specification gives them.
 struct ModelServeDevices: Sendable {

@@ -1,7 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
 internal import ArgumentParser
 internal import Compose
+internal import Console
 internal import Model
+internal import ModelFiles
+internal import Projects
 
 /// The definition a verb is about.
 struct ModelServeFileOption: ParsableArguments {

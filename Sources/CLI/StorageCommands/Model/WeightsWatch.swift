@@ -1,4 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import CommandSupport
+internal import Console
 internal import Model
 
 /// Follows what nodes do with the files of a model, and shows it.

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
 
-struct SecretCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct SecretCommand: ParsableCommand {
+    package init() {}
+
+    package static let configuration = CommandConfiguration(
         commandName: "secret", abstract: "Keep passwords and keys for apps, sealed.",
         subcommands: [SecretSet.self, SecretList.self, SecretInfo.self, SecretDelete.self])
 }

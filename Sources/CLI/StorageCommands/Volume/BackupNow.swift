@@ -1,5 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import CommandSupport
+internal import Console
 internal import Model
+internal import Transfers
 
 /// One backup by the node that has the volume, and whether one can be restored.
 struct BackupNow: Sendable {

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
 internal import ArgumentParser
+internal import Console
 internal import Model
 
 /// What opens a bucket or a repository of restic, and where a bucket is. Said once, the cluster knows it for that

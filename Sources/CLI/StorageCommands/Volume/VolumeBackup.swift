@@ -1,7 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
 internal import ArgumentParser
+internal import CommandSupport
+internal import Console
 internal import Glibc
 internal import Model
+internal import Transfers
 
 struct VolumeBackup: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

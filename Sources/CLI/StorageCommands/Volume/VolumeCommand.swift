@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+package import ArgumentParser
 
-struct VolumeCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct VolumeCommand: ParsableCommand {
+    package init() {}
+
+    package static let configuration = CommandConfiguration(
         commandName: "volume", abstract: "Keep data beyond the life of a container.",
         subcommands: [
             VolumeCreate.self, VolumeList.self, VolumeInfo.self, VolumeListFiles.self, VolumeBackup.self,

@@ -1,18 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+package import CommandSupport
+package import Console
 internal import Model
 
-struct VolumeInfo: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct VolumeInfo: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "info", abstract: "Show one volume: place, size, users, whether its backups are good.",
         discussion: "Example:\n  hivemind volume info data")
 
-    @OptionGroup var volumes: NamesArgument
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var read: ReadOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup package var volumes: NamesArgument
+    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup(title: "Common") package var read: ReadOption
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         let names = try volumes.required("volume")
         let output = try global.result(namespace: scope.namespace)
         try await EachOf.show(names, output) { try await show($0, output) }

@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ArgumentParser
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+package import CommandSupport
+package import Console
 internal import Model
 
-struct VolumeMove: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct VolumeMove: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "move", abstract: "Move a volume with its data to another node.",
         discussion: """
             All files are copied while the apps that use it run. Then those stop for a
@@ -19,17 +23,19 @@ struct VolumeMove: AsyncParsableCommand {
               hivemind volume move data --cancel
             """)
 
-    @OptionGroup var volume: NameArgument
+    @OptionGroup package var volume: NameArgument
     @Option(help: ArgumentHelp("The node it is to be on.", valueName: "node"))
-    var to: String?
+    package var to: String?
     @Flag(help: "Break it off: the volume stays where it was.")
     var cancel = false
     @Flag(help: "Do not wait.") var noWait = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
-    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
 
-    func run() async throws {
+    package init() {}
+
+    package func run() async throws {
         let name = try volume.required("volume")
         guard to == nil || !cancel else {
             throw CLIError.usage("--to begins a move and --cancel ends one", hint: "leave one of them out")

@@ -1,4 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import CommandSupport
+internal import Console
 internal import Model
 
 /// Keeps apps from writing to a volume while all its files are copied.

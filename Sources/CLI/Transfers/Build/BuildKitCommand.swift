@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Console
+internal import Projects
 
 /// BuildKit's own client. It keeps no images, so it writes the archive as it builds.
 enum BuildKitCommand {

@@ -1,22 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
 internal import Archive
 internal import Crypto
 internal import FoundationEssentials
 internal import Glibc
-internal import Model
+package import Model
+package import Projects
 
 /// The archive of an image that is made here: an OCI layout with one layer, a root file system as a tar file has it.
 ///
 /// What comes goes into its file at once, since a pipe gives it only once. The layer's size and digest stand before it and are known at
 /// its end, so room for them is left.
-final class FileSystemArchive {
+package final class FileSystemArchive {
     /// What the image says of itself.
-    struct Facts: Sendable {
-        var changes: ImageChanges
-        var platform: ImagePlatform
+    package struct Facts: Sendable {
+        package var changes: ImageChanges
+        package var platform: ImagePlatform
         /// For its history.
-        var message: String?
-        var createdAt: Timestamp
+        package var message: String?
+        package var createdAt: Timestamp
+
+        package init(changes: ImageChanges, platform: ImagePlatform, message: String? = nil, createdAt: Timestamp) {
+            self.changes = changes
+            self.platform = platform
+            self.message = message
+            self.createdAt = createdAt
+        }
     }
 
     private struct Blob: Encodable {
@@ -67,12 +76,12 @@ final class FileSystemArchive {
     private var sizeBytes: Int64 = 0
 
     /// For a request that is sent while this lives.
-    var path: String { file.path }
+    package var path: String { file.path }
 
-    init() throws(CLIError) { file = try NamelessFile() }
+    package init() throws(CLIError) { file = try NamelessFile() }
 
     /// The next bytes of the tar file.
-    func take(_ bytes: [UInt8]) throws(CLIError) {
+    package func take(_ bytes: [UInt8]) throws(CLIError) {
         if start.count < 6 { start += bytes.prefix(6 - start.count) }
         bytes.withUnsafeBytes { hash.update(bufferPointer: $0) }
         try file.write(bytes, at: Self.roomBytes + sizeBytes)
@@ -81,7 +90,7 @@ final class FileSystemArchive {
 
     /// Makes an image of all that came.
     /// - Parameter source: for errors.
-    func finish(_ facts: Facts, source: String) throws(CLIError) {
+    package func finish(_ facts: Facts, source: String) throws(CLIError) {
         guard sizeBytes > 0 else { throw CLIError(.general, "`\(source)` is empty", hint: "nothing was changed") }
         if let fault = TarFile.foreignPacking(start, source) { throw fault }
         let hex = Hexadecimal.text(hash.finalize())

@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
+package import APIModel
 internal import ArgumentParser
+package import Console
 internal import Glibc
-internal import Model
+package import Model
+package import Projects
 
 extension ImageBuild {
-    enum Builder: String, CaseIterable, ExpressibleByArgument, Sendable {
+    package enum Builder: String, CaseIterable, ExpressibleByArgument, Sendable {
         case docker, podman, buildah
 
         /// A client without its daemon builds nothing: then another program is better.
@@ -37,7 +41,7 @@ extension ImageBuild {
             }
         }
 
-        func save(_ image: String, to archive: String, _ terminal: Terminal) throws(CLIError) {
+        package func save(_ image: String, to archive: String, _ terminal: Terminal) throws(CLIError) {
             try ImageBuild.execute(
                 saving(image, archive: archive), terminal, fault: "image `\(image)` is not imported",
                 hint: "what it wrote says why; see what it has: \(rawValue) images")
@@ -45,7 +49,7 @@ extension ImageBuild {
     }
 
     /// - Throws: `CLIError` where there is none, or another than was asked for.
-    static func builder(_ terminal: Terminal) throws(CLIError) -> Builder {
+    package static func builder(_ terminal: Terminal) throws(CLIError) -> Builder {
         let path = terminal.environment("PATH")
         if let wanted = terminal.setting("HIVEMIND_BUILDER") {
             guard let builder = Builder(rawValue: wanted) else {
@@ -77,7 +81,7 @@ extension ImageBuild {
     }
 
     /// Builds it and brings it in.
-    func run(_ client: Client, _ terminal: Terminal) async throws -> Answer<ItemList<ImageSummary>> {
+    package func run(_ client: Client, _ terminal: Terminal) async throws -> Answer<ItemList<ImageSummary>> {
         let builder: Builder? = try BuildKitCommand.isChosen(terminal) ? nil : Self.builder(terminal)
         let archive = try TemporaryFile("image")
         defer { archive.remove() }

@@ -1,19 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
 internal import Compose
+internal import Console
 internal import FoundationEssentials
 internal import Model
 
 /// What an image runs and how, from lines as a Dockerfile has them. Encoded, it is the `config` of an OCI image. Pure.
-struct ImageChanges: Hashable, Encodable, Sendable {
-    private(set) var command: [String]?
-    private(set) var entrypoint: [String]?
-    private(set) var environment: [String]?
+package struct ImageChanges: Hashable, Encodable, Sendable {
+    package private(set) var command: [String]?
+    package private(set) var entrypoint: [String]?
+    package private(set) var environment: [String]?
     /// OCI has sets as objects whose values are empty.
-    private(set) var ports: [String: [String: String]]?
-    private(set) var volumes: [String: [String: String]]?
-    private(set) var labels: [String: String]?
-    private(set) var user: String?
-    private(set) var directory: String?
+    package private(set) var ports: [String: [String: String]]?
+    package private(set) var volumes: [String: [String: String]]?
+    package private(set) var labels: [String: String]?
+    package private(set) var user: String?
+    package private(set) var directory: String?
 
     private enum CodingKeys: String, CodingKey {
         case command = "Cmd"
@@ -27,7 +29,7 @@ struct ImageChanges: Hashable, Encodable, Sendable {
     }
 
     /// Later lines change earlier ones.
-    init(_ lines: [String]) throws(CLIError) {
+    package init(_ lines: [String]) throws(CLIError) {
         for line in lines { try take(line) }
     }
 

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
+internal import APIModel
 internal import Archive
+internal import Console
 internal import Crypto
 internal import FoundationEssentials
 internal import Glibc
@@ -8,7 +11,7 @@ internal import Model
 /// An archive of images on its way to a node, without the layers that the node has.
 ///
 /// All of it is sent where that cannot be: when it is packed or comes by a pipe, or the node does not know the question.
-struct ImageUpload {
+package struct ImageUpload {
     /// In place of a layer, for the node.
     private struct LeftOut: Encodable {
         var path: String
@@ -22,12 +25,17 @@ struct ImageUpload {
     /// As many as one question may be about, the largest first.
     private static let layersMax = 100
 
-    let client: Client
+    package let client: Client
+
+    package init(client: Client) {
+        self.client = client
+    }
 
     /// - Parameters:
     ///   - name: for an image the archive does not name.
     ///   - note: is told how much is left out.
-    func send(_ path: String, name: String?, timeout: Duration, note: (String) -> Void) async throws -> APIReply {
+    package func send(_ path: String, name: String?, timeout: Duration, note: (String) -> Void) async throws -> APIReply
+    {
         // What is wrong with the archive is said when all of it is sent.
         if let part = try? await missingPart(of: path, note) {
             defer { withExtendedLifetime(part) {} }

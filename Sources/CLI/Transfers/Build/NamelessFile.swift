@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
 internal import Glibc
 
 /// A file for what is put together here to be sent. It has no name: however the command ends, nothing stays.

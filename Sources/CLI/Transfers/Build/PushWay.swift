@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// What `push` means by a word, by its form alone: a file that happens to be called like an image changes nothing.
-enum PushWay: Hashable, Sendable {
+package enum PushWay: Hashable, Sendable {
     /// A file, or standard input, goes to the cluster.
     case archive
     /// An image of a program of this machine goes to the cluster.
@@ -9,7 +9,7 @@ enum PushWay: Hashable, Sendable {
     /// An image of the node goes to the registry that it names.
     case registry
 
-    init(_ word: String) {
+    package init(_ word: String) {
         let isPath = ["/", "./", "../"].contains { word.hasPrefix($0) }
         let isArchive = [".tar", ".tar.gz", ".tgz", ".tar.zst"].contains { word.hasSuffix($0) }
         let parts = word.split(separator: "/")

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
 internal import Glibc
 
 /// The name of a file that does not exist yet, in a directory that nobody else can read.
-struct TemporaryFile {
+package struct TemporaryFile {
     private let directory: String
-    var path: String { "\(directory)/file" }
+    package var path: String { "\(directory)/file" }
 
-    init(_ name: String) throws(CLIError) {
+    package init(_ name: String) throws(CLIError) {
         let parent = getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp"
         var template = Array("\(parent)/hivemind-\(name)-XXXXXX".utf8CString)
         guard mkdtemp(&template) != nil else {
@@ -17,7 +18,7 @@ struct TemporaryFile {
         directory = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
 
-    func remove() {
+    package func remove() {
         unlink(path)
         rmdir(directory)
     }

@@ -1,13 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIClient
+package import APIModel
+internal import CommandSupport
+package import Console
+package import Model
 
 /// A look at the first process of a container, from now on: what it writes, what it is told, and how it ends.
-struct Attachment: Sendable {
-    let client: Client
-    let terminal: Terminal
-    let task: TaskView
+package struct Attachment: Sendable {
+    package let client: Client
+    package let terminal: Terminal
+    package let task: TaskView
     /// Signals go to the process and not to this program.
     let passesSignals: Bool
+
+    package init(client: Client, terminal: Terminal, task: TaskView, passesSignals: Bool) {
+        self.client = client
+        self.terminal = terminal
+        self.task = task
+        self.passesSignals = passesSignals
+    }
 
     private static let interval = Duration.milliseconds(500)
     /// For the last lines of a container that has ended.
@@ -17,7 +28,7 @@ struct Attachment: Sendable {
 
     /// - Parameter readsInput: false leaves the input alone.
     /// - Returns: its exit code; nil for whoever has left before its end.
-    func talk(_ mode: AttachMode, readsInput: Bool) async throws -> Int? {
+    package func talk(_ mode: AttachMode, readsInput: Bool) async throws -> Int? {
         let input = DetachableInput(terminal.readInput)
         let isTerminal = mode.hasTerminal && terminal.isInputTTY && readsInput
         let restore = isTerminal ? terminal.makeRaw() : {}
@@ -36,7 +47,7 @@ struct Attachment: Sendable {
     // MARK: - With its log
 
     /// - Returns: its exit code, where it is known; nil for whoever has left before its end.
-    func watch() async throws -> Int?? {
+    package func watch() async throws -> Int?? {
         let input = DetachableInput(terminal.readInput)
         let restore = terminal.isInputTTY ? terminal.makeQuiet() : {}
         defer { restore() }
@@ -66,7 +77,7 @@ struct Attachment: Sendable {
     }
 
     /// Of the container that runs now: another one may follow it.
-    func exitCode() async throws -> Int? {
+    package func exitCode() async throws -> Int? {
         while true {
             try await terminal.sleep(Self.interval)
             let now: TaskView

@@ -1,15 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
+internal import Console
 internal import Synchronization
 
 /// What the other side of a copy says is wrong.
-final class CopyFaults: Sendable {
+package final class CopyFaults: Sendable {
     private let text = Mutex("")
 
-    var add: @Sendable ([UInt8]) -> Void {
+    package init() {}
+
+    package var add: @Sendable ([UInt8]) -> Void {
         { bytes in self.text.withLock { $0 += String(decoding: bytes, as: UTF8.self) } }
     }
 
-    func error(hint: String) -> CLIError {
+    package func error(hint: String) -> CLIError {
         let text = text.withLock { $0 }.split(separator: "\n").first.map { String($0).printable }
         return CLIError(.general, text ?? "the files could not be copied", hint: hint)
     }

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+package import Console
 internal import FoundationEssentials
 internal import Model
 internal import Synchronization
 
 /// Says how far the work on a volume is, and keeps its last words: lines are numbers of bytes, but for a result at the end.
-final class CopyProgress: Sendable {
+package final class CopyProgress: Sendable {
     private struct State {
         var progress: Progress
         var result: [UInt8] = []
@@ -18,12 +20,12 @@ final class CopyProgress: Sendable {
     /// - Parameters:
     ///   - doing: what the numbers are of: `copied`.
     ///   - total: that it may come to; nil when nobody knows.
-    init(_ output: Output, _ doing: String, total: Int64?) {
+    package init(_ output: Output, _ doing: String, total: Int64?) {
         state = Mutex(State(progress: Progress(terminal: output.terminal)))
         (self.doing, self.total, isQuiet) = (doing, total, output.format.isForPrograms)
     }
 
-    var take: @Sendable ([UInt8]) -> Void {
+    package var take: @Sendable ([UInt8]) -> Void {
         { [self] bytes in
             for line in bytes.split(separator: UInt8(ascii: "\n")) {
                 guard let count = Int64(String(decoding: line, as: UTF8.self)) else {
@@ -43,14 +45,14 @@ final class CopyProgress: Sendable {
 
     /// After the end: takes the live line away.
     /// - Returns: the JSON of the result; empty without one.
-    func end() -> [UInt8] {
+    package func end() -> [UInt8] {
         state.withLock { state in
             state.progress.clear()
             return state.result
         }
     }
 
-    func result<Value: Decodable>(_ type: Value.Type, _ json: [UInt8]) throws -> Value {
+    package func result<Value: Decodable>(_ type: Value.Type, _ json: [UInt8]) throws -> Value {
         do { return try JSON.decode(type, from: Data(json)) } catch {
             throw CLIError(
                 .general, "it is over, and the daemon does not say what came of it",

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Archive
+package import APIClient
+package import Archive
+internal import ClientPlatform
 internal import Glibc
 internal import Synchronization
 internal import Threads
 
 /// Files of this machine on one side, a tar stream on the other, without a copy in between. The files are read or written on a
 /// thread of their own.
-final class FilePump: Sendable {
+package final class FilePump: Sendable {
     private struct Outcome {
         var error: ArchiveError?
         var isOver = false
@@ -17,7 +19,7 @@ final class FilePump: Sendable {
     private let outcome = Mutex(Outcome())
 
     /// The files at `path`, to be read from `source`.
-    static func reading(_ path: String) throws(CLIError) -> FilePump {
+    package static func reading(_ path: String) throws(CLIError) -> FilePump {
         try FilePump { (socket, root) throws(ArchiveError) in
             try TarWriter.write(source: path, in: root) { (bytes) throws(ArchiveError) in
                 try send(bytes, to: socket)
@@ -26,7 +28,7 @@ final class FilePump: Sendable {
     }
 
     /// Makes the files of what `write` is given.
-    static func writing(_ path: String, _ options: TarReader.Options) throws(CLIError) -> FilePump {
+    package static func writing(_ path: String, _ options: TarReader.Options) throws(CLIError) -> FilePump {
         try FilePump { (socket, root) throws(ArchiveError) in
             try TarReader.read(to: path, of: root, options, socket: socket)
         }
@@ -77,9 +79,9 @@ final class FilePump: Sendable {
     }
 
     /// Where they can be read, once.
-    var source: String { "/dev/fd/\(socket)" }
+    package var source: String { "/dev/fd/\(socket)" }
 
-    func write(_ bytes: [UInt8]) throws {
+    package func write(_ bytes: [UInt8]) throws {
         // What the thread met says more than that it is gone.
         let result = bytes.withUnsafeBytes { all in Result { () throws(ArchiveError) in try Self.send(all, to: socket) }
         }
@@ -88,7 +90,7 @@ final class FilePump: Sendable {
 
     /// Nothing more is written; waits until all files are there.
     /// - Throws: `ArchiveError`.
-    func finish() async throws {
+    package func finish() async throws {
         // What it wants to write and nobody reads any more ends it, too.
         shutdown(socket, Int32(SHUT_RDWR))
         await withCheckedContinuation { continuation in

@@ -1,17 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
+internal import ClientPlatform
+internal import Console
 internal import Glibc
-internal import Model
+package import Model
 internal import Threads
 
 /// Takes TCP connections on this machine.
-final class PortListener: Sendable {
-    let port: UInt16
+package final class PortListener: Sendable {
+    package let port: UInt16
     private let socket: Int32
 
     /// - Parameters:
     ///   - port: 0 for one that is free.
     ///   - remote: where its connections lead.
-    init(_ address: IPv4Address, _ port: UInt16, to remote: UInt16) throws(CLIError) {
+    package init(_ address: IPv4Address, _ port: UInt16, to remote: UInt16) throws(CLIError) {
         let socket = StreamSocket.open(family: AF_INET)
         var one: Int32 = 1
         setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &one, 4)
@@ -40,7 +43,7 @@ final class PortListener: Sendable {
     deinit { close(socket) }
 
     /// The next connection, waited for; nil when there can be none any more.
-    func next() async -> ForwardedConnection? {
+    package func next() async -> ForwardedConnection? {
         let socket = socket
         return await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
@@ -61,7 +64,7 @@ final class PortListener: Sendable {
 }
 
 /// A connection of this machine that goes on in a container.
-final class ForwardedConnection: Sendable {
+package final class ForwardedConnection: Sendable {
     private let socket: Int32
 
     init(_ socket: Int32) {
@@ -72,9 +75,9 @@ final class ForwardedConnection: Sendable {
 
     deinit { close(socket) }
 
-    func next() async -> [UInt8] { await StandardInput.next(of: socket) }
+    package func next() async -> [UInt8] { await StandardInput.next(of: socket) }
 
-    func write(_ bytes: [UInt8]) throws {
+    package func write(_ bytes: [UInt8]) throws {
         var done = 0
         while done < bytes.count {
             let count = bytes.withUnsafeBytes {
@@ -87,5 +90,5 @@ final class ForwardedConnection: Sendable {
     }
 
     /// Wakes whoever waits for its input, too.
-    func end() { shutdown(socket, Int32(SHUT_RDWR)) }
+    package func end() { shutdown(socket, Int32(SHUT_RDWR)) }
 }

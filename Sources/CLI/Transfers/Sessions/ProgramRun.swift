@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
 internal import ArgumentParser
-internal import Model
+package import Console
+package import Model
 
 /// Connects this terminal, or the pipes in its place, with a program in a container.
-struct ProgramRun: Sendable {
-    let client: Client
-    let terminal: Terminal
+package struct ProgramRun: Sendable {
+    package let client: Client
+    package let terminal: Terminal
     /// Keys or standard input go to the program.
     let isInteractive: Bool
     /// It has a terminal of its own.
-    let hasTerminal: Bool
+    package let hasTerminal: Bool
 
     /// - Parameter wantsTerminal: asked for by `-t`. Without one on this side the program gets none, as in scripts.
-    init(client: Client, terminal: Terminal, isInteractive: Bool, wantsTerminal: Bool) {
+    package init(client: Client, terminal: Terminal, isInteractive: Bool, wantsTerminal: Bool) {
         self.client = client
         self.terminal = terminal
         self.isInteractive = isInteractive
@@ -22,16 +24,16 @@ struct ProgramRun: Sendable {
         }
     }
 
-    var size: TerminalSize? { hasTerminal ? terminal.terminalSize() : nil }
+    package var size: TerminalSize? { hasTerminal ? terminal.terminalSize() : nil }
 
     /// Of the terminal here, which the program's is like.
-    var environment: [String: String] {
+    package var environment: [String: String] {
         hasTerminal ? ["TERM": terminal.setting("TERM") ?? "xterm"] : [:]
     }
 
     /// Until its end, or until nobody waits for that any more, which ends it.
     /// - Returns: its exit code.
-    func run(_ purpose: SessionPurpose, in task: TaskID) async throws -> Int {
+    package func run(_ purpose: SessionPurpose, in task: TaskID) async throws -> Int {
         let signals = ProgramSignals(terminal)
         signals.begin()
         let code = try await signals.whileWaiting { try await connect(purpose, in: task, signals) }
@@ -41,7 +43,7 @@ struct ProgramRun: Sendable {
 
     /// - Parameter removesApp: should this end before the program does, its app goes.
     /// - Returns: its exit code.
-    func connect(
+    package func connect(
         _ purpose: SessionPurpose, in task: TaskID, _ signals: ProgramSignals, removesApp: Bool = false
     ) async throws -> Int {
         let restore = hasTerminal ? terminal.makeRaw() : {}
@@ -56,7 +58,7 @@ struct ProgramRun: Sendable {
 
 extension Int {
     /// As the exit code of this program.
-    func asExitCode() throws {
+    package func asExitCode() throws {
         if self != 0 { throw ExitCode(Int32(truncatingIfNeeded: self)) }
     }
 }

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Console
 internal import Synchronization
 
 /// What becomes of signals while this command waits for a program in a container. They are the program's, as with Docker: it may have
 /// something to finish. A second Ctrl-C and a terminal that closes end the wait, and before there is a program everything does.
-final class ProgramSignals: Sendable {
+package final class ProgramSignals: Sendable {
     /// Ctrl-C is said to have had no effect when the program still runs so long after it.
     private static let patience = Duration.seconds(2)
 
@@ -22,7 +23,7 @@ final class ProgramSignals: Sendable {
     var hasProgram: Bool { isRunning.load(ordering: .relaxed) }
 
     /// There is one from now on.
-    func begin() { isRunning.store(true, ordering: .relaxed) }
+    package func begin() { isRunning.store(true, ordering: .relaxed) }
 
     /// - Returns: nil when nobody waits for the end of `work` any more.
     func whileWaiting<Value: Sendable>(

@@ -1,29 +1,49 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import APIClient
+package import APIModel
+package import Model
 
 /// One session with a task, from its opening to its end.
-struct SessionClient: Sendable {
-    let client: Client
+package struct SessionClient: Sendable {
+    package let client: Client
+
+    package init(client: Client) {
+        self.client = client
+    }
 
     /// What goes in and where what comes out goes.
-    struct Streams: Sendable {
+    package struct Streams: Sendable {
         /// The next input, waited for; empty at its end. Nil: there is none. It may pause for as long as it likes.
         var input: (@Sendable () async -> [UInt8])?
         /// All of the input, instead, in one request: a file, or what is open as `/dev/fd/N`. Only for what is there and for a
         /// reader that sees when it is cut off: the daemon ends a request that is silent for a minute.
-        var source: String?
-        var output: @Sendable ([UInt8]) throws -> Void
+        package var source: String?
+        package var output: @Sendable ([UInt8]) throws -> Void
         var errorOutput: @Sendable ([UInt8]) throws -> Void
         /// Of the terminal, whenever it changes.
         var sizes: AsyncStream<TerminalSize>?
         /// Names of signals for the program.
         var signals: AsyncStream<String>?
+
+        package init(
+            input: (@Sendable () async -> [UInt8])? = nil, source: String? = nil,
+            output: @escaping @Sendable ([UInt8]) throws -> Void,
+            errorOutput: @escaping @Sendable ([UInt8]) throws -> Void, sizes: AsyncStream<TerminalSize>? = nil,
+            signals: AsyncStream<String>? = nil
+        ) {
+            self.input = input
+            self.source = source
+            self.output = output
+            self.errorOutput = errorOutput
+            self.sizes = sizes
+            self.signals = signals
+        }
     }
 
     /// - Parameter removesApp: should this end before the program does, its app goes.
     /// - Returns: the exit code of what was run.
     /// - Throws: `CLIError`; what the streams throw.
-    func run(
+    package func run(
         _ purpose: SessionPurpose, in task: TaskID, removesApp: Bool = false, _ streams: Streams
     ) async throws -> Int {
         try await run(
@@ -34,13 +54,13 @@ struct SessionClient: Sendable {
     }
 
     /// All files of a volume, out or in.
-    func run(_ purpose: FilePurpose, volume name: String, _ streams: Streams) async throws -> Int {
+    package func run(_ purpose: FilePurpose, volume name: String, _ streams: Streams) async throws -> Int {
         let reply = try await client.send(VolumeAPI.transferFiles, name, query: [("to", purpose.rawValue)])
         return try await run(try client.decode(reply), "volume `\(name)`", streams)
     }
 
     /// Work of a node on all files of a volume; `CopyProgress` knows what comes out.
-    func work<Body: Codable & Sendable>(
+    package func work<Body: Codable & Sendable>(
         _ endpoint: Endpoint<Body, SessionView>, on name: String, _ request: Body, _ streams: Streams
     ) async throws -> Int {
         try await run(

@@ -1,16 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
+internal import APIModel
 internal import ArgumentParser
-internal import Model
+internal import CommandSupport
+package import Console
+package import Model
 
 /// An app of one container that runs once.
-struct SingleRun: Sendable {
-    let client: Client
-    let terminal: Terminal
-    let app: String
+package struct SingleRun: Sendable {
+    package let client: Client
+    package let terminal: Terminal
+    package let app: String
     /// It goes when it has ended, however that was.
     let isRemoved: Bool
     /// False where it is known that it has the files of another app.
     var warnsOfSharedVolumes = true
+
+    package init(client: Client, terminal: Terminal, app: String, isRemoved: Bool, warnsOfSharedVolumes: Bool = true) {
+        self.client = client
+        self.terminal = terminal
+        self.app = app
+        self.isRemoved = isRemoved
+        self.warnsOfSharedVolumes = warnsOfSharedVolumes
+    }
 
     private static let pause = Duration.milliseconds(20)
     /// For a container that has ended to be known as such.
@@ -18,7 +30,7 @@ struct SingleRun: Sendable {
 
     /// `registry:5000/team/app:1.2` gives `app-x4k2p`.
     /// - Parameter ending: what stands before the letters that no other one has.
-    static func name(like text: String, ending: String = "") -> String {
+    package static func name(like text: String, ending: String = "") -> String {
         let last = text.split(separator: "@").first?.split(separator: "/").last ?? ""
         let plain = last.prefix { $0 != ":" }.lowercased().map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "-" }
         var stem = plain.drop { $0 == "-" }.prefix(30)
@@ -29,7 +41,7 @@ struct SingleRun: Sendable {
     }
 
     /// Leaves it to itself: should it go when it has ended, the cluster sees to that.
-    func begin(_ spec: ServiceSpec) async throws {
+    package func begin(_ spec: ServiceSpec) async throws {
         var spec = spec
         if isRemoved { RunRemoval.label(&spec) }
         try await deploy(spec)
@@ -57,7 +69,7 @@ struct SingleRun: Sendable {
     }
 
     /// - Returns: its exit code.
-    func toItsEnd(_ spec: ServiceSpec, _ program: ProgramRun) async throws -> Int {
+    package func toItsEnd(_ spec: ServiceSpec, _ program: ProgramRun) async throws -> Int {
         try await deploy(spec)
         let signals = ProgramSignals(terminal)
         let code: Int?
@@ -83,7 +95,7 @@ struct SingleRun: Sendable {
 
     /// Waits for the container of one that is left to itself.
     /// - Throws: an exit code like a shell's for a command that the image does not have, which is said before.
-    func started() async throws {
+    package func started() async throws {
         do { _ = try await runningTask() } catch let error as CLIError where isRemoved && error.exit == .notFound {
             // It has ended by now, and is gone.
         } catch {

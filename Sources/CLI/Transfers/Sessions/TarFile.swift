@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
 internal import Archive
 internal import Glibc
 
 /// A tar file that is to be sent, packed or not.
-enum TarFile {
+package enum TarFile {
     /// Looks at its beginning, so that nothing is stopped or asked for what is not an archive.
     /// - Parameters:
     ///   - path: as the user wrote it, for errors.
     ///   - directoryHint: what helps when it is a directory.
-    static func check(_ absolute: String, as path: String, directoryHint: String? = nil) throws(CLIError) {
+    package static func check(_ absolute: String, as path: String, directoryHint: String? = nil) throws(CLIError) {
         let descriptor = open(absolute, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else {
             throw CLIError(.general, "cannot open `\(path)`: \(String(cString: strerror(errno)))")

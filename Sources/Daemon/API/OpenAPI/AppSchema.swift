@@ -4,7 +4,7 @@ internal import JSONTree
 internal import Model
 
 /// The JSON Schema (2020-12) of what `PUT /v1/apps/{name}` takes. Pure; made of one table, which has the limits of `Validation`.
-enum AppSchema {
+package enum AppSchema {
     /// A field of an object.
     struct Field: Sendable {
         var name: String
@@ -33,7 +33,7 @@ enum AppSchema {
     }
 
     /// Objects, by the names they have in the document.
-    enum Object: String, Sendable, CaseIterable {
+    package enum Object: String, Sendable, CaseIterable {
         case service, mount, port, resources, placement, health, http, tcp, file, options, ulimit, host, device,
             dependency, rules, reservation
         case releaseCommand = "release_command"
@@ -299,7 +299,7 @@ enum AppSchema {
 
 extension AppSchema {
     /// Keys as they are: the schema's own are in camel case.
-    static func document() throws -> String { String(decoding: try JSON.encodeExact(root), as: UTF8.self) }
+    package static func document() throws -> String { String(decoding: try JSON.encodeExact(root), as: UTF8.self) }
 
     private static let root: JSONValue = {
         let services: [String: JSONValue] = [

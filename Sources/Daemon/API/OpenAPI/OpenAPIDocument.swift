@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import FoundationEssentials
 internal import HTTPTypes
 internal import JSONTree
@@ -152,7 +153,7 @@ enum OpenAPIDocument {
 
 extension RouteTable {
     /// This table with one more route, which serves the OpenAPI document of all routes.
-    func addingOpenAPI(version: VersionView) -> RouteTable {
+    package func addingOpenAPI(version: VersionView) -> RouteTable {
         // The document describes its own route too, so the route exists before it has its handler.
         var route = Route(SystemAPI.openAPI) { _ in APIReply(.ok) }
         let described = RouteTable(routes: routes + [route], errorFormats: errorFormats)

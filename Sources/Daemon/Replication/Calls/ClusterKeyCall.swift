@@ -5,18 +5,22 @@ internal import Raft
 internal import Store
 
 /// The call with which a new voter gets the cluster's key.
-enum ClusterKeyCall: NodeCall {
+package enum ClusterKeyCall: NodeCall {
     /// The sender votes: what opens the cluster's secrets, from a voter that holds it.
     case clusterKey
 
-    struct Answer: Codable, Sendable {
+    package struct Answer: Codable, Sendable {
         /// Base32 of the cluster key.
-        var key: String?
+        package var key: String?
+
+        package init(key: String? = nil) {
+            self.key = key
+        }
     }
 }
 
 extension ClusterKeyCall {
-    static func register(with calls: NodeCalls) {
+    package static func register(with calls: NodeCalls) {
         calls.register(Self.self) { [state = calls.state, files = calls.files] _, member in
             Answer(key: try await key(for: member, state, files))
         }
@@ -36,13 +40,13 @@ extension ClusterKeyCall {
 extension NodeCalls {
     private static let keyLimit = Duration.seconds(2)
 
-    var holdsClusterKey: Bool { files.clusterKey() != nil }
+    package var holdsClusterKey: Bool { files.clusterKey() != nil }
 
     /// The key that this node holds. Without one it asks all voters in turn, as the leader may lack it, too, and keeps
     /// what it gets.
     /// - Returns: nil when none of them has it for this node now.
     /// - Throws: when it cannot be kept.
-    func clusterKey() async throws -> ClusterKey? {
+    package func clusterKey() async throws -> ClusterKey? {
         if let held = files.clusterKey() { return held }
         let (nodes, membership) = try await state.read { (try $0.nodes(), try $0.meta().configuration.membership) }
         for node in nodes where node.id != own && membership.isVoter(node.member) {

@@ -7,7 +7,7 @@ internal import Raft
 ///
 /// The wire format is the JSON that Swift derives: `{"case_name": {…}}`. Case names must therefore be unique across all
 /// features, and released names and labels must not change. See `NodeCalls.register`.
-protocol NodeCall: Codable, Sendable {
+package protocol NodeCall: Codable, Sendable {
     /// A JSON object without the key `problem`. Fields are optional, because older nodes do not send newer ones.
     associatedtype Answer: Codable, Sendable
 }

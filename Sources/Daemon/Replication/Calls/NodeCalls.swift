@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
-internal import Logging
-internal import Model
+package import Logging
+package import Model
 internal import Orchestrator
-internal import Raft
-internal import Store
+package import Raft
+package import Store
 internal import Synchronization
 
 /// Sends calls to other nodes, and passes theirs to the feature that registered for them.
-final class NodeCalls: Sendable {
-    let own: NodeID
-    let state: StateMachine
-    let files: ClusterFiles
-    let log: Logger
+package final class NodeCalls: Sendable {
+    package let own: NodeID
+    package let state: StateMachine
+    package let files: ClusterFiles
+    package let log: Logger
     private let link = Mutex<(any PeerLink)?>(nil)
     private let handlers = Mutex<[any NodeCallHandling]>([])
 
-    init(own: NodeID, state: StateMachine, files: ClusterFiles, log: Logger) {
+    package init(own: NodeID, state: StateMachine, files: ClusterFiles, log: Logger) {
         self.own = own
         self.state = state
         self.files = files
@@ -24,16 +24,16 @@ final class NodeCalls: Sendable {
     }
 
     /// Makes this node answer all calls of one type. A feature registers before the node's services start.
-    func register<Call: NodeCall>(
+    package func register<Call: NodeCall>(
         _ type: Call.Type, _ answer: @escaping @Sendable (Call, _ caller: MemberID) async throws -> Call.Answer
     ) {
         handlers.withLock { $0.append(NodeCallHandler(answer: answer)) }
     }
 
-    func connect(_ link: any PeerLink) { self.link.withLock { $0 = link } }
+    package func connect(_ link: any PeerLink) { self.link.withLock { $0 = link } }
 
     /// Called when the node stops: the link and the handlers hold references to this object.
-    func disconnect() {
+    package func disconnect() {
         link.withLock { $0 = nil }
         handlers.withLock { $0 = [] }
     }
@@ -42,7 +42,7 @@ final class NodeCalls: Sendable {
     /// - Returns: an answer without a problem.
     /// - Throws: `PeerError` when it does not come, `Problem` of the other node.
     @discardableResult
-    func ask<Call: NodeCall>(
+    package func ask<Call: NodeCall>(
         _ call: Call, of node: NodeRow, deadline: Duration, isLong: Bool = false
     ) async throws -> Call.Answer {
         guard let link = link.withLock({ $0 }) else { throw PeerError(.unknownPeer, "this node knows no other") }
@@ -62,7 +62,7 @@ final class NodeCalls: Sendable {
 
     /// - Returns: nil when the other node has no such blob.
     /// - Throws: `PeerError`; `Problem` when it gives nothing now.
-    func fetch(_ request: BlobRequest, from node: NodeRow, deadline: Duration) async throws -> [UInt8]? {
+    package func fetch(_ request: BlobRequest, from node: NodeRow, deadline: Duration) async throws -> [UInt8]? {
         guard let link = link.withLock({ $0 }) else { throw PeerError(.unknownPeer, "this node knows no other") }
         let answer = try await link.fetch(PeerRequest.blob(request).encoded(), from: node.member, deadline: deadline)
         switch PeerReply.piece(answer) {
@@ -74,7 +74,7 @@ final class NodeCalls: Sendable {
 
     /// Bytes into or out of a session there.
     /// - Throws: `PeerError`; `Problem` when it is no more.
-    func exchange(_ traffic: SessionTraffic, with node: NodeRow, deadline: Duration) async throws -> [UInt8] {
+    package func exchange(_ traffic: SessionTraffic, with node: NodeRow, deadline: Duration) async throws -> [UInt8] {
         guard let link = link.withLock({ $0 }) else { throw PeerError(.unknownPeer, "this node knows no other") }
         let answer = try await link.fetch(
             PeerRequest.session(traffic).encoded(), from: node.member, deadline: deadline)
@@ -86,7 +86,7 @@ final class NodeCalls: Sendable {
     }
 
     /// - Returns: the call's answer or a problem, as JSON.
-    func answer(_ body: [UInt8], from member: MemberID) async -> [UInt8] {
+    package func answer(_ body: [UInt8], from member: MemberID) async -> [UInt8] {
         let problem: Problem
         do {
             let call = try ReceivedCall.decode(body, for: try registeredHandlers())
@@ -117,14 +117,15 @@ final class NodeCalls: Sendable {
     }
 
     /// Asks every node the same at the same time, this one among them.
-    func askAll<Call: NodeCall>(
+    package func askAll<Call: NodeCall>(
         _ call: Call, deadline: Duration
     ) async throws -> [(node: NodeRow, answer: Result<Call.Answer, any Error>)] {
         await answers(to: call, of: try await state.read { try $0.nodes() }, deadline: deadline)
     }
 
     /// Asks one node, which may be this one.
-    func ask<Call: NodeCall>(_ call: Call, ofAny node: NodeRow, deadline: Duration) async throws -> Call.Answer {
+    package func ask<Call: NodeCall>(_ call: Call, ofAny node: NodeRow, deadline: Duration) async throws -> Call.Answer
+    {
         node.id == own
             ? try await carryOut(call, for: node.member) : try await ask(call, of: node, deadline: deadline)
     }
@@ -132,7 +133,7 @@ final class NodeCalls: Sendable {
     /// Asks all other nodes at the same time something that nodes of 0.1.0 do not understand; asks none while there may
     /// be such a node. Nodes that are down fail at once.
     /// - Parameter chosen: only these; nil for all.
-    func askOthers<Call: NodeCall>(
+    package func askOthers<Call: NodeCall>(
         _ call: Call, among chosen: Set<NodeID>? = nil, deadline: Duration
     ) async throws -> [(node: NodeRow, answer: Result<Call.Answer, any Error>)] {
         func unasked(

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+package import DaemonSupport
 internal import Logging
 internal import Model
-internal import Orchestrator
-internal import Raft
+package import Orchestrator
+package import Raft
 internal import Store
 internal import Synchronization
 
@@ -16,35 +17,67 @@ internal import Synchronization
 ///
 /// An observer has no part in consensus: until `begin` there is no core, every question is answered as by a member that
 /// does not lead, and messages are dropped.
-final class ConsensusOwner: Sendable {
+package final class ConsensusOwner: Sendable {
     /// What others may know of consensus without asking it.
-    struct Status: Sendable {
-        var term: UInt64 = 0
-        var commitIndex: UInt64 = 0
-        var leader: MemberID?
-        var isLeader = false
-        var isReady = false
-        var lastIndex: UInt64 = 0
-        var baseIndex: UInt64 = 0
-        var configuration: ConfigurationPoint?
-        var progress: [MemberProgress] = []
+    package struct Status: Sendable {
+        package var term: UInt64 = 0
+        package var commitIndex: UInt64 = 0
+        package var leader: MemberID?
+        package var isLeader = false
+        package var isReady = false
+        package var lastIndex: UInt64 = 0
+        package var baseIndex: UInt64 = 0
+        package var configuration: ConfigurationPoint?
+        package var progress: [MemberProgress] = []
         /// This node is not a member of the log: term, leader and commit are what a member told it.
-        var isObserver = false
+        package var isObserver = false
+
+        package init(
+            term: UInt64 = 0, commitIndex: UInt64 = 0, leader: MemberID? = nil, isLeader: Bool = false,
+            isReady: Bool = false, lastIndex: UInt64 = 0, baseIndex: UInt64 = 0,
+            configuration: ConfigurationPoint? = nil, progress: [MemberProgress] = [], isObserver: Bool = false
+        ) {
+            self.term = term
+            self.commitIndex = commitIndex
+            self.leader = leader
+            self.isLeader = isLeader
+            self.isReady = isReady
+            self.lastIndex = lastIndex
+            self.baseIndex = baseIndex
+            self.configuration = configuration
+            self.progress = progress
+            self.isObserver = isObserver
+        }
     }
 
     /// Where outputs go. Called on the thread, in order.
-    struct Sinks: Sendable {
+    package struct Sinks: Sendable {
         var committed: @Sendable (Committed) -> Void
-        var install: @Sendable (Install) -> Void
+        package var install: @Sendable (Install) -> Void
         var leadership: @Sendable (NodeCore.Leadership) -> Void
         /// Of the state owner's own proposals.
-        var accepted: @Sendable (Accepted) -> Void
-        var refused: @Sendable (Raft.Refused) -> Void
-        var snapshot: @Sendable (MemberID) -> Void
-        var fail: @Sendable (DaemonError) -> Void
+        package var accepted: @Sendable (Accepted) -> Void
+        package var refused: @Sendable (Raft.Refused) -> Void
+        package var snapshot: @Sendable (MemberID) -> Void
+        package var fail: @Sendable (DaemonError) -> Void
+
+        package init(
+            committed: @escaping @Sendable (Committed) -> Void, install: @escaping @Sendable (Install) -> Void,
+            leadership: @escaping @Sendable (NodeCore.Leadership) -> Void,
+            accepted: @escaping @Sendable (Accepted) -> Void, refused: @escaping @Sendable (Raft.Refused) -> Void,
+            snapshot: @escaping @Sendable (MemberID) -> Void, fail: @escaping @Sendable (DaemonError) -> Void
+        ) {
+            self.committed = committed
+            self.install = install
+            self.leadership = leadership
+            self.accepted = accepted
+            self.refused = refused
+            self.snapshot = snapshot
+            self.fail = fail
+        }
     }
 
-    static let tickMilliseconds: Int64 = 50
+    package static let tickMilliseconds: Int64 = 50
     /// How long proposals wait at most for the batch before them to be committed, so that many share one write, one message
     /// to each member and one transaction. One client alone never waits: nothing is before it.
     static let gatherMilliseconds: Int64 = 4
@@ -96,34 +129,34 @@ final class ConsensusOwner: Sendable {
                 configuration: raft?.membership ?? meta.configuration, isObserver: raft == nil))
     }
 
-    var status: Status { shared.withLock { $0 } }
+    package var status: Status { shared.withLock { $0 } }
     /// For how long no leader has been known; nil while one is.
-    var leaderlessMilliseconds: Int64? { leaderlessSince.withLock { $0 }.map { Clock.monotonic() - $0 } }
+    package var leaderlessMilliseconds: Int64? { leaderlessSince.withLock { $0 }.map { Clock.monotonic() - $0 } }
     private let leaderlessSince = Mutex<Int64?>(Clock.monotonic())
 
     private func knows(_ hasLeader: Bool) {
         leaderlessSince.withLock { since in since = hasLeader ? nil : since ?? Clock.monotonic() }
     }
 
-    var isObserver: Bool { shared.withLock { $0.isObserver } }
+    package var isObserver: Bool { shared.withLock { $0.isObserver } }
 
-    func connect(_ sinks: Sinks) { core.withLock { $0.sinks = sinks } }
-    func connect(_ peers: any PeerLink) { self.peers.withLock { $0 = peers } }
+    package func connect(_ sinks: Sinks) { core.withLock { $0.sinks = sinks } }
+    package func connect(_ peers: any PeerLink) { self.peers.withLock { $0 = peers } }
 
-    func start() {
+    package func start() {
         hasBegun.store(true, ordering: .relaxed)
         Thread.spawn { self.loop() }
     }
 
     /// Ends the thread after what is in its mailbox.
-    func stop() {
+    package func stop() {
         mailbox.close()
         // When the node's start failed before this thread began, there is nothing to wait for.
         if hasBegun.load(ordering: .relaxed) { ended.wait(seconds: 5) }
     }
 
     /// Drops the receivers of its outputs, after `stop`: they hold a reference to this in turn.
-    func disconnect() {
+    package func disconnect() {
         core.withLock { core in
             core.isOver = true
             core.sinks = nil
@@ -131,13 +164,13 @@ final class ConsensusOwner: Sendable {
         peers.withLock { $0 = nil }
     }
 
-    func put(_ input: Input) {
+    package func put(_ input: Input) {
         if case .propose = input { return mailbox.put(input, canWait: true) }
         mailbox.put(input)
     }
 
     /// From another member; dropped when this one cannot keep up.
-    func receive(_ messages: [Message]) {
+    package func receive(_ messages: [Message]) {
         guard mailbox.count < Self.inboxMax else { return }
         take(messages.map { .message($0) })
     }
@@ -145,7 +178,7 @@ final class ConsensusOwner: Sendable {
     /// Handles inputs at once, on the calling thread, when the core is free; else leaves them to the core's own thread.
     ///
     /// For callers that must not block but may compute: a turn takes some microseconds, with a copy of what it appends.
-    func take(_ inputs: [Input]) {
+    package func take(_ inputs: [Input]) {
         let gathers = core.withLockIfAvailable { core -> Bool? in
             guard !core.isOver, core.sinks != nil, core.nextTick > 0 else { return nil }
             let gathered = core.gathered.isEmpty
@@ -159,10 +192,10 @@ final class ConsensusOwner: Sendable {
         }
     }
 
-    var isFull: Bool { mailbox.count >= Self.inboxMax }
+    package var isFull: Bool { mailbox.count >= Self.inboxMax }
 
     /// Messages whose write is durable.
-    func send(_ messages: [Message]) {
+    package func send(_ messages: [Message]) {
         guard !messages.isEmpty else { return }
         peers.withLock { $0 }?.send(messages)
     }
@@ -171,7 +204,7 @@ final class ConsensusOwner: Sendable {
 
     /// What a member told this observer. Nothing happens once it is a member itself.
     /// - Parameter leader: nil when nobody leads, or no member answers.
-    func heard(term: UInt64, leader: MemberID?, commitIndex: UInt64) {
+    package func heard(term: UInt64, leader: MemberID?, commitIndex: UInt64) {
         let (isNews, hasLeader) = shared.withLock { status in
             guard status.isObserver else { return (false, false) }
             let had = status.leader
@@ -188,12 +221,12 @@ final class ConsensusOwner: Sendable {
     }
 
     /// The members, as this observer's state names them.
-    func follow(_ configuration: ConfigurationPoint) {
+    package func follow(_ configuration: ConfigurationPoint) {
         shared.withLock { if $0.isObserver { $0.configuration = configuration } }
     }
 
     /// An observer becomes a member: from here on it answers for what is in its log.
-    func begin(_ raft: RaftNode) {
+    package func begin(_ raft: RaftNode) {
         core.withLock { core in
             guard core.raft == nil, !core.isOver else { return }
             core.raft = raft
@@ -324,7 +357,7 @@ final class ConsensusOwner: Sendable {
         sinks.leadership(NodeCore.Leadership(isReady: change.isReady, hasLeader: change.leader != nil))
     }
 
-    static func name(_ role: RaftNode.Role) -> String {
+    package static func name(_ role: RaftNode.Role) -> String {
         switch role {
         case .follower: "follower"
         case .preCandidate, .candidate: "candidate"

@@ -1,21 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import Logging
 internal import Model
 internal import Orchestrator
-internal import Raft
+package import Raft
 internal import Store
 internal import Synchronization
 
 /// Who leads, who votes, and what only the leader can answer.
 extension CoreOwner {
     /// Hands leadership on, when there is somebody to take it; nil when the node stops.
-    func handOver(to target: MemberID? = nil) async -> TransferResult.Outcome? {
+    package func handOver(to target: MemberID? = nil) async -> TransferResult.Outcome? {
         await proposals.transfer { consensus.put(.transfer(token: $0, to: target)) }
     }
 
     /// Hands leadership on, wherever it is.
     /// - Throws: `Problem` `no_leader` when there is none or it cannot be asked.
-    func transferLeadership(to target: MemberID?) async throws -> TransferResult.Outcome {
+    package func transferLeadership(to target: MemberID?) async throws -> TransferResult.Outcome {
         let end = Clock.monotonic() + Self.noLeaderMilliseconds
         while true {
             let status = consensus.status
@@ -35,7 +36,7 @@ extension CoreOwner {
     }
 
     /// Where every member stands, as the leader sees it; nil when it cannot be asked.
-    func memberProgress() async -> [MemberProgress]? {
+    package func memberProgress() async -> [MemberProgress]? {
         let status = consensus.status
         if status.isLeader { return status.progress }
         guard let leader = status.leader, let link = peers.withLock({ $0 }),
@@ -51,7 +52,7 @@ extension CoreOwner {
     /// Takes one step, if this member leads, and waits until it is agreed.
     /// - Parameter isPatient: tries again while what is in the way passes by itself, such as the step before.
     /// - Throws: `Problem` `no_leader`, `conflict` when the step cannot be taken now.
-    func changeMembership(_ change: MembershipChange, isPatient: Bool = false) async throws {
+    package func changeMembership(_ change: MembershipChange, isPatient: Bool = false) async throws {
         let end = Clock.monotonic() + Self.noLeaderMilliseconds
         while true {
             let outcome = await proposals.propose(deadline: end) { token in
@@ -76,7 +77,7 @@ extension CoreOwner {
     ///   - known: what the answer would say, once that is known from elsewhere.
     ///   - read: reads an answer; nil when whoever gave it does not lead, so that nothing has been done.
     /// - Throws: `Problem` `no_leader` when nobody does or the answer is lost, and what `read` throws.
-    func askLeader<Answer>(
+    package func askLeader<Answer>(
         _ request: [UInt8], deadline: Duration, own: @Sendable () async -> [UInt8],
         known: @Sendable () -> Answer? = { nil }, read: ([UInt8]) throws -> Answer?
     ) async throws -> Answer {

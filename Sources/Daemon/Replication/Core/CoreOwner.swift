@@ -1,52 +1,76 @@
 // SPDX-License-Identifier: Apache-2.0
+package import DaemonSupport
 internal import FoundationEssentials
-internal import Logging
-internal import Model
-internal import Orchestrator
-internal import Raft
-internal import Store
-internal import Synchronization
+package import Logging
+package import Model
+package import Orchestrator
+package import Raft
+package import Store
+package import Synchronization
 
 /// One node's core and its threads: consensus, log, state. Everybody else proposes, reads and observes through it.
-final class CoreOwner: Sendable {
+package final class CoreOwner: Sendable {
     /// What others may know of the core without asking it.
-    struct Status: Sendable {
-        var consensus = ConsensusOwner.Status()
-        var state = StateOwner.Status()
+    package struct Status: Sendable {
+        package var consensus = ConsensusOwner.Status()
+        package var state = StateOwner.Status()
         /// Why changes are not taken now.
-        var condition: String?
+        package var condition: String?
 
-        var term: UInt64 { consensus.term }
-        var commitIndex: UInt64 { consensus.commitIndex }
-        var appliedIndex: UInt64 { state.appliedIndex }
-        var isLeader: Bool { consensus.isLeader }
-        var isCaughtUp: Bool { state.isCaughtUp }
-        var isAdopted: Bool { state.isAdopted }
+        package init(
+            consensus: ConsensusOwner.Status = ConsensusOwner.Status(), state: StateOwner.Status = StateOwner.Status(),
+            condition: String? = nil
+        ) {
+            self.consensus = consensus
+            self.state = state
+            self.condition = condition
+        }
+
+        package var term: UInt64 { consensus.term }
+        package var commitIndex: UInt64 { consensus.commitIndex }
+        package var appliedIndex: UInt64 { state.appliedIndex }
+        package var isLeader: Bool { consensus.isLeader }
+        package var isCaughtUp: Bool { state.isCaughtUp }
+        package var isAdopted: Bool { state.isAdopted }
     }
 
     /// What the core wants done outside of it.
-    struct Sinks: Sendable {
+    package struct Sinks: Sendable {
         /// On this node.
-        var perform: @Sendable (Action) -> Void
-        var publish: @Sendable (NameTable, BalancingTable) -> Void
+        package var perform: @Sendable (Action) -> Void
+        package var publish: @Sendable (NameTable, BalancingTable) -> Void
         /// Nothing to publish: what is in force follows the state at this index.
-        var inForce: @Sendable (UInt64) -> Void
+        package var inForce: @Sendable (UInt64) -> Void
         /// Asks for a call of `released`, once the rules of all nodes follow the state at this index.
-        var release: @Sendable (UInt64) -> Void
+        package var release: @Sendable (UInt64) -> Void
         /// Nodes, or who of them votes, changed.
-        var nodes: @Sendable () -> Void
-        var fail: @Sendable (DaemonError) -> Void
+        package var nodes: @Sendable () -> Void
+        package var fail: @Sendable (DaemonError) -> Void
+
+        package init(
+            perform: @escaping @Sendable (Action) -> Void,
+            publish: @escaping @Sendable (NameTable, BalancingTable) -> Void,
+            inForce: @escaping @Sendable (UInt64) -> Void, release: @escaping @Sendable (UInt64) -> Void,
+            nodes: @escaping @Sendable () -> Void, fail: @escaping @Sendable (DaemonError) -> Void
+        ) {
+            self.perform = perform
+            self.publish = publish
+            self.inForce = inForce
+            self.release = release
+            self.nodes = nodes
+            self.fail = fail
+        }
     }
 
     /// Without a leader for this long, a write or a current read is given up.
-    static let noLeaderMilliseconds: Int64 = 5_000
+    package static let noLeaderMilliseconds: Int64 = 5_000
     static let retryMilliseconds = 10
     /// How long a read waits for a state whose disk is full.
     static let fullDiskMilliseconds: Int64 = 200
     /// A member that cannot say in this time what is current is asked again: another one may lead by then.
     static let currentMilliseconds: Int64 = 1_500
     /// With less free on the disk only changes that remove something are taken.
-    static let freeBytesMin = 256 << 20
+    package static let freeBytesMin = 256 << 20
     /// A reserve on the disk. It is given up when the disk is full all the same, so that removals can still be written.
     static let ballastBytes = 32 << 20
 
@@ -54,27 +78,27 @@ final class CoreOwner: Sendable {
     /// larger one could be accepted and never be committed.
     static let entryBytesMax = MessageCodec.messageBytesMax - 4_096
 
-    let member: MemberID
-    let proposals = Proposals()
-    let consensus: ConsensusOwner
-    let snapshots: SnapshotWorker
-    let scheduledSnapshots: ScheduledSnapshots
+    package let member: MemberID
+    package let proposals = Proposals()
+    package let consensus: ConsensusOwner
+    package let snapshots: SnapshotWorker
+    package let scheduledSnapshots: ScheduledSnapshots
     /// From this node to others and the other way.
-    let transfers: SnapshotTransfers
+    package let transfers: SnapshotTransfers
     /// Of the log's disk.
-    let fsync: LatencyWindow
-    let logDirectory: String
-    let stateOwner: StateOwner
-    let state: StateMachine
+    package let fsync: LatencyWindow
+    package let logDirectory: String
+    package let stateOwner: StateOwner
+    package let state: StateMachine
     private let writer: LogWriter
-    let feed: EntryFeed
+    package let feed: EntryFeed
     /// What an observer has in the place of consensus.
-    let follower: LogFollower
+    package let follower: LogFollower
     private let seed: UInt64
     /// Records, durably, that this node has a log from now on.
     private let logBegun: @Sendable () throws -> Void
-    let log: Logger
-    let condition = Mutex<String?>(nil)
+    package let log: Logger
+    package let condition = Mutex<String?>(nil)
     let isShortOfSpace = Mutex(false)
     let peers = Mutex<(any PeerLink)?>(nil)
     private let sinks = Mutex<Sinks?>(nil)
@@ -106,7 +130,7 @@ final class CoreOwner: Sendable {
     ///   - logBegun: records `hasLog`, durably, when such a node becomes a member.
     /// - Throws: `LogError` when the log is damaged, missing or belongs to another state, `SnapshotError`; nothing is
     ///   changed then.
-    init(
+    package init(
         node: NodeID, member: MemberID, state: StateMachine, dataDirectory: String, hasLog: Bool,
         mayObserve: Bool = false, seed: UInt64, minHealthy: Duration = .seconds(10),
         logBegun: @escaping @Sendable () throws -> Void = {}, log: Logger
@@ -205,7 +229,7 @@ final class CoreOwner: Sendable {
         }
     }
 
-    var status: Status {
+    package var status: Status {
         let state = stateOwner.status
         let condition =
             condition.withLock { $0 }
@@ -216,17 +240,17 @@ final class CoreOwner: Sendable {
         return Status(consensus: consensus.status, state: state, condition: condition)
     }
 
-    var placements: [ObjectKey: Reason] { stateOwner.placements }
+    package var placements: [ObjectKey: Reason] { stateOwner.placements }
 
     // MARK: - Life
 
-    func connect(_ link: any PeerLink) {
+    package func connect(_ link: any PeerLink) {
         peers.withLock { $0 = link }
         consensus.connect(link)
         comparer.connect(link)
     }
 
-    func start(_ sinks: Sinks) {
+    package func start(_ sinks: Sinks) {
         self.sinks.withLock { $0 = sinks }
         var node = sinks
         node.fail = { [self] in fail($0) }
@@ -260,7 +284,7 @@ final class CoreOwner: Sendable {
 
     /// Ends the threads after what they have at hand, and lets go of everybody: a node that restarts in this process
     /// keeps nothing of its last run.
-    func stop() {
+    package func stop() {
         consensus.stop()
         stateOwner.stop()
         snapshots.stop()
@@ -275,9 +299,9 @@ final class CoreOwner: Sendable {
         peers.withLock { $0 = nil }
     }
 
-    func observed(_ observation: Observation) { stateOwner.put(.event(.observed(observation))) }
-    func programmed(_ index: UInt64) { stateOwner.put(.event(.programmed(index))) }
-    func released(_ index: UInt64) { stateOwner.put(.event(.released(index))) }
+    package func observed(_ observation: Observation) { stateOwner.put(.event(.observed(observation))) }
+    package func programmed(_ index: UInt64) { stateOwner.put(.event(.programmed(index))) }
+    package func released(_ index: UInt64) { stateOwner.put(.event(.released(index))) }
 
     private func fail(_ error: DaemonError) {
         log.error("the core has stopped", metadata: ["error": "\(error.message)"])
@@ -288,12 +312,12 @@ final class CoreOwner: Sendable {
     // MARK: - Observing
 
     /// This node is not a member of the log: it follows that of the members.
-    var isObserver: Bool { consensus.isObserver }
+    package var isObserver: Bool { consensus.isObserver }
     /// Of an observer: the member it follows now.
     var followed: MemberID? { consensus.isObserver ? follower.member : nil }
 
     /// Follows the members' log as long as this node observes.
-    func followLog(over link: any PeerLink) async { await follower.run(over: link) }
+    package func followLog(over link: any PeerLink) async { await follower.run(over: link) }
 
     /// On the state's thread, between two entries.
     private func beginLog(at position: LogPosition, _ configuration: ConfigurationPoint) throws {
@@ -309,7 +333,7 @@ final class CoreOwner: Sendable {
     // MARK: - Comparing
 
     /// Has every node compare its state at one index, from time to time, as long as this one leads and something changed.
-    func compareStates(every interval: Duration) async {
+    package func compareStates(every interval: Duration) async {
         var compared: UInt64 = 0
         while !Task.isCancelled {
             do { try await Task.sleep(for: interval) } catch { return }
@@ -324,7 +348,7 @@ final class CoreOwner: Sendable {
     }
 
     /// Tells the others what this state was, and has it replaced when it is wrong, until the node stops.
-    func exchangeDigests() async { await comparer.exchange { [self] in _ = await handOver() } }
+    package func exchangeDigests() async { await comparer.exchange { [self] in _ = await handOver() } }
 
     // MARK: - Snapshots and cutting the log
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import Logging
 internal import Model
 internal import Orchestrator
@@ -11,7 +12,7 @@ extension CoreOwner {
     /// Returns when the state here shows every change acknowledged anywhere before the call.
     /// - Throws: `Problem` `no_leader` when nobody can tell, in bounded time.
     @discardableResult
-    func readBarrier(deadline: Duration = .seconds(5)) async throws -> UInt64 {
+    package func readBarrier(deadline: Duration = .seconds(5)) async throws -> UInt64 {
         let end = Clock.monotonic() + Int64(deadline / .milliseconds(1))
         while true {
             if let index = await currentIndex(before: end) {
@@ -59,7 +60,7 @@ extension CoreOwner {
     }
 
     /// Lets the node act once its state is current; without a leader, after a while, on what it knows.
-    func becomeCurrent() async {
+    package func becomeCurrent() async {
         var index = try? await readBarrier(deadline: .milliseconds(Self.noLeaderMilliseconds))
         // With an empty state it would remove every container that runs here.
         while index == nil, proposals.appliedIndex == 0, !Task.isCancelled {

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import Logging
-internal import Model
+package import Model
 internal import Orchestrator
-internal import Raft
-internal import Store
+package import Raft
+package import Store
 internal import Synchronization
 
 /// Changes of this node's clients and of its own core, taken here or carried to whoever leads.
@@ -15,7 +16,7 @@ extension CoreOwner {
     /// - Throws: `Problem`: what the state refuses, and `busy`, `no_space` and `no_leader`, are certainly without effect;
     ///   `timeout` may still take effect.
     @discardableResult
-    func propose(
+    package func propose(
         _ change: Change, request: String? = nil, deadline: Duration
     ) async throws -> (index: UInt64, effect: Applied.Effect) {
         if proposals.isFull || consensus.isFull {
@@ -66,7 +67,7 @@ extension CoreOwner {
     }
 
     /// A removal is taken as long as it can be written at all: it is what makes room again.
-    func refusalForSpace(of change: Change) async throws -> Problem? {
+    package func refusalForSpace(of change: Change) async throws -> Problem? {
         guard let text = status.condition else { return nil }
         let isWritable = condition.withLock { $0 } == nil
         if isWritable, try await state.read({ try change.isRemoval(in: $0) }) { return nil }
@@ -82,7 +83,7 @@ extension CoreOwner {
 
     /// Checked by the node that proposes: the leader may run an older program, which accepts changes it does not know.
     /// - Throws: `Problem` naming the nodes the level waits for.
-    func require(_ level: FeatureLevel) async throws {
+    package func require(_ level: FeatureLevel) async throws {
         let end = Clock.monotonic() + Self.levelMilliseconds
         while true {
             let (meta, nodes) = try await state.read { (try $0.meta(), try $0.nodes()) }
@@ -93,12 +94,12 @@ extension CoreOwner {
         }
     }
 
-    static let noLeader = Problem(
+    package static let noLeader = Problem(
         .noLeader, "no leader can take the change now: nothing was changed",
         hint:
             "a majority of the voters must be up and reach one another; `hivemind cluster status` shows who is missing")
 
-    static func problem(_ refusal: Refusal) -> Problem {
+    package static func problem(_ refusal: Refusal) -> Problem {
         switch refusal {
         case .notLeader, .transferring: noLeader
         case .membership(.lastVoter):
@@ -157,7 +158,7 @@ extension CoreOwner {
 
     /// What another member asks of this one.
     /// - Returns: nil for a request this build does not know.
-    func answer(
+    package func answer(
         _ request: [UInt8], from member: MemberID, call: @Sendable ([UInt8]) async -> [UInt8],
         node: @Sendable ([UInt8]) async -> [UInt8], blob: @Sendable (BlobRequest) async -> [UInt8] = { _ in [] },
         session: @Sendable (SessionTraffic) async -> [UInt8] = { _ in [] }
@@ -205,7 +206,7 @@ extension CoreOwner {
     }
 
     /// This node's own core: at once when it leads, else through `forwardOwn`.
-    func propose(_ own: [Proposal]) {
+    package func propose(_ own: [Proposal]) {
         if consensus.status.isLeader || peers.withLock({ $0 == nil }) {
             consensus.put(.propose(own))
         } else if case .dropped = forwardsInput.yield(own) {
@@ -213,12 +214,12 @@ extension CoreOwner {
         }
     }
 
-    func refuse(_ proposal: Proposal) {
+    package func refuse(_ proposal: Proposal) {
         stateOwner.put(.event(.refused(Raft.Refused(token: proposal.token, reason: .notLeader(leader: nil)))))
     }
 
     /// Carries this node's own proposals to whoever leads, until the node stops.
-    func forwardOwn() async {
+    package func forwardOwn() async {
         for await proposals in forwards {
             for proposal in proposals {
                 let status = consensus.status

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Raft
+internal import DaemonSupport
+package import Raft
 internal import Store
 
 /// What a member answers to a node that follows the log without being in its configuration.
 ///
 /// Bytes: outcome u8 (0 entries, 1 compacted, 2 diverged, 3 behind), term u64, leader u64 (0: none), applied index u64; for
 /// entries then each as index u64, term u64, kind u8, bytes u32 and its payload. Little-endian.
-struct EntryAnswer: Hashable, Sendable {
-    enum Outcome: Hashable, Sendable {
+package struct EntryAnswer: Hashable, Sendable {
+    package enum Outcome: Hashable, Sendable {
         /// What follows the position asked about, all of it applied here; none when nothing came in time.
         case entries([Entry])
         /// The log here begins later: only a snapshot helps.
@@ -19,15 +20,15 @@ struct EntryAnswer: Hashable, Sendable {
         case behind
     }
 
-    var outcome: Outcome
+    package var outcome: Outcome
     /// As the answering member knows them.
-    var term: UInt64
-    var leader: MemberID?
-    var appliedIndex: UInt64
+    package var term: UInt64
+    package var leader: MemberID?
+    package var appliedIndex: UInt64
 
     private static let entryHeaderBytes = 21
 
-    func encoded() -> [UInt8] {
+    package func encoded() -> [UInt8] {
         var writer = ByteWriter()
         let code: UInt8 =
             switch outcome {
@@ -94,11 +95,11 @@ struct EntryAnswer: Hashable, Sendable {
 }
 
 /// Entries of this member's log for those who follow it from outside: what is applied here, and so agreed for good.
-struct EntryFeed: Sendable {
+package struct EntryFeed: Sendable {
     /// How long a follower may have an answer kept back until there is something to say.
     static let waitMillisecondsMax: UInt32 = 2_000
     /// Of one answer, unless one entry alone takes more.
-    static let answerBytesMax = 1 << 20
+    package static let answerBytesMax = 1 << 20
 
     private let writer: LogWriter
     private let proposals: Proposals
@@ -112,7 +113,7 @@ struct EntryFeed: Sendable {
     ///   - position: what the follower applied last, `.origin` when nothing.
     ///   - waitMilliseconds: cut at `waitMillisecondsMax`.
     /// - Returns: at once when something follows or nothing can, else when something came or the time is over.
-    func outcome(after position: LogPosition, waitMilliseconds: UInt32) async -> EntryAnswer.Outcome {
+    package func outcome(after position: LogPosition, waitMilliseconds: UInt32) async -> EntryAnswer.Outcome {
         // Too many wait here already; another member may have room.
         guard position.index < .max, !proposals.isFull else { return .behind }
         let here = proposals.applied

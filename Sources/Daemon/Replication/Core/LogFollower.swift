@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import Logging
 internal import Model
 internal import Orchestrator
-internal import Raft
+package import Raft
 internal import Store
 internal import Synchronization
 
 /// An observer's place of consensus: asks one member after the other what follows the position applied last, hands that to
 /// the thread that owns the state, and ends when this node becomes a member itself.
-final class LogFollower: Sendable {
+package final class LogFollower: Sendable {
     /// How long a member may keep the question while nothing happens.
     static let waitMilliseconds: UInt32 = 1_000
     /// Beyond the wait, until a member counts as silent; more, step by step, where no member is as fast.
-    static let silenceMilliseconds: Int64 = 800
+    package static let silenceMilliseconds: Int64 = 800
     static let retryMilliseconds = 50
     /// Without an answer of anybody for this long nobody is known to lead.
     static let lonelyMilliseconds: Int64 = 2_000
@@ -52,14 +53,14 @@ final class LogFollower: Sendable {
     }
 
     /// Whom this node follows; nil while it looks for somebody.
-    var member: MemberID? { shared.withLock { $0.member } }
+    package var member: MemberID? { shared.withLock { $0.member } }
     /// The state here gives way to any snapshot of a member.
     var isDiverged: Bool { shared.withLock { $0.isDiverged } }
 
     // MARK: - Following
 
     /// Returns when this node is a member, or the task is cancelled.
-    func run(over link: any PeerLink) async {
+    package func run(over link: any PeerLink) async {
         var choice = FollowChoice(node: node)
         var position: LogPosition?
         var heardAt = Clock.monotonic()
@@ -216,7 +217,7 @@ final class LogFollower: Sendable {
 
     /// A snapshot begins to arrive.
     /// - Returns: false when one does already.
-    func begin() -> Bool {
+    package func begin() -> Bool {
         shared.withLock { shared in
             guard shared.arriving == 0 else { return false }
             shared.arriving += 1
@@ -225,7 +226,7 @@ final class LogFollower: Sendable {
     }
 
     /// The same snapshot ended, in force or not.
-    func end() { shared.withLock { $0.arriving = 0 } }
+    package func end() { shared.withLock { $0.arriving = 0 } }
 
     func installed() {
         shared.withLock { shared in

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Raft
+package import Raft
 
 /// How the core reaches the other members. A node alone has none.
-protocol PeerLink: Sendable {
+package protocol PeerLink: Sendable {
     /// Everybody who can be asked, by ascending id.
     var known: [MemberID] { get }
     /// Takes messages to send; never blocks. What cannot be sent now is dropped: Raft lives with that.
@@ -18,11 +18,12 @@ protocol PeerLink: Sendable {
 }
 
 extension PeerLink {
-    func fetch(_ payload: [UInt8], from member: MemberID, deadline: Duration) async throws(PeerError) -> [UInt8] {
+    package func fetch(_ payload: [UInt8], from member: MemberID, deadline: Duration) async throws(PeerError) -> [UInt8]
+    {
         try await forward(payload, to: member, deadline: deadline)
     }
 }
 
 extension PeerTransport: PeerLink {
-    var known: [MemberID] { peers.map(\.id) }
+    package var known: [MemberID] { peers.map(\.id) }
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Raft
+package import Raft
 
 /// What one member asks of another beside Raft's own messages. Bytes: kind u8, then what the kind needs, little-endian.
-enum PeerRequest: Hashable, Sendable {
+package enum PeerRequest: Hashable, Sendable {
     /// Take this command, if you lead, and say where it stands.
     case propose([UInt8])
     /// Where do the members stand? Answered by the leader, others answer with nothing.
@@ -29,7 +29,7 @@ enum PeerRequest: Hashable, Sendable {
     /// Bytes into or out of a container. From feature level 5 on.
     case session(SessionTraffic)
 
-    func encoded() -> [UInt8] {
+    package func encoded() -> [UInt8] {
         var writer = ByteWriter()
         switch self {
         case .propose(let payload):
@@ -119,31 +119,31 @@ enum PeerRequest: Hashable, Sendable {
 }
 
 /// Which bytes of a blob a node wants.
-struct BlobRequest: Hashable, Sendable {
+package struct BlobRequest: Hashable, Sendable {
     /// `sha256:` and 64 digits.
-    let digest: String
-    let offset: UInt64
-    let count: UInt32
+    package let digest: String
+    package let offset: UInt64
+    package let count: UInt32
 
     /// Nil for what is not a digest, and for nothing.
-    init?(_ digest: String, offset: UInt64, count: UInt32) {
+    package init?(_ digest: String, offset: UInt64, count: UInt32) {
         guard digest.utf8.count == 71, digest.hasPrefix("sha256:"), count > 0 else { return nil }
         self.digest = digest
         self.offset = offset
         self.count = count
     }
 
-    init?(_ digest: String, at offset: Int64, count: Int) {
+    package init?(_ digest: String, at offset: Int64, count: Int) {
         guard let offset = UInt64(exactly: offset), let count = UInt32(exactly: count) else { return nil }
         self.init(digest, offset: offset, count: count)
     }
 }
 
 /// Answers to `PeerRequest`. Decoders give nil for bytes that are no answer this build knows.
-enum PeerReply {
+package enum PeerReply {
     // MARK: - Where a command stands: u8 0, index u64, term u64; or u8 code of the refusal and its numbers.
 
-    static func encode(_ placement: Proposals.Placement) -> [UInt8] {
+    package static func encode(_ placement: Proposals.Placement) -> [UInt8] {
         var writer = ByteWriter()
         switch placement {
         case .appended(let position):
@@ -166,7 +166,7 @@ enum PeerReply {
         return writer.bytes
     }
 
-    static func placement(_ bytes: [UInt8]) -> Proposals.Placement? {
+    package static func placement(_ bytes: [UInt8]) -> Proposals.Placement? {
         var reader = ByteReader(bytes[...])
         func number() -> Int? { reader.take(Int64.self).flatMap { Int(exactly: $0) } }
         switch reader.take(UInt8.self) {
@@ -186,7 +186,7 @@ enum PeerReply {
 
     // MARK: - Members: for each id u64, match u64, silent ticks u32, flags u8 (1 voter, 2 needs a snapshot).
 
-    static func encode(_ progress: [MemberProgress]) -> [UInt8] {
+    package static func encode(_ progress: [MemberProgress]) -> [UInt8] {
         var writer = ByteWriter()
         for member in progress {
             writer.put(member.id)
@@ -197,7 +197,7 @@ enum PeerReply {
         return writer.bytes
     }
 
-    static func progress(_ bytes: [UInt8]) -> [MemberProgress]? {
+    package static func progress(_ bytes: [UInt8]) -> [MemberProgress]? {
         var reader = ByteReader(bytes[...])
         var members: [MemberProgress] = []
         while !reader.rest.isEmpty {
@@ -215,13 +215,13 @@ enum PeerReply {
 
     // MARK: - An index for a read: u64, or nothing.
 
-    static func encode(current index: UInt64?) -> [UInt8] {
+    package static func encode(current index: UInt64?) -> [UInt8] {
         var writer = ByteWriter()
         if let index { writer.put(index) }
         return writer.bytes
     }
 
-    static func current(_ bytes: [UInt8]) -> UInt64? {
+    package static func current(_ bytes: [UInt8]) -> UInt64? {
         var reader = ByteReader(bytes[...])
         guard let index = reader.take(UInt64.self), reader.rest.isEmpty else { return nil }
         return index
@@ -229,7 +229,7 @@ enum PeerReply {
 
     // MARK: - A piece of a blob: u8 0 when it is not there; or u8 1 and the bytes. Nothing when it cannot be given now.
 
-    static func encode(piece: [UInt8]?) -> [UInt8] {
+    package static func encode(piece: [UInt8]?) -> [UInt8] {
         guard let piece else { return [0] }
         var writer = ByteWriter()
         writer.reserve(piece.count + 1)
@@ -238,12 +238,12 @@ enum PeerReply {
         return writer.bytes
     }
 
-    enum Piece: Hashable, Sendable {
+    package enum Piece: Hashable, Sendable {
         case absent
         case bytes([UInt8])
     }
 
-    static func piece(_ bytes: [UInt8]) -> Piece? {
+    package static func piece(_ bytes: [UInt8]) -> Piece? {
         switch bytes.first {
         case 0 where bytes.count == 1: .absent
         case 1: .bytes(Array(bytes.dropFirst()))
@@ -253,7 +253,7 @@ enum PeerReply {
 
     // MARK: - Transfer: u8 0 done, 1 does not lead, 2 no target, 3 timed out, 4 the node stops; then member u64.
 
-    static func encode(_ outcome: TransferResult.Outcome?) -> [UInt8] {
+    package static func encode(_ outcome: TransferResult.Outcome?) -> [UInt8] {
         var writer = ByteWriter()
         let (code, member): (UInt8, MemberID) =
             switch outcome {
@@ -282,10 +282,16 @@ enum PeerReply {
 }
 
 /// Bytes into and out of a session on another node.
-struct SessionTraffic: Hashable, Sendable {
+package struct SessionTraffic: Hashable, Sendable {
     /// Counts up with each that is not a repetition.
-    var sequence: UInt32
-    var session: UInt64
+    package var sequence: UInt32
+    package var session: UInt64
     /// Nil asks for what came out.
-    var input: [UInt8]?
+    package var input: [UInt8]?
+
+    package init(sequence: UInt32, session: UInt64, input: [UInt8]? = nil) {
+        self.sequence = sequence
+        self.session = session
+        self.input = input
+    }
 }

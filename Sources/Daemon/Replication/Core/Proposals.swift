@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Model
-internal import Orchestrator
-internal import Raft
-internal import Store
+package import Orchestrator
+package import Raft
+package import Store
 internal import Synchronization
 
 /// Everybody who waits for the log: for a proposal to be applied, for an index at which a read is current, for an index to
 /// be applied here.
 ///
 /// Everything in it has a deadline; `expire` ends what is over. Called from any thread, held for a few lines.
-final class Proposals: Sendable {
+package final class Proposals: Sendable {
     /// How one proposal ended.
-    enum Outcome: Sendable {
+    package enum Outcome: Sendable {
         case applied(Applied)
         /// It left no trace and may be tried again.
         case refused(Refusal)
@@ -24,7 +24,7 @@ final class Proposals: Sendable {
     }
 
     /// Where a proposal of another node went.
-    enum Placement: Sendable {
+    package enum Placement: Sendable {
         case appended(LogPosition)
         case refused(Refusal)
         /// The answer is lost: taken or not, nobody knows.
@@ -110,19 +110,19 @@ final class Proposals: Sendable {
 
     private let state = Mutex(State())
 
-    var isFull: Bool { state.withLock { $0.isFull } }
+    package var isFull: Bool { state.withLock { $0.isFull } }
     /// Proposals that wait for their result.
-    var waiting: Int { state.withLock { $0.waiters.count } }
+    package var waiting: Int { state.withLock { $0.waiters.count } }
     /// Those who wait for an index.
     var watching: Int { state.withLock { $0.indexWaiters.count } }
-    var appliedIndex: UInt64 { state.withLock { $0.applied } }
+    package var appliedIndex: UInt64 { state.withLock { $0.applied } }
     /// The term may be that of an earlier entry, never of a later one.
-    var applied: LogPosition { state.withLock { LogPosition(index: $0.applied, term: $0.appliedTerm) } }
+    package var applied: LogPosition { state.withLock { LogPosition(index: $0.applied, term: $0.appliedTerm) } }
 
     // MARK: - Waiting
 
     /// Waits for what becomes of a proposal; `submit` gets its token and hands it in.
-    func propose(deadline: Int64, submit: (UInt64) -> Void) async -> Outcome {
+    package func propose(deadline: Int64, submit: (UInt64) -> Void) async -> Outcome {
         await withCheckedContinuation { continuation in
             let token = state.withLock { state -> UInt64? in
                 guard !state.isClosed else { return nil }
@@ -135,7 +135,7 @@ final class Proposals: Sendable {
     }
 
     /// Waits for the position in the log of a proposal of another node, not for its result.
-    func append(submit: (UInt64) -> Void) async -> Placement {
+    package func append(submit: (UInt64) -> Void) async -> Placement {
         await withCheckedContinuation { continuation in
             let token = state.withLock { state -> UInt64? in
                 guard !state.isClosed else { return nil }
@@ -152,7 +152,7 @@ final class Proposals: Sendable {
     }
 
     /// Waits for the result of an entry that another node has appended.
-    func result(at position: LogPosition, deadline: Int64) async -> Outcome {
+    package func result(at position: LogPosition, deadline: Int64) async -> Outcome {
         await withCheckedContinuation { continuation in
             let known = state.withLock { state -> Outcome? in
                 if state.isClosed { return .inDoubt }
@@ -175,7 +175,7 @@ final class Proposals: Sendable {
     }
 
     /// Waits for the index at which a read is current; nil when nobody could tell.
-    func read(deadline: Int64, submit: (UInt64) -> Void) async -> UInt64? {
+    package func read(deadline: Int64, submit: (UInt64) -> Void) async -> UInt64? {
         await withCheckedContinuation { continuation in
             let token = state.withLock { state -> UInt64? in
                 guard !state.isClosed else { return nil }
@@ -188,7 +188,7 @@ final class Proposals: Sendable {
     }
 
     /// Waits until that index is applied here; false when the time is over.
-    func applied(through index: UInt64, deadline: Int64) async -> Bool {
+    package func applied(through index: UInt64, deadline: Int64) async -> Bool {
         await withCheckedContinuation { continuation in
             let known = state.withLock { state -> Bool? in
                 if state.applied >= index { return true }
@@ -203,7 +203,7 @@ final class Proposals: Sendable {
 
     /// Waits until that index is applied here or the time is over.
     /// - Throws: `CancellationError` as soon as the task is cancelled, and when the node stops.
-    func watch(for index: UInt64, deadline: Int64) async throws {
+    package func watch(for index: UInt64, deadline: Int64) async throws {
         let token = state.withLock { $0.token() }
         let isApplied: Bool = await withTaskCancellationHandler {
             await withCheckedContinuation { (continuation: CheckedContinuation<Bool, Never>) in
@@ -249,7 +249,7 @@ final class Proposals: Sendable {
 
     // MARK: - News
 
-    func accepted(_ accepted: [Accepted]) {
+    package func accepted(_ accepted: [Accepted]) {
         state.withLock { state in
             for accepted in accepted {
                 if let position = state.positions.removeValue(forKey: accepted.token) {
@@ -264,7 +264,7 @@ final class Proposals: Sendable {
         }
     }
 
-    func refused(_ refused: [Raft.Refused]) {
+    package func refused(_ refused: [Raft.Refused]) {
         state.withLock { state in
             for refused in refused {
                 if let position = state.positions.removeValue(forKey: refused.token) {
@@ -277,7 +277,7 @@ final class Proposals: Sendable {
         }
     }
 
-    func read(_ results: [ReadResult]) {
+    package func read(_ results: [ReadResult]) {
         state.withLock { state in
             for result in results {
                 state.readers.removeValue(forKey: result.token)?.continuation.resume(returning: result.index)
@@ -285,7 +285,7 @@ final class Proposals: Sendable {
         }
     }
 
-    func transferred(_ results: [TransferResult]) {
+    package func transferred(_ results: [TransferResult]) {
         state.withLock { state in
             for result in results {
                 state.transfers.removeValue(forKey: result.token)?.resume(returning: result.outcome)
@@ -293,7 +293,7 @@ final class Proposals: Sendable {
         }
     }
 
-    func applied(_ entries: [NodeCore.AppliedEntry]) {
+    package func applied(_ entries: [NodeCore.AppliedEntry]) {
         guard let last = entries.last else { return }
         state.withLock { state in
             for entry in entries {
@@ -350,7 +350,7 @@ final class Proposals: Sendable {
     }
 
     /// Ends what has waited too long.
-    func expire(now: Int64) {
+    package func expire(now: Int64) {
         state.withLock { state in
             for (token, waiter) in state.waiters where waiter.deadline <= now {
                 state.waiters[token] = nil
@@ -372,7 +372,7 @@ final class Proposals: Sendable {
     }
 
     /// The node stops: nobody is left waiting.
-    func close() {
+    package func close() {
         state.withLock { state in
             state.isClosed = true
             for waiter in state.waiters.values { waiter.continuation.resume(returning: .inDoubt) }

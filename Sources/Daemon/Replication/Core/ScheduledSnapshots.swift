@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import Logging
 internal import Model
 internal import Raft
@@ -6,7 +7,7 @@ internal import Store
 internal import Synchronization
 
 /// Takes snapshots of the state at regular intervals, in case the whole cluster is lost.
-final class ScheduledSnapshots: Sendable {
+package final class ScheduledSnapshots: Sendable {
     private let snapshots: SnapshotWorker
     private let log: Logger
     private let failure = Mutex<String?>(nil)
@@ -17,11 +18,11 @@ final class ScheduledSnapshots: Sendable {
     }
 
     /// Why the last snapshot was skipped; nil while all goes well.
-    var condition: String? { failure.withLock { $0 } }
+    package var condition: String? { failure.withLock { $0 } }
 
     /// Until the node stops.
     /// - Parameter interval: at least a second.
-    func run(every interval: Duration) async {
+    package func run(every interval: Duration) async {
         var schedule = SnapshotSchedule(interval: Int64(interval / .milliseconds(1)))
         while true {
             let newest = snapshots.scheduled.newest?.createdAt

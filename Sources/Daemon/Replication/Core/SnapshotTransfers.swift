@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Logging
 internal import Model
-internal import Raft
+package import Raft
 internal import Store
 internal import Synchronization
 
 /// Sends whole states to nodes that lack more than the log still holds, and receives them.
-final class SnapshotTransfers: Sendable {
+package final class SnapshotTransfers: Sendable {
     /// Nodes that wait for one to be sent.
     static let wantedMax = 256
 
@@ -42,19 +42,19 @@ final class SnapshotTransfers: Sendable {
         (wanted, wantedInput) = AsyncStream.makeStream(bufferingPolicy: .bufferingOldest(Self.wantedMax))
     }
 
-    func stop() { wantedInput.finish() }
+    package func stop() { wantedInput.finish() }
 
     // MARK: - Sending
 
     /// This member or observer needs a snapshot. Any thread; never blocks.
     /// - Parameter isCurrent: the snapshot is taken now. A member with a wrong state may have begun its log after the
     ///   newest snapshot, and could not go on from that one.
-    func want(_ member: MemberID, isCurrent: Bool = false) {
+    package func want(_ member: MemberID, isCurrent: Bool = false) {
         wantedInput.yield(Want(member: member, isCurrent: isCurrent))
     }
 
     /// Sends snapshots to nodes that need one, until the node stops.
-    func send(over transport: any PeerLink) async {
+    package func send(over transport: any PeerLink) async {
         await withDiscardingTaskGroup { group in
             for await want in wanted {
                 group.addTask { [self] in await send(to: want.member, isCurrent: want.isCurrent, over: transport) }
@@ -89,7 +89,7 @@ final class SnapshotTransfers: Sendable {
     /// A snapshot that the leader sends because the log no longer holds what this member lacks, or that any member
     /// sends because this observer asked for it.
     /// - Throws: `PeerError` when it is of no use here, or another one arrives; `SnapshotError` when it cannot be taken.
-    func receive(from member: MemberID, _ offer: SnapshotOffer) async throws -> any SnapshotReception {
+    package func receive(from member: MemberID, _ offer: SnapshotOffer) async throws -> any SnapshotReception {
         let status = consensus.status
         let replaces = comparer.isWrong || (status.isObserver && follower.isDiverged)
         let have = status.isObserver ? proposals.appliedIndex : status.commitIndex

@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import Logging
 internal import Model
-internal import Raft
-internal import Store
+package import Raft
+package import Store
 internal import Synchronization
 
 /// The thread that takes, reads, writes and compares whole states, so that nobody else waits for it.
-final class SnapshotWorker: Sendable {
+package final class SnapshotWorker: Sendable {
     /// Taking snapshots may use this share of the time, as its reciprocal.
     static let timeShare: Int64 = 20
     /// Entries left in the log behind a snapshot, for members that are a little behind.
     static let entriesKept: UInt64 = 5_000
     /// A snapshot this many entries old is still worth sending.
-    static let ageMax: UInt64 = 1_000
+    package static let ageMax: UInt64 = 1_000
 
     /// A snapshot for people is taken only if there is room for this many copies: the disk must not get full because of
     /// it.
@@ -20,11 +21,11 @@ final class SnapshotWorker: Sendable {
     static let manualKept = 2
 
     /// Of the log: what it is cut behind and what members are sent.
-    let store: SnapshotStore
+    package let store: SnapshotStore
     /// Taken every so often, for people.
-    let scheduled: SnapshotStore
+    package let scheduled: SnapshotStore
     /// Taken because somebody asked.
-    let manual: SnapshotStore
+    package let manual: SnapshotStore
     private let state: StateMachine
     private let log: Logger
     private let mailbox = Mailbox<@Sendable () -> Void>()
@@ -45,7 +46,7 @@ final class SnapshotWorker: Sendable {
         self.log = log
     }
 
-    func start() {
+    package func start() {
         hasBegun.store(true, ordering: .relaxed)
         Thread.spawn { [self] in
             defer { ended.raise() }
@@ -57,20 +58,20 @@ final class SnapshotWorker: Sendable {
         }
     }
 
-    func stop() {
+    package func stop() {
         mailbox.close()
         if hasBegun.load(ordering: .relaxed) { ended.wait(seconds: 10) }
     }
 
     /// Runs `body` on the thread, after what waits there.
-    func run<Value: Sendable>(_ body: @escaping @Sendable () throws -> Value) async throws -> Value {
+    package func run<Value: Sendable>(_ body: @escaping @Sendable () throws -> Value) async throws -> Value {
         try await withCheckedThrowingContinuation { continuation in
             mailbox.put { continuation.resume(with: Result { try body() }) }
         }
     }
 
     /// Does `body` on the thread, when it gets to it.
-    func put(_ body: @escaping @Sendable () -> Void) { mailbox.put(body) }
+    package func put(_ body: @escaping @Sendable () -> Void) { mailbox.put(body) }
 
     /// Removes all snapshots of a state that is wrong: neither another node nor this one may begin from them.
     func distrust() {
@@ -85,10 +86,10 @@ final class SnapshotWorker: Sendable {
     }
 
     /// The state was replaced.
-    func trust() { isDistrusted.withLock { $0 = false } }
+    package func trust() { isDistrusted.withLock { $0 = false } }
 
     /// On the thread.
-    func take() throws -> SnapshotManifest {
+    package func take() throws -> SnapshotManifest {
         let began = Clock.monotonic()
         let manifest = try take(into: store, copies: 1)
         let took = Clock.monotonic() - began
@@ -97,7 +98,7 @@ final class SnapshotWorker: Sendable {
     }
 
     /// On the thread: the state as it is now, ready to be read.
-    func fresh() throws -> SnapshotReader {
+    package func fresh() throws -> SnapshotReader {
         try store.reader(of: try take(into: store, copies: Self.roomCopies).name)
     }
 
@@ -105,7 +106,7 @@ final class SnapshotWorker: Sendable {
     func takeScheduled() throws -> SnapshotManifest { try take(into: scheduled, copies: Self.roomCopies) }
 
     /// On the thread.
-    func takeManual() throws -> SnapshotManifest { try take(into: manual, copies: Self.roomCopies) }
+    package func takeManual() throws -> SnapshotManifest { try take(into: manual, copies: Self.roomCopies) }
 
     private func take(into store: SnapshotStore, copies: UInt64) throws -> SnapshotManifest {
         guard !isDistrusted.withLock({ $0 }) else {
@@ -170,7 +171,7 @@ private final class Reception: SnapshotReception {
 
 extension SnapshotWorker {
     /// Begins to receive what another member offers.
-    func receive(
+    package func receive(
         _ offer: SnapshotOffer, clusterID: String, received: @escaping @Sendable (SnapshotManifest) -> Void
     ) async throws -> any SnapshotReception {
         try await run { [self] in
@@ -184,7 +185,7 @@ extension SnapshotWorker {
     }
 
     /// A snapshot fresh enough to be sent, ready to be read.
-    func source(
+    package func source(
         term: UInt64, applied: UInt64, logBase: UInt64, isCurrent: Bool
     ) async throws -> (SnapshotSource, SnapshotMeta) {
         let reader = try await run { [self] in

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import Logging
-internal import Model
-internal import Orchestrator
-internal import Raft
-internal import Store
+package import Model
+package import Orchestrator
+package import Raft
+package import Store
 internal import Synchronization
 
 /// The one owner of the applied state and of what follows from it: a thread that blocks on SQLite so that consensus does
@@ -11,8 +12,8 @@ internal import Synchronization
 ///
 /// `@unchecked Sendable`: `core` and the variables beside it are touched by the thread alone, after `start`; the rest is
 /// immutable or behind a Mutex.
-final class StateOwner: @unchecked Sendable {
-    enum Job: Sendable {
+package final class StateOwner: @unchecked Sendable {
+    package enum Job: Sendable {
         case event(NodeCore.Event)
         case committed(Committed)
         case install(Install)
@@ -24,32 +25,62 @@ final class StateOwner: @unchecked Sendable {
     }
 
     /// Where effects go. Called on the thread, in order.
-    struct Sinks: Sendable {
+    package struct Sinks: Sendable {
         /// Outside of the core.
-        var node: CoreOwner.Sinks
-        var propose: @Sendable ([Proposal]) -> Void
-        var applied: @Sendable (UInt64) -> Void
+        package var node: CoreOwner.Sinks
+        package var propose: @Sendable ([Proposal]) -> Void
+        package var applied: @Sendable (UInt64) -> Void
         var installed: @Sendable (Install) -> Void
         var compare: @Sendable (StatePicture) -> Void
-        var checkpoint: @Sendable (UInt64) -> Void
+        package var checkpoint: @Sendable (UInt64) -> Void
         /// Of an observer: the members its state names.
-        var members: @Sendable (ConfigurationPoint) -> Void
+        package var members: @Sendable (ConfigurationPoint) -> Void
         /// The log of this node, an observer until now, begins here, durably.
-        var begin: @Sendable (LogPosition, ConfigurationPoint) throws -> Void
+        package var begin: @Sendable (LogPosition, ConfigurationPoint) throws -> Void
+
+        package init(
+            node: CoreOwner.Sinks, propose: @escaping @Sendable ([Proposal]) -> Void,
+            applied: @escaping @Sendable (UInt64) -> Void, installed: @escaping @Sendable (Install) -> Void,
+            compare: @escaping @Sendable (StatePicture) -> Void, checkpoint: @escaping @Sendable (UInt64) -> Void,
+            members: @escaping @Sendable (ConfigurationPoint) -> Void,
+            begin: @escaping @Sendable (LogPosition, ConfigurationPoint) throws -> Void
+        ) {
+            self.node = node
+            self.propose = propose
+            self.applied = applied
+            self.installed = installed
+            self.compare = compare
+            self.checkpoint = checkpoint
+            self.members = members
+            self.begin = begin
+        }
     }
 
-    struct Status: Sendable {
-        var appliedIndex: UInt64 = 0
+    package struct Status: Sendable {
+        package var appliedIndex: UInt64 = 0
         /// Of the entries whose results were given out, none after this index has changed an app.
-        var appsChangedThrough: UInt64 = 0
-        var isCaughtUp = false
-        var isAdopted = false
+        package var appsChangedThrough: UInt64 = 0
+        package var isCaughtUp = false
+        package var isAdopted = false
         /// The node applies no more: it met a command it does not know.
-        var halted: String?
+        package var halted: String?
         /// The disk of the state is full.
         var isOutOfSpace = false
         /// Batches of entries.
-        var applies = WorkTotals()
+        package var applies = WorkTotals()
+
+        package init(
+            appliedIndex: UInt64 = 0, appsChangedThrough: UInt64 = 0, isCaughtUp: Bool = false, isAdopted: Bool = false,
+            halted: String? = nil, isOutOfSpace: Bool = false, applies: WorkTotals = WorkTotals()
+        ) {
+            self.appliedIndex = appliedIndex
+            self.appsChangedThrough = appsChangedThrough
+            self.isCaughtUp = isCaughtUp
+            self.isAdopted = isAdopted
+            self.halted = halted
+            self.isOutOfSpace = isOutOfSpace
+            self.applies = applies
+        }
     }
 
     /// Entries of one transaction.
@@ -93,26 +124,26 @@ final class StateOwner: @unchecked Sendable {
         proposals.replaced(through: core.appliedIndex)
     }
 
-    var status: Status { shared.withLock { $0 } }
-    var placements: [ObjectKey: Reason] { placed.withLock { $0 } }
+    package var status: Status { shared.withLock { $0 } }
+    package var placements: [ObjectKey: Reason] { placed.withLock { $0 } }
 
-    func connect(_ sinks: Sinks) { self.sinks.withLock { $0 = sinks } }
+    package func connect(_ sinks: Sinks) { self.sinks.withLock { $0 = sinks } }
 
-    func start() {
+    package func start() {
         hasBegun.store(true, ordering: .relaxed)
         Thread.spawn { self.loop() }
     }
 
-    func stop() {
+    package func stop() {
         mailbox.close()
         // When the node's start failed before this thread began, there is nothing to wait for.
         if hasBegun.load(ordering: .relaxed) { ended.wait(seconds: 5) }
     }
 
     /// Drops the receivers of its effects, after `stop`: they hold a reference to this in turn.
-    func disconnect() { sinks.withLock { $0 = nil } }
+    package func disconnect() { sinks.withLock { $0 = nil } }
 
-    func put(_ job: Job) { mailbox.put(job) }
+    package func put(_ job: Job) { mailbox.put(job) }
 
     // MARK: - The thread
 

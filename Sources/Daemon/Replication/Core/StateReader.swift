@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Store
+internal import DaemonSupport
+package import Store
 
 /// Short reads of the state, many at a time: one thread answers all reads that arrived while it was busy from one
 /// transaction.
@@ -7,13 +8,13 @@ internal import Store
 /// A read of one row costs less than the transaction around it and the way to a thread and back; the reads of many
 /// clients share them. Long reads, such as lists, go through `StateMachine.read`, so that short ones do not wait for
 /// them.
-final class StateReader: Sendable {
+package final class StateReader: Sendable {
     private typealias Job = @Sendable (Result<StateView, any Error>) -> Void
 
     private let mailbox = Mailbox<Job>()
 
     /// The thread ends with the reader, after what was asked.
-    init(_ state: StateMachine) {
+    package init(_ state: StateMachine) {
         let mailbox = mailbox
         Thread.spawn {
             while true {
@@ -35,7 +36,7 @@ final class StateReader: Sendable {
     deinit { mailbox.close() }
 
     /// - Parameter body: reads a few rows.
-    func read<Value: Sendable>(_ body: @escaping @Sendable (StateView) throws -> Value) async throws -> Value {
+    package func read<Value: Sendable>(_ body: @escaping @Sendable (StateView) throws -> Value) async throws -> Value {
         try await withCheckedThrowingContinuation { continuation in
             mailbox.put { view in continuation.resume(with: Result { try body(view.get()) }) }
         }

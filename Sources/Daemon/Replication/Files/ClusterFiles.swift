@@ -1,36 +1,37 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Crypto
+package import DaemonSupport
 internal import FoundationEssentials
 internal import Glibc
-internal import Model
+package import Model
 internal import Raft
 internal import Synchronization
 
 /// The cluster's key, which decrypts the secrets of the state. Only voters hold it. Never shown, never logged.
-struct ClusterKey: Sendable, CustomStringConvertible, CustomReflectable {
-    static let byteCount = 32
+package struct ClusterKey: Sendable, CustomStringConvertible, CustomReflectable {
+    package static let byteCount = 32
 
     private let key: SymmetricKey
 
-    init() { key = SymmetricKey(size: .bits256) }
+    package init() { key = SymmetricKey(size: .bits256) }
 
     /// Nil unless there are 32 bytes.
-    init?(_ bytes: [UInt8]) {
+    package init?(_ bytes: [UInt8]) {
         guard bytes.count == Self.byteCount else { return nil }
         key = SymmetricKey(data: bytes)
     }
 
-    var bytes: [UInt8] { key.withUnsafeBytes { Array($0) } }
+    package var bytes: [UInt8] { key.withUnsafeBytes { Array($0) } }
 
     /// What a person keeps on paper: groups of four base32 letters.
-    var recoveryCode: String {
+    package var recoveryCode: String {
         let letters = Array(Base32.text(bytes))
         return stride(from: 0, to: letters.count, by: 4)
             .map { String(letters[$0..<min($0 + 4, letters.count)]) }.joined(separator: "-")
     }
 
     /// Base64 of nonce, ciphertext and tag (AES-256-GCM).
-    func seal(_ text: String) throws -> String {
+    package func seal(_ text: String) throws -> String {
         guard let sealed = try AES.GCM.seal(Data(text.utf8), using: key).combined else {
             throw CryptoKitError.incorrectParameterSize
         }
@@ -38,7 +39,7 @@ struct ClusterKey: Sendable, CustomStringConvertible, CustomReflectable {
     }
 
     /// - Throws: `DaemonError` when it was sealed with another key or is damaged.
-    func open(_ text: String) throws(DaemonError) -> String {
+    package func open(_ text: String) throws(DaemonError) -> String {
         do {
             guard let data = Data(base64Encoded: text) else { throw CryptoKitError.incorrectParameterSize }
             return String(decoding: try AES.GCM.open(try AES.GCM.SealedBox(combined: data), using: key), as: UTF8.self)
@@ -49,21 +50,21 @@ struct ClusterKey: Sendable, CustomStringConvertible, CustomReflectable {
         }
     }
 
-    var description: String { "cluster key" }
-    var customMirror: Mirror { Mirror(self, children: []) }
+    package var description: String { "cluster key" }
+    package var customMirror: Mirror { Mirror(self, children: []) }
 }
 
 /// `identity/` of a data directory: certificate, key and authority of a node that belongs to a cluster.
-struct ClusterFiles: Sendable {
-    static let directoryName = "identity"
+package struct ClusterFiles: Sendable {
+    package static let directoryName = "identity"
 
-    let directory: String
+    package let directory: String
 
-    init(dataDirectory: String) { directory = "\(dataDirectory)/\(Self.directoryName)" }
+    package init(dataDirectory: String) { directory = "\(dataDirectory)/\(Self.directoryName)" }
 
-    init(directory: String) { self.directory = directory }
+    package init(directory: String) { self.directory = directory }
 
-    var certificates: CertificateFiles {
+    package var certificates: CertificateFiles {
         CertificateFiles(
             authority: directory + "/ca.pem", certificate: directory + "/node.pem", key: directory + "/node.key")
     }
@@ -74,7 +75,7 @@ struct ClusterFiles: Sendable {
 
     /// Ends an exchange of certificate and key that was cut off: both are the old ones or both the new ones.
     /// - Throws: `DaemonError`.
-    func settle() throws {
+    package func settle() throws {
         let (key, certificate) = (certificates.key + Self.next, certificates.certificate + Self.next)
         // The certificate was written last: with it both are whole, without it the key is of no use.
         guard access(certificate, F_OK) == 0 else {
@@ -95,12 +96,12 @@ struct ClusterFiles: Sendable {
     }
 
     /// - Parameter authorities: PEM, all that are believed.
-    func write(authorities: [String]) throws {
+    package func write(authorities: [String]) throws {
         try DurableFile.write(Data(authorities.joined(separator: "\n").utf8), to: certificates.authority)
     }
 
     /// - Parameters: PEM; `authorities` are all that are believed.
-    func write(certificate: String, key: String, authorities: [String]) throws {
+    package func write(certificate: String, key: String, authorities: [String]) throws {
         try makeDirectory()
         try write(authorities: authorities)
         try DurableFile.write(Data(key.utf8), to: certificates.key + Self.next)
@@ -115,7 +116,7 @@ struct ClusterFiles: Sendable {
     }
 
     /// With what this node encrypts its traffic to others; made now if there is none. Nobody else needs the one before.
-    func ensureTrafficKey() throws -> OverlayEncryption {
+    package func ensureTrafficKey() throws -> OverlayEncryption {
         try Self.making.withLock { _ in
             let known = FileManager.default.contents(atPath: trafficKeyPath)
                 .flatMap { SecretBytes(base64: Secret(String(decoding: $0, as: UTF8.self))) }
@@ -139,7 +140,7 @@ struct ClusterFiles: Sendable {
 
     /// The key of this node, made now if it has none. For a node that is alone, which keeps the key when it founds a
     /// cluster, and for clusters that are a list of peers.
-    func ensureClusterKey() throws -> ClusterKey {
+    package func ensureClusterKey() throws -> ClusterKey {
         try Self.making.withLock { _ in
             if let held = clusterKey() { return held }
             let key = ClusterKey()
@@ -149,12 +150,12 @@ struct ClusterFiles: Sendable {
     }
 
     /// Nil on a node that does not hold it.
-    func clusterKey() -> ClusterKey? {
+    package func clusterKey() -> ClusterKey? {
         FileManager.default.contents(atPath: keyPath).flatMap { Base32.bytes(String(decoding: $0, as: UTF8.self)) }
             .flatMap { ClusterKey($0) }
     }
 
-    func write(_ key: ClusterKey) throws {
+    package func write(_ key: ClusterKey) throws {
         try makeDirectory()
         try DurableFile.write(Data(Base32.text(key.bytes).utf8), to: keyPath)
     }
@@ -162,7 +163,7 @@ struct ClusterFiles: Sendable {
 
 extension PeerConfiguration {
     /// The cluster a node came to by `cluster init` or a token; nil for a node that is alone.
-    init?(_ identity: NodeIdentity, dataDirectory: String) {
+    package init?(_ identity: NodeIdentity, dataDirectory: String) {
         guard let joined = identity.joined else { return nil }
         let address = PeerAddress(host: joined.advertise, port: joined.peerPort)
         let own = Peer(id: identity.member, name: identity.name, address: address)
@@ -181,7 +182,7 @@ extension PeerConfiguration {
             api: PeerAddress(host: joined.advertise, port: joined.apiPort))
     }
 
-    static func uri(clusterID: String, node: NodeID) -> String {
+    package static func uri(clusterID: String, node: NodeID) -> String {
         CertificateAuthority.Subject(name: "", node: node.raw, clusterID: clusterID).uri
     }
 }

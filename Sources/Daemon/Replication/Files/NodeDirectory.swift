@@ -1,37 +1,46 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import FoundationEssentials
 internal import Glibc
-internal import Model
+package import Model
 internal import Raft
 internal import Store
 
 /// A data directory in the hands of an offline verb: no daemon can start on it meanwhile.
-final class NodeDirectory {
-    let path: String
+package final class NodeDirectory {
+    package let path: String
     private let lock: FileLock
 
     /// Written durably before an offline verb changes anything, removed when all of it is done. Run again, the verb goes
     /// on with what is in it; a daemon refuses to start beside it.
-    struct Plan: Codable, Hashable {
-        enum Verb: String, Codable { case recover, restore }
+    package struct Plan: Codable, Hashable {
+        package enum Verb: String, Codable { case recover, restore }
 
-        var verb: Verb
+        package var verb: Verb
         /// Of the new cluster.
-        var clusterId: String
+        package var clusterId: String
         /// Copy of the directory as it was; empty when nothing was there.
-        var backup: String
+        package var backup: String
+
+        package init(verb: Verb, clusterId: String, backup: String) {
+            self.verb = verb
+            self.clusterId = clusterId
+            self.backup = backup
+        }
     }
 
     static let planName = "offline.json"
     /// What a node writes into its directory, besides volumes, containers and the lock.
-    static let stateNames = ["log", "snapshots", "state.sqlite", "state.sqlite-wal", "state.sqlite-shm", "node.json"]
+    package static let stateNames = [
+        "log", "snapshots", "state.sqlite", "state.sqlite-wal", "state.sqlite-shm", "node.json",
+    ]
 
-    static let scheduledName = "snapshots-scheduled"
-    static let manualName = "snapshots-manual"
-    static let logCopiesName = "log-copies"
+    package static let scheduledName = "snapshots-scheduled"
+    package static let manualName = "snapshots-manual"
+    package static let logCopiesName = "log-copies"
 
     /// - Throws: `Problem` `not_found` when there is no directory, `conflict` when a daemon uses it.
-    init(_ path: String) throws(Problem) {
+    package init(_ path: String) throws(Problem) {
         self.path = path
         guard access(path, F_OK) == 0 else {
             throw Problem(
@@ -47,11 +56,11 @@ final class NodeDirectory {
         }
     }
 
-    static func text(_ status: Int32) -> String { String(cString: strerror(status)) }
+    package static func text(_ status: Int32) -> String { String(cString: strerror(status)) }
 
     // MARK: - Plan
 
-    func plan() throws(Problem) -> Plan? { try Self.plan(in: path) }
+    package func plan() throws(Problem) -> Plan? { try Self.plan(in: path) }
 
     private static func plan(in path: String) throws(Problem) -> Plan? {
         guard let data = FileManager.default.contents(atPath: "\(path)/\(planName)") else { return nil }
@@ -62,11 +71,11 @@ final class NodeDirectory {
         }
     }
 
-    func begin(_ plan: Plan) throws {
+    package func begin(_ plan: Plan) throws {
         try DurableFile.write(try JSON.encode(plan, pretty: true), to: "\(path)/\(Self.planName)")
     }
 
-    func finish() throws(Problem) {
+    package func finish() throws(Problem) {
         guard unlink("\(path)/\(Self.planName)") == 0 || errno == ENOENT else {
             throw Problem(.internal, "cannot remove `\(path)/\(Self.planName)`: \(Self.text(errno))")
         }
@@ -99,12 +108,12 @@ final class NodeDirectory {
     }
 
     /// Of all files below the names given, in bytes.
-    func bytes(of names: [String]) -> Int64 {
+    package func bytes(of names: [String]) -> Int64 {
         names.reduce(0) { $0 + Self.bytes(at: "\(path)/\($1)") }
     }
 
     /// Of a file, or of all files below a directory; 0 for what is not there.
-    static func bytes(at path: String) -> Int64 {
+    package static func bytes(at path: String) -> Int64 {
         var status = stat()
         guard lstat(path, &status) == 0 else { return 0 }
         guard status.st_mode & S_IFMT == S_IFDIR else { return Int64(status.st_size) }
@@ -113,7 +122,7 @@ final class NodeDirectory {
         return names.reduce(0) { $0 + bytes(at: "\(path)/\($1)") }
     }
 
-    func requireFree(_ bytes: Int64, to what: String) throws(Problem) {
+    package func requireFree(_ bytes: Int64, to what: String) throws(Problem) {
         guard let free = DiskRoom(at: path)?.freeBytes else {
             throw Problem(.internal, "cannot ask for the free space of `\(path)`: \(Self.text(errno))")
         }
@@ -127,7 +136,7 @@ final class NodeDirectory {
 
     /// Copies what is there of `names` into a new directory beside them, durably: it is whole, or it does not exist under
     /// its name.
-    func copy(_ names: [String], to target: String) throws {
+    package func copy(_ names: [String], to target: String) throws {
         let files = FileManager.default
         let unfinished = "\(path)/\(target).unfinished", finished = "\(path)/\(target)"
         try removeTree(unfinished)
@@ -144,7 +153,7 @@ final class NodeDirectory {
         try Self.syncDirectory(path)
     }
 
-    func removeTree(_ path: String) throws {
+    package func removeTree(_ path: String) throws {
         if FileManager.default.fileExists(atPath: path) { try FileManager.default.removeItem(atPath: path) }
     }
 
@@ -162,7 +171,7 @@ final class NodeDirectory {
     }
 
     /// A file in pieces, from a place on.
-    static func read(
+    package static func read(
         _ path: String, from offset: UInt64 = 0, _ body: (ArraySlice<UInt8>) throws -> Void
     ) throws {
         let input = open(path, O_RDONLY | O_CLOEXEC)
@@ -187,7 +196,7 @@ final class NodeDirectory {
     /// - Parameters:
     ///   - offset: where in the source it begins.
     ///   - bytes: how many, at most; what is missing is found by whoever verifies the copy.
-    static func copyFile(
+    package static func copyFile(
         _ source: String, from offset: UInt64 = 0, bytes: UInt64 = .max, to target: String
     ) throws {
         let output = open(target, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)

@@ -1,32 +1,46 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
-internal import Model
-internal import Raft
+package import Model
+package import Raft
 
 /// `node.json`: who the node of a data directory is. Written last when a directory is made, so that one with it is whole.
-struct NodeFile: Codable, Hashable {
-    var id: NodeID
-    var name: String
+package struct NodeFile: Codable, Hashable {
+    package var id: NodeID
+    package var name: String
     /// The machine's name when the node took it for its own; nil when somebody chose another, and from 0.1.0.
-    var host: String?
-    var clusterId: String
-    var memberId: MemberID
+    package var host: String?
+    package var clusterId: String
+    package var memberId: MemberID
     /// True once the node has a log: it may have promised things in it, so another one is never begun. False for an
     /// observer.
-    var hasLog: Bool?
+    package var hasLog: Bool?
     /// Of the cluster whose place this one took when its quorum was lost; certificates of it are still about.
-    var formerClusterId: String?
+    package var formerClusterId: String?
     /// Nil for a node that is alone, or whose cluster is a list of peers.
-    var joined: JoinedCluster?
+    package var joined: JoinedCluster?
+
+    package init(
+        id: NodeID, name: String, host: String? = nil, clusterId: String, memberId: MemberID, hasLog: Bool? = nil,
+        formerClusterId: String? = nil, joined: JoinedCluster? = nil
+    ) {
+        self.id = id
+        self.name = name
+        self.host = host
+        self.clusterId = clusterId
+        self.memberId = memberId
+        self.hasLog = hasLog
+        self.formerClusterId = formerClusterId
+        self.joined = joined
+    }
 
     private enum CodingKeys: String, CodingKey {
         case id, name, host, clusterId, memberId, hasLog, formerClusterId, joined = "place"
     }
 
-    static let fileName = "node.json"
+    package static let fileName = "node.json"
 
     /// - Throws: `Problem` when there is none or it cannot be read.
-    static func read(_ dataDirectory: String) throws(Problem) -> NodeFile {
+    package static func read(_ dataDirectory: String) throws(Problem) -> NodeFile {
         let path = "\(dataDirectory)/\(fileName)"
         guard let data = FileManager.default.contents(atPath: path) else {
             throw Problem(
@@ -41,23 +55,37 @@ struct NodeFile: Codable, Hashable {
     }
 
     /// Where the node of a cluster is found, and what it knew when it came.
-    struct JoinedCluster: Codable, Hashable {
+    package struct JoinedCluster: Codable, Hashable {
         /// Host at which other nodes reach this one.
-        var advertise: String
-        var peerPort: Int
-        var apiPort: Int
-        var subnet: IPv4Subnet
-        var ranges: AddressRanges
+        package var advertise: String
+        package var peerPort: Int
+        package var apiPort: Int
+        package var subnet: IPv4Subnet
+        package var ranges: AddressRanges
         /// Of the overlay, for as long as the own state does not say it; nil is the standard one.
-        var overlayPort: UInt16?
+        package var overlayPort: UInt16?
         /// Nodes encrypt what containers say to those of others. Nil: they do not.
-        var isEncrypted: Bool?
+        package var isEncrypted: Bool?
         /// Nodes that were there, for as long as the own state names none.
-        var seeds: [Seed]
+        package var seeds: [Seed]
+
+        package init(
+            advertise: String, peerPort: Int, apiPort: Int, subnet: IPv4Subnet, ranges: AddressRanges,
+            overlayPort: UInt16? = nil, isEncrypted: Bool? = nil, seeds: [Seed]
+        ) {
+            self.advertise = advertise
+            self.peerPort = peerPort
+            self.apiPort = apiPort
+            self.subnet = subnet
+            self.ranges = ranges
+            self.overlayPort = overlayPort
+            self.isEncrypted = isEncrypted
+            self.seeds = seeds
+        }
 
         /// With ports that nobody can listen on the node would never start again.
         /// - Throws: `badRequest`.
-        func checkPorts() throws(Problem) {
+        package func checkPorts() throws(Problem) {
             for (what, port) in [("nodes", peerPort), ("the API", apiPort)] where !(1...65_535).contains(port) {
                 throw Problem(
                     .badRequest, "\(port) is no port for \(what)",
@@ -70,14 +98,21 @@ struct NodeFile: Codable, Hashable {
         }
     }
 
-    struct Seed: Codable, Hashable {
-        var node: NodeID
-        var member: MemberID
-        var name: String
-        var peerAddress: String
+    package struct Seed: Codable, Hashable {
+        package var node: NodeID
+        package var member: MemberID
+        package var name: String
+        package var peerAddress: String
+
+        package init(node: NodeID, member: MemberID, name: String, peerAddress: String) {
+            self.node = node
+            self.member = member
+            self.name = name
+            self.peerAddress = peerAddress
+        }
     }
 
-    func write(_ dataDirectory: String) throws {
+    package func write(_ dataDirectory: String) throws {
         try DurableFile.write(try JSON.encode(self, pretty: true), to: "\(dataDirectory)/\(Self.fileName)")
     }
 

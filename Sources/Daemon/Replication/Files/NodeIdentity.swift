@@ -1,30 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import FoundationEssentials
+package import DaemonSupport
+package import FoundationEssentials
 internal import Glibc
-internal import Model
-internal import Raft
-internal import Store
+package import Model
+package import Raft
+package import Store
 
 /// Who this node is, and the lock that keeps a second daemon off its data.
 ///
 /// The id is made once per data directory: an empty directory is a new node.
-final class NodeIdentity: Sendable {
-    let id: NodeID
-    let name: String
-    let clusterID: String
+package final class NodeIdentity: Sendable {
+    package let id: NodeID
+    package let name: String
+    package let clusterID: String
     /// Of the cluster whose place this one took; nil when it took none's.
-    let formerClusterID: String?
-    let member: MemberID
+    package let formerClusterID: String?
+    package let member: MemberID
     /// The node has begun a log in an earlier run; if it is gone, so are its votes.
-    let hasLog: Bool
-    let joined: NodeFile.JoinedCluster?
+    package let hasLog: Bool
+    package let joined: NodeFile.JoinedCluster?
     /// The machine's name when the node bears an older one of it, as it does in a cluster.
-    let newHostName: String?
+    package let newHostName: String?
     private let directory: String
     private let lock: DirectoryLock
     /// Its presence keeps this node from ever voting again under its id.
     private let mark: String
-    static let markName = "quarantine"
+    package static let markName = "quarantine"
     private static let replacement =
         "it may have forgotten votes and acknowledgements, so it must not go on under its id: give the machine an empty "
         + "data directory and a new member id; the other members have everything"
@@ -32,12 +33,14 @@ final class NodeIdentity: Sendable {
     /// Takes the lock and reads or makes the identity.
     /// - Parameter peers: the cluster this node is to belong to; nil for a node that makes one of its own.
     /// - Throws: `DaemonError` when another daemon holds the directory, it cannot be used, or it is another node's.
-    convenience init(dataDirectory: String, name wanted: String?, peers: PeerConfiguration? = nil) throws {
+    package convenience init(dataDirectory: String, name wanted: String?, peers: PeerConfiguration? = nil) throws {
         try self.init(try DirectoryLock(dataDirectory), dataDirectory: dataDirectory, name: wanted, peers: peers)
     }
 
     /// The same under a lock that is held already.
-    init(_ lock: DirectoryLock, dataDirectory: String, name wanted: String?, peers: PeerConfiguration? = nil) throws {
+    package init(_ lock: DirectoryLock, dataDirectory: String, name wanted: String?, peers: PeerConfiguration? = nil)
+        throws
+    {
         let file = try Self.readOrMake(dataDirectory, wanted, peers)
         self.lock = lock
         mark = "\(dataDirectory)/\(Self.markName)"
@@ -108,10 +111,10 @@ final class NodeIdentity: Sendable {
     }
 
     /// Records, durably, that there is a log now: before anything is promised in it.
-    func logBegun() throws { try record(hasLog: true) }
+    package func logBegun() throws { try record(hasLog: true) }
 
     /// Records that there is none: this node observes, and has promised nothing.
-    func observes() throws { try record(hasLog: false) }
+    package func observes() throws { try record(hasLog: false) }
 
     private func record(hasLog: Bool) throws {
         var file: NodeFile
@@ -123,7 +126,7 @@ final class NodeIdentity: Sendable {
 
     /// What to end with when state and log do not go together; nil for damage and for trouble with the disk.
     /// Nothing was changed: the node is itself again once what is missing is back.
-    func refusal(of error: LogError) -> DaemonError? {
+    package func refusal(of error: LogError) -> DaemonError? {
         switch error.code {
         case .missing:
             DaemonError(
@@ -145,20 +148,20 @@ final class NodeIdentity: Sendable {
 
     /// Marks the directory, durably, as one that must not be used as this member any more.
     /// - Returns: the error to end with.
-    func quarantine(_ damage: LogError) throws -> DaemonError {
+    package func quarantine(_ damage: LogError) throws -> DaemonError {
         try DurableFile.write(Data(damage.message.utf8), to: mark)
         return DaemonError("this node is in quarantine from now on: \(damage.message)", hint: Self.replacement)
     }
 
     /// As the kernel has it.
-    static func hostName() -> String {
+    package static func hostName() -> String {
         var buffer = [CChar](repeating: 0, count: 256)
         gethostname(&buffer, 255)
         return String(decoding: buffer.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
 
     /// A name as one DNS label.
-    static func label(_ text: String) -> String {
+    package static func label(_ text: String) -> String {
         let short = text.split(separator: ".").first.map(String.init) ?? ""
         let mapped = short.lowercased().map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "-" }
         let trimmed = String(mapped).split(separator: "-").joined(separator: "-")
@@ -167,12 +170,12 @@ final class NodeIdentity: Sendable {
 }
 
 /// Keeps every other daemon off a data directory, for as long as it lives.
-final class DirectoryLock: Sendable {
+package final class DirectoryLock: Sendable {
     private let lock: FileLock
 
     /// Makes the directory when there is none.
     /// - Throws: `DaemonError` when another daemon holds it, or it cannot be used.
-    init(_ dataDirectory: String) throws(DaemonError) {
+    package init(_ dataDirectory: String) throws(DaemonError) {
         do {
             try FileManager.default.createDirectory(atPath: dataDirectory, withIntermediateDirectories: true)
         } catch {
@@ -188,8 +191,8 @@ final class DirectoryLock: Sendable {
 }
 
 /// Files that are either whole or absent after a crash.
-enum DurableFile {
-    static func write(_ data: Data, to path: String) throws {
+package enum DurableFile {
+    package static func write(_ data: Data, to path: String) throws {
         let temporary = path + ".new"
         let descriptor = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw failure("create", temporary) }

@@ -1,24 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Crypto
-internal import FoundationEssentials
-internal import Model
+package import DaemonSupport
+package import FoundationEssentials
+package import Model
 internal import SwiftASN1
-internal import X509
+package import X509
 
 /// The cluster's own authority: it signs what its nodes show one another, and nothing else.
 ///
 /// The key stays with the voters. Everything here is a value of its arguments but for the random serial numbers.
-struct CertificateAuthority: Sendable {
+package struct CertificateAuthority: Sendable {
     static let authorityDays = 3_650
     static let nodeDays = 90
     /// How far back a certificate begins, for clocks that are behind.
-    static let backdate: TimeInterval = 86_400
+    package static let backdate: TimeInterval = 86_400
 
-    let certificate: Certificate
+    package let certificate: Certificate
     private let key: Certificate.PrivateKey
 
     /// A new authority of a new cluster.
-    static func make(clusterID: String, now: Date) throws -> CertificateAuthority {
+    package static func make(clusterID: String, now: Date) throws -> CertificateAuthority {
         let key = Certificate.PrivateKey(P256.Signing.PrivateKey())
         let name = try DistinguishedName {
             OrganizationName(clusterID)
@@ -29,7 +30,9 @@ struct CertificateAuthority: Sendable {
     }
 
     /// What an authority shows of itself; it signs nothing that signs in turn.
-    static func selfSigned(_ name: DistinguishedName, _ key: Certificate.PrivateKey, now: Date) throws -> Certificate {
+    package static func selfSigned(_ name: DistinguishedName, _ key: Certificate.PrivateKey, now: Date) throws
+        -> Certificate
+    {
         try Certificate(
             version: .v3, serialNumber: Certificate.SerialNumber(), publicKey: key.publicKey,
             notValidBefore: now - backdate, notValidAfter: now + TimeInterval(authorityDays) * 86_400,
@@ -48,7 +51,7 @@ struct CertificateAuthority: Sendable {
     }
 
     /// - Throws: `DaemonError` when the two are no pair or not PEM.
-    init(certificate: String, key: String) throws(DaemonError) {
+    package init(certificate: String, key: String) throws(DaemonError) {
         do {
             self.certificate = try Certificate(pemEncoded: certificate)
             self.key = try Certificate.PrivateKey(pemEncoded: key)
@@ -61,21 +64,23 @@ struct CertificateAuthority: Sendable {
     }
 
     /// PEM.
-    var certificateText: String {
+    package var certificateText: String {
         get throws { try Self.text(of: certificate) }
     }
 
-    static func text(of certificate: Certificate) throws -> String { try certificate.serializeAsPEM().pemString }
+    package static func text(of certificate: Certificate) throws -> String {
+        try certificate.serializeAsPEM().pemString
+    }
 
     /// PEM; for a file only its owner reads.
-    var keyText: String {
+    package var keyText: String {
         get throws { try key.serializeAsPEM().pemString }
     }
 
     /// What a join token carries: SHA-256 of the public key.
-    var digest: [UInt8] { Self.digest(of: certificate) }
+    package var digest: [UInt8] { Self.digest(of: certificate) }
 
-    static func digest(of authority: Certificate) -> [UInt8] {
+    package static func digest(of authority: Certificate) -> [UInt8] {
         digest(of: authority.publicKey)
     }
 
@@ -84,22 +89,28 @@ struct CertificateAuthority: Sendable {
     }
 
     /// The digest in hexadecimal, as the state names it.
-    static func id(of authority: Certificate) -> String { Hexadecimal.text(digest(of: authority)) }
+    package static func id(of authority: Certificate) -> String { Hexadecimal.text(digest(of: authority)) }
 
     /// Whom a certificate names.
-    struct Subject: Hashable, Sendable {
+    package struct Subject: Hashable, Sendable {
         /// DNS subject alternative name.
-        var name: String
-        var node: String
-        var clusterID: String
+        package var name: String
+        package var node: String
+        package var clusterID: String
+
+        package init(name: String, node: String, clusterID: String) {
+            self.name = name
+            self.node = node
+            self.clusterID = clusterID
+        }
 
         /// Subject alternative name that says which node of which cluster this is, whatever it is called.
-        var uri: String { "hivemind://\(clusterID)/nodes/\(node)" }
+        package var uri: String { "hivemind://\(clusterID)/nodes/\(node)" }
     }
 
     /// For both ends of connections between nodes. Nothing of `request` counts but its key, whose possession it proves.
     /// - Throws: `DaemonError` when the request is not signed with its own key.
-    func issue(
+    package func issue(
         _ request: CertificateSigningRequest, to subject: Subject, now: Date
     ) throws(DaemonError) -> Certificate {
         guard request.publicKey.isValidSignature(request.signature, for: request) else {
@@ -133,16 +144,16 @@ struct CertificateAuthority: Sendable {
 }
 
 /// A node's key and its request for a certificate.
-struct CertificateRequest: Sendable {
-    let key: Certificate.PrivateKey
-    let request: CertificateSigningRequest
+package struct CertificateRequest: Sendable {
+    package let key: Certificate.PrivateKey
+    package let request: CertificateSigningRequest
 
     /// PEM; for a file only its owner reads.
-    var keyText: String {
+    package var keyText: String {
         get throws { try key.serializeAsPEM().pemString }
     }
 
-    init(name: String) throws {
+    package init(name: String) throws {
         key = Certificate.PrivateKey(P256.Signing.PrivateKey())
         request = try CertificateSigningRequest(
             version: .v1, subject: try DistinguishedName { CommonName(name) }, privateKey: key,
@@ -151,19 +162,19 @@ struct CertificateRequest: Sendable {
 }
 
 extension Date {
-    init(_ timestamp: Timestamp) { self.init(timeIntervalSince1970: Double(timestamp.milliseconds) / 1000) }
+    package init(_ timestamp: Timestamp) { self.init(timeIntervalSince1970: Double(timestamp.milliseconds) / 1000) }
 
     /// To the millisecond below.
-    var timestamp: Timestamp { Timestamp(milliseconds: Int64((timeIntervalSince1970 * 1000).rounded(.down))) }
+    package var timestamp: Timestamp { Timestamp(milliseconds: Int64((timeIntervalSince1970 * 1000).rounded(.down))) }
 }
 
 /// When a certificate is to be renewed: from the middle of its life on, each node at a moment of its own.
-enum Renewal {
+package enum Renewal {
     /// Of its own for each member.
-    static func spread(of member: UInt64) -> Double { Double(member % 97) / 97 }
+    package static func spread(of member: UInt64) -> Double { Double(member % 97) / 97 }
 
     /// - Parameter spread: in 0..<1, of this node; what a whole cluster got in one minute is not renewed in one minute.
-    static func due(from start: Date, to end: Date, spread: Double) -> Date {
+    package static func due(from start: Date, to end: Date, spread: Double) -> Date {
         let life = end.timeIntervalSince(start)
         return start + life * (0.5 + 0.1 * spread)
     }

@@ -1,16 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
-internal import Logging
+package import Logging
 internal import ServiceLifecycle
 internal import UnixSignals
 
 /// SIGHUP: certificate, key and authority are read again, for connections to come. Open ones stay as they are. A node
 /// that has none goes on, too: whoever reloads every service of a machine does not mean to stop this one.
-struct CertificateReload: Service {
-    let transport: PeerTransport?
-    let log: Logger
+package struct CertificateReload: Service {
+    package let transport: PeerTransport?
+    package let log: Logger
 
-    func run() async throws {
+    package init(transport: PeerTransport?, log: Logger) {
+        self.transport = transport
+        self.log = log
+    }
+
+    package func run() async throws {
         for await _ in await UnixSignalsSequence(trapping: .sighup).cancelOnGracefulShutdown() {
             guard let transport else {
                 log.info("there are no certificates to read again: this node is alone")

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Logging
-internal import NIOCore
+package import NIOCore
 internal import NIOPosix
 internal import NIOSSL
 
@@ -148,7 +148,7 @@ final class Dialer: @unchecked Sendable {
 }
 
 /// Sockets between members, as both sides set them up.
-enum PeerSocket {
+package enum PeerSocket {
     /// TCP_USER_TIMEOUT in milliseconds, TCP_KEEPIDLE and TCP_KEEPINTVL in seconds: NIO has no names for them.
     private static let userTimeout = ChannelOptions.Types.SocketOption(level: .tcp, name: .init(rawValue: 18))
     private static let keepIdle = ChannelOptions.Types.SocketOption(level: .tcp, name: .init(rawValue: 4))
@@ -171,7 +171,7 @@ enum PeerSocket {
 
     /// For a client that may be silent for hours: when its machine has vanished that is known after two minutes, and what
     /// translates addresses on the way does not forget the connection.
-    static func keepAlive(_ channel: any Channel) throws {
+    package static func keepAlive(_ channel: any Channel) throws {
         guard let options = channel.syncOptions else { return }
         try options.setOption(.socketOption(.so_keepalive), value: 1)
         try options.setOption(keepIdle, value: 60)
@@ -179,7 +179,7 @@ enum PeerSocket {
         try options.setOption(keepCount, value: 4)
     }
 
-    static func connect(
+    package static func connect(
         to peer: Peer, _ kind: StreamKind, stream: any PeerStream, loop: any EventLoop, environment: PeerEnvironment,
         ended: @escaping @Sendable (PeerError?, Bool) -> Void
     ) -> EventLoopFuture<any Channel> {

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+package import DaemonSupport
 internal import FoundationEssentials
 internal import Model
-internal import Raft
+package import Raft
 internal import Synchronization
 
 /// This data directory's incarnation, and those seen of other members: `peers.json`.
 ///
 /// A member whose directory was lost comes back with another incarnation under its old id. It has forgotten whom it voted
 /// for and what it acknowledged: taking it back could undo what was agreed.
-final class KnownIncarnations: Sendable {
+package final class KnownIncarnations: Sendable {
     /// Ids remembered, at most; removed members stay, ids are never used again.
     static let knownMax = 8_192
 
@@ -22,14 +23,14 @@ final class KnownIncarnations: Sendable {
         var known: [Known]
     }
 
-    let own: UInt64
+    package let own: UInt64
     private let path: String
     private let known: Mutex<[MemberID: UInt64]>
 
-    static func path(_ dataDirectory: String) -> String { dataDirectory + "/peers.json" }
+    package static func path(_ dataDirectory: String) -> String { dataDirectory + "/peers.json" }
 
     /// Reads the file or makes it, durably, with a fresh incarnation.
-    init(dataDirectory: String) throws(DaemonError) {
+    package init(dataDirectory: String) throws(DaemonError) {
         path = Self.path(dataDirectory)
         if FileManager.default.fileExists(atPath: path) {
             do {
@@ -53,7 +54,7 @@ final class KnownIncarnations: Sendable {
 
     /// Whether this is the incarnation known of `member`; the first one seen becomes the known one, durably.
     /// Blocks for a write to disk when a member is seen for the first time.
-    func admit(_ member: MemberID, incarnation: UInt64) throws(DaemonError) -> Bool {
+    package func admit(_ member: MemberID, incarnation: UInt64) throws(DaemonError) -> Bool {
         // Under the lock: of two connections with different incarnations only one may be the first.
         try known.withLock { (table) throws(DaemonError) -> Bool in
             if let seen = table[member] { return seen == incarnation }
@@ -69,7 +70,7 @@ final class KnownIncarnations: Sendable {
     }
 
     /// The same without a write: nil when the member was never seen.
-    func isKnown(_ member: MemberID, incarnation: UInt64) -> Bool? {
+    package func isKnown(_ member: MemberID, incarnation: UInt64) -> Bool? {
         known.withLock { $0[member].map { $0 == incarnation } }
     }
 

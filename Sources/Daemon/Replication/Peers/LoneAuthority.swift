@@ -1,24 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
+package import DaemonSupport
 internal import FoundationEssentials
-internal import Logging
+package import Logging
 internal import Model
 internal import ServiceLifecycle
 
 /// Vouches for a node that is alone and serves the API over TLS, and renews its certificate.
 ///
 /// It lies in `listen/` of the data directory. `cluster init` makes it the cluster's authority, so that clients go on believing the node.
-struct LoneAuthority: Service {
+package struct LoneAuthority: Service {
     private static let interval = Duration.seconds(3_600)
     private static let renewalSeconds = TimeInterval(CertificateAuthority.nodeDays / 2) * 86_400
 
-    let authority: CertificateAuthority
-    let certificates: PeerCertificates
+    package let authority: CertificateAuthority
+    package let certificates: PeerCertificates
     private let subject: CertificateAuthority.Subject
     private let files: ClusterFiles
     private let log: Logger
 
     /// Makes the authority when there is none; the node's certificate is new at each start.
-    init(_ identity: NodeIdentity, dataDirectory: String, log: Logger) async throws {
+    package init(_ identity: NodeIdentity, dataDirectory: String, log: Logger) async throws {
         let files = Self.place(in: dataDirectory)
         let subject = CertificateAuthority.Subject(
             name: identity.name, node: identity.id.raw, clusterID: identity.clusterID)
@@ -40,7 +41,9 @@ struct LoneAuthority: Service {
     }
 
     /// - Returns: nil when the node has never served the API by itself.
-    static func read(of clusterID: String, in dataDirectory: String) throws(DaemonError) -> CertificateAuthority? {
+    package static func read(of clusterID: String, in dataDirectory: String) throws(DaemonError)
+        -> CertificateAuthority?
+    {
         let stem = path(of: clusterID, in: dataDirectory)
         guard let pem = FileManager.default.contents(atPath: "\(stem).pem") else { return nil }
         let key = FileManager.default.contents(atPath: "\(stem).key") ?? Data()
@@ -55,12 +58,12 @@ struct LoneAuthority: Service {
     }
 
     /// For a node of a cluster: there the key of an authority is kept sealed.
-    static func remove(from dataDirectory: String) throws {
+    package static func remove(from dataDirectory: String) throws {
         let directory = place(in: dataDirectory).directory
         if FileManager.default.fileExists(atPath: directory) { try FileManager.default.removeItem(atPath: directory) }
     }
 
-    func run() async throws {
+    package func run() async throws {
         await cancelWhenGracefulShutdown {
             while true {
                 do { try await Task.sleep(for: Self.interval) } catch { return }

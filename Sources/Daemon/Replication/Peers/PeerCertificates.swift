@@ -1,46 +1,47 @@
 // SPDX-License-Identifier: Apache-2.0
+package import DaemonSupport
 internal import FoundationEssentials
 internal import Glibc
 internal import Model
-internal import NIOSSL
-internal import Store
+package import NIOSSL
+package import Store
 internal import Synchronization
 internal import X509
 
 /// PEM files: the cluster's authority, this member's certificate (intermediates after it) and its private key.
-struct CertificateFiles: Hashable, Sendable {
-    var authority: String
-    var certificate: String
-    var key: String
+package struct CertificateFiles: Hashable, Sendable {
+    package var authority: String
+    package var certificate: String
+    package var key: String
 }
 
 /// What members show each other, read from files and checked. Both sides of every connection show a certificate of the
 /// cluster's authority, over TLS 1.3.
-final class PeerCertificates: Sendable {
-    struct Contexts: Sendable {
-        var client: NIOSSLContext
-        var server: NIOSSLContext
+package final class PeerCertificates: Sendable {
+    package struct Contexts: Sendable {
+        package var client: NIOSSLContext
+        package var server: NIOSSLContext
         /// For the API: the other side may show a certificate, and is shown the authority's with the own.
-        var api: NIOSSLContext
+        package var api: NIOSSLContext
         /// End of the own certificate.
         var expiry: Date
         /// Things an operator should mend, though they do not stop the member.
-        var warnings: [String]
+        package var warnings: [String]
         /// What the others are shown, and whom this member believes.
-        var shown: NodeCertificate
+        package var shown: NodeCertificate
         /// PEM by id.
-        var authorities: [String: String]
+        package var authorities: [String: String]
         /// DNS names and URIs in the own certificate.
-        var names: [String]
+        package var names: [String]
     }
 
-    let files: CertificateFiles
+    package let files: CertificateFiles
     private let name: String
     private let contexts: Mutex<Contexts>
 
     /// - Parameter name: this member's; its certificate must carry it as DNS subject alternative name.
     /// - Throws: `DaemonError` naming the file and what is wrong with it.
-    static func load(_ files: CertificateFiles, name: String) async throws(DaemonError) -> PeerCertificates {
+    package static func load(_ files: CertificateFiles, name: String) async throws(DaemonError) -> PeerCertificates {
         PeerCertificates(files, name: name, contexts: try await read(files, name: name, now: Date()))
     }
 
@@ -50,16 +51,16 @@ final class PeerCertificates: Sendable {
         self.contexts = Mutex(contexts)
     }
 
-    var current: Contexts { contexts.withLock { $0 } }
+    package var current: Contexts { contexts.withLock { $0 } }
 
     /// Reads the files again; new connections use them. What they hold now stays in use when they are not good.
-    func reload() async throws(DaemonError) {
+    package func reload() async throws(DaemonError) {
         let fresh = try await Self.read(files, name: name, now: Date())
         contexts.withLock { $0 = fresh }
     }
 
     /// DNS names and URIs a certificate was given.
-    static func names(of certificate: NIOSSLCertificate) throws -> [String] {
+    package static func names(of certificate: NIOSSLCertificate) throws -> [String] {
         names(of: try Certificate(derEncoded: try certificate.toDERBytes()))
     }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import FoundationEssentials
+package import DaemonSupport
+package import FoundationEssentials
 internal import Glibc
 internal import Model
 internal import Raft
@@ -14,20 +15,33 @@ internal import Raft
 /// ```
 /// Paths are relative to the file. `self` may be left out where the node's name stands in the list. `listen` is the address
 /// to listen on, without it that of the own entry.
-struct PeerConfiguration: Hashable, Sendable {
+package struct PeerConfiguration: Hashable, Sendable {
     static let membersMax = Membership.membersMax
-    static let fileBytesMax = 1 << 20
+    package static let fileBytesMax = 1 << 20
 
-    var clusterID: String
-    var own: Peer
+    package var clusterID: String
+    package var own: Peer
     /// All of them, the own one too, by ascending id.
-    var members: [Peer]
-    var listen: PeerAddress
-    var files: CertificateFiles
+    package var members: [Peer]
+    package var listen: PeerAddress
+    package var files: CertificateFiles
     /// The membership is this list, instead of what the cluster's log says.
-    var isFixed = true
+    package var isFixed = true
     /// Where the API listens over TLS; nil where it does not.
-    var api: PeerAddress?
+    package var api: PeerAddress?
+
+    package init(
+        clusterID: String, own: Peer, members: [Peer], listen: PeerAddress, files: CertificateFiles,
+        isFixed: Bool = true, api: PeerAddress? = nil
+    ) {
+        self.clusterID = clusterID
+        self.own = own
+        self.members = members
+        self.listen = listen
+        self.files = files
+        self.isFixed = isFixed
+        self.api = api
+    }
 
     private struct File: Decodable {
         struct Member: Decodable {
@@ -47,7 +61,7 @@ struct PeerConfiguration: Hashable, Sendable {
 
     /// - Parameter nodeName: name of this node, for a list without `self`.
     /// - Throws: `DaemonError` naming the file, the entry and what to do.
-    static func load(path: String, nodeName: String) throws(DaemonError) -> PeerConfiguration {
+    package static func load(path: String, nodeName: String) throws(DaemonError) -> PeerConfiguration {
         guard let data = FileManager.default.contents(atPath: path) else {
             throw DaemonError(
                 "cannot read the peer list `\(path)`: \(String(cString: strerror(errno)))", hint: "see --peers")
@@ -59,7 +73,7 @@ struct PeerConfiguration: Hashable, Sendable {
         return try parse(data, path: path, directory: directory, nodeName: nodeName)
     }
 
-    static func parse(
+    package static func parse(
         _ data: Data, path: String, directory: String, nodeName: String
     ) throws(DaemonError) -> PeerConfiguration {
         func fault(_ text: String, hint: String? = nil) -> DaemonError {

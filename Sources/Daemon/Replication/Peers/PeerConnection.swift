@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import Logging
 internal import NIOCore
 internal import NIOSSL
@@ -6,7 +7,7 @@ internal import NIOTLS
 internal import Raft
 
 /// What one kind of stream does with an open connection. Called on the connection's loop only.
-protocol PeerStream: AnyObject, Sendable {
+package protocol PeerStream: AnyObject, Sendable {
     /// Kinds of frames the other side may send.
     var expected: Set<FrameKind> { get }
     func opened(_ connection: PeerConnection)
@@ -21,16 +22,16 @@ protocol PeerStream: AnyObject, Sendable {
 }
 
 extension PeerStream {
-    func readCompleted(_ connection: PeerConnection) {}
-    func writabilityChanged(_ connection: PeerConnection) {}
-    func measured(roundTripNanoseconds: Int64) {}
+    package func readCompleted(_ connection: PeerConnection) {}
+    package func writabilityChanged(_ connection: PeerConnection) {}
+    package func measured(roundTripNanoseconds: Int64) {}
 }
 
 /// One connection between two members, from the TLS handshake to its end: who is there, may they, are they still there.
 ///
 /// The state is touched on the channel's loop only, where every entry is; hence `@unchecked Sendable`: others hold it to hop
 /// onto that loop.
-final class PeerConnection: ChannelInboundHandler, @unchecked Sendable {
+package final class PeerConnection: ChannelInboundHandler, @unchecked Sendable {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
@@ -61,8 +62,8 @@ final class PeerConnection: ChannelInboundHandler, @unchecked Sendable {
     private var deadline: Scheduled<Void>?
     private var pings: RepeatedTask?
     private var silentPings = 0
-    private(set) var peer: Peer?
-    private(set) var stream: StreamKind?
+    package private(set) var peer: Peer?
+    package private(set) var stream: StreamKind?
     private var cause: PeerError?
     private var wasOpen = false
 
@@ -87,10 +88,10 @@ final class PeerConnection: ChannelInboundHandler, @unchecked Sendable {
     // MARK: - For streams
 
     var isWritable: Bool { context?.channel.isWritable ?? false }
-    var remote: String { context?.channel.remoteAddress.map(Self.text) ?? "unknown address" }
+    package var remote: String { context?.channel.remoteAddress.map(Self.text) ?? "unknown address" }
 
     /// Whole frames, as `ByteWriter.putFrame` begins them.
-    func write(_ frames: [UInt8]) {
+    package func write(_ frames: [UInt8]) {
         guard let context else { return }
         context.write(wrapOutboundOut(context.channel.allocator.buffer(bytes: frames)), promise: nil)
     }
@@ -98,7 +99,7 @@ final class PeerConnection: ChannelInboundHandler, @unchecked Sendable {
     func flush() { context?.flush() }
 
     /// Ends the connection at once, without the goodbye of TLS: a peer that does not read would hold it up.
-    func fail(_ error: PeerError) {
+    package func fail(_ error: PeerError) {
         guard let context, cause == nil else { return }
         cause = error
         if let below = try? context.pipeline.syncOperations.context(handlerType: NIOSSLHandler.self) {
@@ -109,7 +110,7 @@ final class PeerConnection: ChannelInboundHandler, @unchecked Sendable {
     }
 
     /// Tells the other side why, then ends the connection.
-    func refuse(_ refusal: PeerRefusal) {
+    package func refuse(_ refusal: PeerRefusal) {
         guard let context, cause == nil else { return }
         cause = PeerError(.refused, refusal.text, refusal: refusal.code)
         send(.refusal) { refusal.encode(into: &$0) }
@@ -118,7 +119,7 @@ final class PeerConnection: ChannelInboundHandler, @unchecked Sendable {
     }
 
     /// Ends the connection without a word.
-    func close() { context?.close(promise: nil) }
+    package func close() { context?.close(promise: nil) }
 
     private func send(_ kind: FrameKind, _ body: (inout ByteWriter) -> Void) {
         write(ByteWriter.frame(kind, body))

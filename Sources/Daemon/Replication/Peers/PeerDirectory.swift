@@ -1,48 +1,57 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Raft
+package import DaemonSupport
+package import Raft
 
 /// Another member, as this one knows it.
-struct Peer: Hashable, Sendable {
-    var id: MemberID
+package struct Peer: Hashable, Sendable {
+    package var id: MemberID
     /// Stands in its certificate.
-    var name: String
-    var address: PeerAddress
+    package var name: String
+    package var address: PeerAddress
     /// What its certificate must name, too, where the cluster has an authority of its own: a later node of the same name
     /// is another one.
-    var uri: String?
+    package var uri: String?
     /// The same of the cluster whose place this one took: certificates are exchanged one after the other.
     var formerURI: String?
+
+    package init(id: MemberID, name: String, address: PeerAddress, uri: String? = nil, formerURI: String? = nil) {
+        self.id = id
+        self.name = name
+        self.address = address
+        self.uri = uri
+        self.formerURI = formerURI
+    }
 }
 
 /// Who belongs to the cluster, and what follows from that for those who knock.
-struct PeerDirectory: Hashable, Sendable {
-    var clusterID: String
-    var own: Peer
+package struct PeerDirectory: Hashable, Sendable {
+    package var clusterID: String
+    package var own: Peer
     var incarnation: UInt64
     private(set) var peers: [MemberID: Peer] = [:]
-    private(set) var removed: Set<MemberID> = []
+    package private(set) var removed: Set<MemberID> = []
 
-    init(clusterID: String, own: Peer, incarnation: UInt64, peers: [Peer] = [], removed: Set<MemberID> = []) {
+    package init(clusterID: String, own: Peer, incarnation: UInt64, peers: [Peer] = [], removed: Set<MemberID> = []) {
         self.clusterID = clusterID
         self.own = own
         self.incarnation = incarnation
         replace(peers, removed: removed)
     }
 
-    mutating func replace(_ peers: [Peer], removed: Set<MemberID>) {
+    package mutating func replace(_ peers: [Peer], removed: Set<MemberID>) {
         self.removed = removed
         self.peers = Dictionary(
             peers.filter { $0.id != own.id && !removed.contains($0.id) }.map { ($0.id, $0) },
             uniquingKeysWith: { first, _ in first })
     }
 
-    func hello(to peer: MemberID, stream: StreamKind) -> Hello {
+    package func hello(to peer: MemberID, stream: StreamKind) -> Hello {
         Hello(
             versions: PeerProtocol.versions, stream: stream, from: own.id, to: peer, incarnation: incarnation,
             clusterID: clusterID)
     }
 
-    func welcome(version: UInt16) -> Welcome {
+    package func welcome(version: UInt16) -> Welcome {
         Welcome(version: version, from: own.id, incarnation: incarnation, clusterID: clusterID)
     }
 
@@ -50,7 +59,7 @@ struct PeerDirectory: Hashable, Sendable {
 
     /// - Parameter names: DNS names in the certificate of whoever says hello.
     /// - Returns: the member it is, or why it is not taken.
-    func judge(_ hello: Hello, names: [String]) -> Result<Peer, PeerRefusal> {
+    package func judge(_ hello: Hello, names: [String]) -> Result<Peer, PeerRefusal> {
         if hello.clusterID != clusterID {
             return .failure(PeerRefusal(.otherCluster, Self.otherCluster(own: clusterID, other: hello.clusterID)))
         }
@@ -79,7 +88,7 @@ struct PeerDirectory: Hashable, Sendable {
     }
 
     /// As the side that dialled `peer`; nil when all is well.
-    func judge(_ welcome: Welcome, from peer: Peer) -> PeerRefusal? {
+    package func judge(_ welcome: Welcome, from peer: Peer) -> PeerRefusal? {
         if welcome.clusterID != clusterID {
             return PeerRefusal(.otherCluster, Self.otherCluster(own: clusterID, other: welcome.clusterID))
         }

@@ -2,8 +2,8 @@
 internal import Model
 
 /// Why something between two members did not work.
-struct PeerError: Error, Hashable, Sendable, CustomStringConvertible {
-    enum Code: String, Sendable {
+package struct PeerError: Error, Hashable, Sendable, CustomStringConvertible {
+    package enum Code: String, Sendable {
         /// There is no such peer.
         case unknownPeer = "unknown_peer"
         /// No connection; nothing was sent.
@@ -28,15 +28,15 @@ struct PeerError: Error, Hashable, Sendable, CustomStringConvertible {
         case stopped
     }
 
-    var code: Code
-    var message: String
-    var hint: String?
+    package var code: Code
+    package var message: String
+    package var hint: String?
     /// Of `.refused`.
-    var refusal: PeerRefusal.Code?
+    package var refusal: PeerRefusal.Code?
     /// Of `.refused`: it is the other side that does not take this member.
     var isOtherSide = false
 
-    init(_ code: Code, _ message: String, hint: String? = nil, refusal: PeerRefusal.Code? = nil) {
+    package init(_ code: Code, _ message: String, hint: String? = nil, refusal: PeerRefusal.Code? = nil) {
         self.code = code
         self.message = message
         self.hint = hint
@@ -51,10 +51,10 @@ struct PeerError: Error, Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    var description: String { hint.map { "\(message)\nhint: \($0)" } ?? message }
+    package var description: String { hint.map { "\(message)\nhint: \($0)" } ?? message }
 }
 
 /// One line about an error of this node or of another one, for logs and messages.
-func failureText(_ error: any Error) -> String {
+package func failureText(_ error: any Error) -> String {
     (error as? Problem)?.detail ?? (error as? PeerError)?.message ?? reason(for: error).message
 }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import NIOCore
-internal import Raft
+package import NIOCore
+package import Raft
 internal import Store
 
 /// What a frame carries. Raw values are on the wire and never change meaning.
-enum FrameKind: UInt8, Sendable, CaseIterable {
+package enum FrameKind: UInt8, Sendable, CaseIterable {
     case hello = 1
     case welcome = 2
     case refusal = 3
@@ -35,9 +35,9 @@ enum FrameKind: UInt8, Sendable, CaseIterable {
     }
 }
 
-struct Frame: Sendable {
-    var kind: FrameKind
-    var payload: ByteBuffer
+package struct Frame: Sendable {
+    package var kind: FrameKind
+    package var payload: ByteBuffer
 }
 
 /// Takes frames out of what arrives: length of the payload u32, kind u8, payload; little-endian.
@@ -102,7 +102,7 @@ extension ByteWriter {
     }
 
     /// A whole frame with what `body` writes.
-    static func frame(_ kind: FrameKind, _ body: (inout ByteWriter) -> Void) -> [UInt8] {
+    package static func frame(_ kind: FrameKind, _ body: (inout ByteWriter) -> Void) -> [UInt8] {
         var payload = ByteWriter()
         body(&payload)
         var frame = ByteWriter()
@@ -130,5 +130,5 @@ extension ByteReader {
 
 extension ByteBuffer {
     /// All of it.
-    var array: [UInt8] { Array(readableBytesView) }
+    package var array: [UInt8] { Array(readableBytesView) }
 }

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Raft
+package import Raft
 
 /// What a connection is for. Each has its own, so that nothing long ever stands before a heartbeat.
-enum StreamKind: UInt8, Sendable, CaseIterable, CustomStringConvertible {
+package enum StreamKind: UInt8, Sendable, CaseIterable, CustomStringConvertible {
     case raft = 1
     case snapshot = 2
     case forward = 3
     /// Layers of images. From feature level 5 on.
     case blobs = 4
 
-    var description: String {
+    package var description: String {
         switch self {
         case .raft: "raft"
         case .snapshot: "snapshot"
@@ -27,16 +27,16 @@ enum PeerProtocol {
 /// First frame of a connection, from the member that dialled.
 ///
 /// The range of versions comes first and keeps its place in every version, so that a stranger can be told what is wrong.
-struct Hello: Hashable, Sendable {
+package struct Hello: Hashable, Sendable {
     var versions: ClosedRange<UInt16>
-    var stream: StreamKind
-    var from: MemberID
-    var to: MemberID
+    package var stream: StreamKind
+    package var from: MemberID
+    package var to: MemberID
     /// Made with the sender's data directory: another one under the same id has forgotten its promises.
     var incarnation: UInt64
-    var clusterID: String
+    package var clusterID: String
 
-    func encode(into writer: inout ByteWriter) {
+    package func encode(into writer: inout ByteWriter) {
         writer.put(versions.lowerBound)
         writer.put(versions.upperBound)
         writer.put(stream.rawValue)
@@ -46,14 +46,14 @@ struct Hello: Hashable, Sendable {
         writer.putShort(clusterID)
     }
 
-    enum Decoded: Hashable, Sendable {
+    package enum Decoded: Hashable, Sendable {
         case hello(Hello)
         /// No version in common; the rest was not looked at.
         case foreignVersion(UInt16, UInt16)
         case malformed
     }
 
-    static func decode(_ bytes: ArraySlice<UInt8>) -> Decoded {
+    package static func decode(_ bytes: ArraySlice<UInt8>) -> Decoded {
         var reader = ByteReader(bytes)
         guard let low = reader.take(UInt16.self), let high = reader.take(UInt16.self), low <= high else {
             return .malformed
@@ -72,13 +72,13 @@ struct Hello: Hashable, Sendable {
 }
 
 /// The answer to a hello: who is there.
-struct Welcome: Hashable, Sendable {
-    var version: UInt16
-    var from: MemberID
+package struct Welcome: Hashable, Sendable {
+    package var version: UInt16
+    package var from: MemberID
     var incarnation: UInt64
-    var clusterID: String
+    package var clusterID: String
 
-    func encode(into writer: inout ByteWriter) {
+    package func encode(into writer: inout ByteWriter) {
         writer.put(version)
         writer.put(from)
         writer.put(incarnation)
@@ -102,9 +102,9 @@ struct Welcome: Hashable, Sendable {
 }
 
 /// Why a connection is not taken; sent as the last frame, either way.
-struct PeerRefusal: Error, Hashable, Sendable {
+package struct PeerRefusal: Error, Hashable, Sendable {
     /// Raw values are on the wire.
-    enum Code: UInt16, Sendable {
+    package enum Code: UInt16, Sendable {
         case version = 1
         case otherCluster = 2
         case notMember = 3
@@ -120,18 +120,18 @@ struct PeerRefusal: Error, Hashable, Sendable {
         case other = 0
     }
 
-    static let textBytesMax = 512
+    package static let textBytesMax = 512
 
-    var code: Code
+    package var code: Code
     /// Written for the side that is refused.
-    var text: String
+    package var text: String
 
     init(_ code: Code, _ text: String) {
         self.code = code
         self.text = text
     }
 
-    func encode(into writer: inout ByteWriter) {
+    package func encode(into writer: inout ByteWriter) {
         writer.put(code.rawValue)
         writer.put(text.utf8.prefix(Self.textBytesMax))
     }

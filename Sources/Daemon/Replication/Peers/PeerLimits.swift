@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import NIOCore
+package import NIOCore
 
 /// Bounds of what lies between members. Tests narrow them; the daemon runs with these.
-struct PeerLimits: Sendable {
+package struct PeerLimits: Sendable {
     /// From the first byte to the welcome.
     var handshake = TimeAmount.seconds(5)
-    var connect = TimeAmount.seconds(2)
+    package var connect = TimeAmount.seconds(2)
     /// The dialling side asks this often whether the other is there; unanswered `silentPings` times, the connection is dead.
-    var ping = TimeAmount.seconds(1)
+    package var ping = TimeAmount.seconds(1)
     var silentPings = 4
     /// Waits between attempts to connect grow from the first to the second, each cut by up to half at random.
     var retryFirst = TimeAmount.milliseconds(50)
@@ -24,7 +24,7 @@ struct PeerLimits: Sendable {
     var raftUnconnectedBytesMax = 256 << 10
 
     /// Requests of this member to one peer that have no answer yet, in number and in bytes.
-    var requestsMax = 4_096
+    package var requestsMax = 4_096
     var requestBytesMax = 64 << 20
     /// Requests of one peer this member works on at a time, in number and in bytes.
     var servedMax = 4_096

@@ -1,33 +1,50 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import FoundationEssentials
-internal import Logging
-internal import NIOCore
-internal import NIOPosix
+package import DaemonSupport
+package import FoundationEssentials
+package import Logging
+package import NIOCore
+package import NIOPosix
 internal import NIOSSL
-internal import Raft
+package import Raft
 internal import ServiceLifecycle
 internal import Synchronization
 
 /// What a member makes of what the others send. None of the closures may block: they run on event loops, the two `async`
 /// ones in tasks of their own.
-struct PeerEvents: Sendable {
+package struct PeerEvents: Sendable {
     /// Messages of one member, as they arrived together. Sender and receiver are checked.
-    var messages: @Sendable ([Message]) -> Void = { _ in }
+    package var messages: @Sendable ([Message]) -> Void = { _ in }
     /// A connection to or from this member that was open broke, and there is no other.
     var disconnected: @Sendable (MemberID) -> Void = { _ in }
     /// A member does not take this one: `removed` and `incarnation` are for good.
-    var refused: @Sendable (MemberID, PeerRefusal.Code) -> Void = { _, _ in }
+    package var refused: @Sendable (MemberID, PeerRefusal.Code) -> Void = { _, _ in }
     /// A request another member forwards; the task is cancelled when nobody waits for the answer any more.
-    var request: @Sendable (MemberID, [UInt8]) async -> [UInt8] = { _, _ in [] }
+    package var request: @Sendable (MemberID, [UInt8]) async -> [UInt8] = { _, _ in [] }
     /// A snapshot is offered; throwing declines it.
-    var snapshot: @Sendable (MemberID, SnapshotOffer) async throws -> any SnapshotReception = { _, _ in
+    package var snapshot: @Sendable (MemberID, SnapshotOffer) async throws -> any SnapshotReception = { _, _ in
         throw PeerError(.busy, "this member takes no snapshots")
+    }
+
+    package init(
+        messages: @escaping @Sendable ([Message]) -> Void = { _ in },
+        disconnected: @escaping @Sendable (MemberID) -> Void = { _ in },
+        refused: @escaping @Sendable (MemberID, PeerRefusal.Code) -> Void = { _, _ in },
+        request: @escaping @Sendable (MemberID, [UInt8]) async -> [UInt8] = { _, _ in [] },
+        snapshot: @escaping @Sendable (MemberID, SnapshotOffer) async throws -> any SnapshotReception = { _, _ in
+            throw PeerError(.busy, "this member takes no snapshots")
+        }
+    ) {
+        self.messages = messages
+        self.disconnected = disconnected
+        self.refused = refused
+        self.request = request
+        self.snapshot = snapshot
     }
 }
 
 /// How nodes talk: each dials the members of the log over TLS, and whoever it has something to ask, one connection for each
 /// kind of stream.
-final class PeerTransport: Service {
+package final class PeerTransport: Service {
     private struct Link {
         /// Nil for a node that is not a member of the log.
         var raft: RaftLink?
@@ -62,12 +79,12 @@ final class PeerTransport: Service {
     }
 
     /// What `cluster status` shows of one other member.
-    struct PeerStatus: Hashable, Sendable {
-        var id: MemberID
-        var name: String
-        var address: String
+    package struct PeerStatus: Hashable, Sendable {
+        package var id: MemberID
+        package var name: String
+        package var address: String
         /// This member's raft connection to it is open.
-        var isConnected: Bool
+        package var isConnected: Bool
         /// Its raft connection to this member is open.
         var isHeard: Bool
         /// Since the last message of it, in milliseconds; nil when there was none in this run.
@@ -79,7 +96,7 @@ final class PeerTransport: Service {
         var waitingBytes: Int
         /// Why there is no connection to it, when one of the two does not want it; nil when there is one, and while the peer
         /// only does not answer.
-        var refusal: String?
+        package var refusal: String?
     }
 
     private let environment: PeerEnvironment
@@ -91,7 +108,7 @@ final class PeerTransport: Service {
     /// - Parameters:
     ///   - directory: the members known at the start; `replacePeers` follows the membership.
     ///   - group: stays the caller's to shut down, after `stop`.
-    init(
+    package init(
         listen: PeerAddress, directory: PeerDirectory, certificates: PeerCertificates, incarnations: KnownIncarnations,
         limits: PeerLimits = PeerLimits(), group: any EventLoopGroup, threads: NIOThreadPool = .singleton,
         events: PeerEvents, log: Logger
@@ -107,7 +124,7 @@ final class PeerTransport: Service {
     // MARK: - Life
 
     /// As a service: listens and dials until graceful shutdown.
-    func run() async throws {
+    package func run() async throws {
         try await start()
         // Cancellation is a way to end, too.
         try? await gracefulShutdown()
@@ -115,7 +132,7 @@ final class PeerTransport: Service {
     }
 
     /// - Throws: `DaemonError` when the address cannot be listened on.
-    func start() async throws(DaemonError) {
+    package func start() async throws(DaemonError) {
         warnOfCertificates()
         state.withLock { $0.isRunning = true }
         do {
@@ -132,7 +149,7 @@ final class PeerTransport: Service {
     }
 
     /// Closes every connection. Afterwards nothing is delivered any more.
-    func stop() async {
+    package func stop() async {
         let (listener, links, accepted) = state.withLock { state in
             state.isRunning = false
             defer {
@@ -165,15 +182,15 @@ final class PeerTransport: Service {
     }
 
     /// The port listened on; nil while stopped.
-    var port: Int? { state.withLock { $0.listener?.localAddress?.port } }
+    package var port: Int? { state.withLock { $0.listener?.localAddress?.port } }
 
-    var certificates: PeerCertificates { environment.certificates }
+    package var certificates: PeerCertificates { environment.certificates }
 
     /// End of the certificate in use.
-    var certificateExpiry: Date { environment.certificates.current.expiry }
+    package var certificateExpiry: Date { environment.certificates.current.expiry }
 
     /// Reads the certificate files again, for connections to come. On error the old ones stay in use.
-    func reloadCertificates() async throws(DaemonError) {
+    package func reloadCertificates() async throws(DaemonError) {
         try await environment.certificates.reload()
         warnOfCertificates()
     }
@@ -190,7 +207,7 @@ final class PeerTransport: Service {
     /// - Parameters:
     ///   - removed: ids that never come back; they are told so when they knock.
     ///   - members: those that take part in the log; nil: all. Others are dialled only to be asked something.
-    func replacePeers(_ peers: [Peer], removed: Set<MemberID>, members: Set<MemberID>? = nil) {
+    package func replacePeers(_ peers: [Peer], removed: Set<MemberID>, members: Set<MemberID>? = nil) {
         environment.replace(peers, removed: removed)
         let directory = environment.directory
         let (gone, outside, strangers) = state.withLock { state in
@@ -256,7 +273,7 @@ final class PeerTransport: Service {
         if state.withLock({ $0.isRunning }) { events.disconnected(member) }
     }
 
-    func status() -> [PeerStatus] {
+    package func status() -> [PeerStatus] {
         let now = NIODeadline.now()
         let directory = environment.directory
         let (links, heard, last) = state.withLock { ($0.links, $0.heard, $0.lastHeard) }
@@ -275,7 +292,7 @@ final class PeerTransport: Service {
     // MARK: - Sending
 
     /// Sends what can be sent; the rest is lost, as a network may lose it. Any thread; never blocks.
-    func send(_ messages: [Message]) {
+    package func send(_ messages: [Message]) {
         guard let first = messages.first else { return }
         if messages.allSatisfy({ $0.to == first.to }) {
             state.withLock { $0.links[first.to]?.raft }?.send(messages)
@@ -290,7 +307,8 @@ final class PeerTransport: Service {
     ///   - payload: at most 8 MiB.
     ///   - deadline: for all of it.
     /// - Throws: `PeerError`; its `isWithoutEffect` says whether it may be tried elsewhere.
-    func forward(_ payload: [UInt8], to member: MemberID, deadline: Duration) async throws(PeerError) -> [UInt8] {
+    package func forward(_ payload: [UInt8], to member: MemberID, deadline: Duration) async throws(PeerError) -> [UInt8]
+    {
         guard let link = state.withLock({ $0.links[member]?.forward }) else {
             throw PeerError(.unknownPeer, "member id \(member) is not known here")
         }
@@ -298,7 +316,8 @@ final class PeerTransport: Service {
     }
 
     /// The same over a connection of its own: an answer there may be long.
-    func fetch(_ payload: [UInt8], from member: MemberID, deadline: Duration) async throws(PeerError) -> [UInt8] {
+    package func fetch(_ payload: [UInt8], from member: MemberID, deadline: Duration) async throws(PeerError) -> [UInt8]
+    {
         guard let link = state.withLock({ $0.links[member]?.blobs }) else {
             throw PeerError(.unknownPeer, "member id \(member) is not known here")
         }
@@ -308,7 +327,7 @@ final class PeerTransport: Service {
     /// Streams a snapshot to another member.
     /// - Returns: how the receiver took it.
     /// - Throws: `PeerError`, `.busy` when enough snapshots are under way; errors of the source; `CancellationError`.
-    func sendSnapshot(_ source: SnapshotSource, to member: MemberID) async throws -> SnapshotVerdict {
+    package func sendSnapshot(_ source: SnapshotSource, to member: MemberID) async throws -> SnapshotVerdict {
         guard let peer = environment.directory.peers[member] else {
             throw PeerError(.unknownPeer, "member id \(member) is not known here")
         }

@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Raft
-internal import Store
+package import Raft
+package import Store
 
 /// What is about to be sent: the snapshot's place in the log and its manifest, which only the two ends understand.
-struct SnapshotOffer: Hashable, Sendable {
+package struct SnapshotOffer: Hashable, Sendable {
     static let manifestBytesMax = 256 << 10
     /// term, position, index of the membership, length of it, its bytes, total, manifest.
-    static let encodedBytesMax = 8 + 16 + 8 + 4 + membershipBytesMax + 8 + manifestBytesMax
+    package static let encodedBytesMax = 8 + 16 + 8 + 4 + membershipBytesMax + 8 + manifestBytesMax
     private static let membershipBytesMax = 11 + 8 * (Membership.membersMax + Membership.removedMax)
 
     /// The sender's.
-    var term: UInt64
-    var meta: SnapshotMeta
+    package var term: UInt64
+    package var meta: SnapshotMeta
     /// Of all chunks together.
-    var bytes: UInt64
-    var manifest: [UInt8]
+    package var bytes: UInt64
+    package var manifest: [UInt8]
 
     init(term: UInt64, meta: SnapshotMeta, bytes: UInt64, manifest: [UInt8]) {
         self.term = term
@@ -23,7 +23,7 @@ struct SnapshotOffer: Hashable, Sendable {
         self.manifest = manifest
     }
 
-    func encode(into writer: inout ByteWriter) {
+    package func encode(into writer: inout ByteWriter) {
         let membership = meta.configuration.membership.encoded()
         writer.put(term)
         writer.put(meta.position.index)
@@ -54,15 +54,15 @@ struct SnapshotOffer: Hashable, Sendable {
 }
 
 /// How it ended, as the receiver says it.
-enum SnapshotVerdict: Hashable, Sendable {
+package enum SnapshotVerdict: Hashable, Sendable {
     /// Whole, verified, durable and handed on.
     case accepted
     /// Not wanted any more, or not good: why.
     case refused(String)
 
-    static let textBytesMax = 512
+    package static let textBytesMax = 512
 
-    func encode(into writer: inout ByteWriter) {
+    package func encode(into writer: inout ByteWriter) {
         switch self {
         case .accepted: writer.put(UInt8(0))
         case .refused(let why):
@@ -81,14 +81,14 @@ enum SnapshotVerdict: Hashable, Sendable {
 }
 
 /// Where a snapshot's bytes come from.
-struct SnapshotSource: Sendable {
+package struct SnapshotSource: Sendable {
     var offer: SnapshotOffer
     /// The chunk that begins at an offset below `offer.bytes`; may take its time.
-    var read: @Sendable (_ offset: UInt64) async throws -> SnapshotChunk
+    package var read: @Sendable (_ offset: UInt64) async throws -> SnapshotChunk
 }
 
 /// Where a snapshot's bytes go. Called by one task, in this order: `resumeOffset`, `write`…, `finish` or `abort`.
-protocol SnapshotReception: Sendable {
+package protocol SnapshotReception: Sendable {
     /// What is there already, of an attempt before.
     var resumeOffset: UInt64 { get }
     /// Chunks come in order, without a gap. The sender goes on when it returns.

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+internal import Backend
+internal import DaemonSupport
 internal import Model
 internal import NIOCore
+internal import NodeMetrics
 internal import Store
 
 /// What open pages are told, as frames: read and encoded once for all that may see the same and are at the same place.
@@ -63,7 +67,7 @@ struct OverviewNews: Sendable {
     }
 
     static func step(
-        of page: EventPage, isFirst: Bool, for audience: Audience, _ backend: NodeBackend
+        of page: EventBatch, isFirst: Bool, for audience: Audience, _ backend: NodeBackend
     ) async throws -> Step {
         var step = Step(end: page.end, hasMore: page.hasMore)
         var apps: Set<ObjectKey> = []

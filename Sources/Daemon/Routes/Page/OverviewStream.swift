@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Backend
+internal import HTTPAPI
 internal import Model
 internal import NIOCore
 
@@ -12,7 +14,7 @@ struct OverviewStream: BodySource {
     /// Where the client resumes.
     let start: EventPosition
     /// The first events after `start`.
-    let first: EventPage
+    let first: EventBatch
 
     /// After news. A change is mostly several entries: the first is told at once, and those that follow it together.
     private static let rest = Duration.milliseconds(200)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import CUnpack
 internal import Crypto
+internal import HTTPAPI
 internal import HTTPTypes
 internal import Model
 internal import NIOCore

@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+internal import DaemonSupport
+package import HTTPAPI
 internal import HTTPTypes
 internal import Model
 
 /// The web page, and how one logs in to it.
-enum PageRoutes {
-    static func routes(_ backend: NodeBackend) -> [Route] {
+package enum PageRoutes {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(PageAPI.index) { try file("index.html", $0) },
             Route(PageAPI.enter) { request in

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Backend
 internal import BackupFormat
 internal import Crypto
+internal import HTTPAPI
 internal import NIOCore
+internal import OfflineTools
 internal import Store
 
 /// A backup as the body of an answer. In memory is one piece of it.

@@ -1,4 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+internal import Backend
+internal import DaemonSupport
+internal import HTTPAPI
+internal import Logs
 internal import Model
 internal import NIOCore
 
@@ -29,7 +34,7 @@ struct EventStream: BodySource {
     /// Where the client resumes.
     let start: EventPosition
     /// The first events after `start`. Read before the answer began, while it could still be the error `compacted`.
-    let first: EventPage
+    let first: EventBatch
 
     /// Events read at once.
     static let pageEventsMax = 128
@@ -81,7 +86,7 @@ struct EventStream: BodySource {
     /// - Parameter isLive: the client has had all there was when it came, and knows it.
     /// - Returns: whether there was an event to send.
     private func send(
-        _ page: EventPage, isLive: Bool, _ progress: inout ToldProgress, to writer: BodyStreamWriter
+        _ page: EventBatch, isLive: Bool, _ progress: inout ToldProgress, to writer: BodyStreamWriter
     ) async throws -> Bool {
         var buffer = ByteBuffer()
         var hasSent = false
@@ -174,7 +179,7 @@ private struct ToldProgress {
     }
 }
 
-extension EventPage {
+extension EventBatch {
     /// - Parameter index: of one of its events.
     func position(after index: Int) -> EventPosition {
         let event = events[index]

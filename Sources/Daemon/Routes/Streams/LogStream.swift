@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import HTTPAPI
+internal import Logs
 internal import Model
 internal import NIOCore
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Crypto
+internal import DaemonSupport
 internal import FoundationEssentials
 internal import HTTPClient
 internal import Model

@@ -2,7 +2,7 @@
 internal import Model
 
 /// What becomes a backup: it has its name once all of it is there, and leaves nothing when it does not come to that.
-protocol BackupTarget: Sendable {
+package protocol BackupTarget: Sendable {
     var path: String { get }
     func write(_ bytes: [UInt8]) async throws
     /// Forgets what was written.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
 internal import Model
+internal import Sessions
 internal import Synchronization
 
 /// A repository of restic. A backup is a snapshot with one file, the same tar stream that goes into directories and

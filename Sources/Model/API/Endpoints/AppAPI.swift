@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 /// The endpoints for apps and their releases.
 public enum AppAPI {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 /// The endpoints for HTTP routes, trusted proxies and the ACME settings.
 public enum RouteAPI {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 /// The endpoints for streams into containers: exec, copy and port forwarding.
 public enum SessionAPI {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 /// The endpoints for volumes, their files and their backups.
 public enum VolumeAPI {
