@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import DaemonSupport
-package import FoundationEssentials
+internal import FoundationEssentials
 package import HTTPClient
 package import Logging
 package import Model

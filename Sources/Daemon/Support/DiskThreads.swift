@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package import Model
+internal import Model
 internal import NIOPosix
 
 /// Threads for calls that wait for a disk. One that is slow, or never answers, has some of its own: so it keeps nobody
