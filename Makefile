@@ -28,6 +28,7 @@ test: ## Run the unit tests, a share of the simulation and an end-to-end test of
 test-all: ## Run every test, including the slow fault suites and heavy third-party servers (as root)
 	@scripts/setup test
 	@scripts/test --all
+	@python3 -B Tests/Scripts/slow_build.py
 
 unit: ## Run the tests that need neither root nor containerd
 	@scripts/setup build
@@ -43,7 +44,7 @@ planted-bugs: ## See that the simulation finds every planted bug within SEEDS=10
 
 integration: ## Run the tests against real containerd, registry and namespaces (as root)
 	@scripts/setup test
-	@scripts/test --all rooms integration clusters
+	@scripts/test --all effects integration clusters
 
 soak: ## Run for hours what `make test` runs a share of: SEEDS=10000 simulated clusters, ROUNDS=50 faults of real ones, JOBS=200 in each, SCHEDULES=1000
 	@scripts/setup test

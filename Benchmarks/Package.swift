@@ -19,7 +19,7 @@ let package = Package(
             swiftSettings: [.unsafeFlags(["-warnings-as-errors"])]),
         .target(
             name: "Model", dependencies: ["JSONTree"], path: "Rooms/Model",
-            exclude: ["BackupFormat", "CCrashReports", "JSONTree", "Programs", "Spelling", "Threads"],
+            exclude: ["API", "BackupFormat", "CCrashReports", "JSONTree", "Programs", "Spelling", "Threads"],
             swiftSettings: strict),
         .target(name: "JSONTree", path: "Rooms/Model/JSONTree", swiftSettings: strict),
         .target(name: "Threads", path: "Rooms/Model/Threads", swiftSettings: strict),

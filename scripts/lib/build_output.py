@@ -10,7 +10,9 @@ STEP = re.compile(r"\[(\d+)/(\d+)\] (\w+) ?(\S*)")
 WARNING = re.compile(r"^((?:Sources/|Tests/|Package\.swift)[^:]*):\d+:\d+: warning:")
 CHATTER = re.compile(
     r"(Fetch|Comput|Creating working copy|Working copy|Updat|Building for|Build of|Build complete|Compiling plugin"
-    r"|Planning build|Removing|remark:|\[\d+/\d+\]|$)"
+    r"|Planning build|Removing|remark:|\[\d+/\d+\]|$"
+    # Warnings about the manifests of dependencies, which we cannot fix.
+    r"|warning: 'swift-[\w-]+':| +\.build[\w-]*/checkouts/)"
 )
 # Seconds between two lines of progress in a log.
 LOG_INTERVAL = 60

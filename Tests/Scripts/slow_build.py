@@ -1,0 +1,89 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs scripts/build with the real compiler on a tiny package. It takes minutes, so only `make test-all` runs it."""
+
+import os
+import shutil
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+MANIFEST = """// swift-tools-version: 6.1
+import PackageDescription
+let package = Package(
+    name: "tiny",
+    products: ["hivemind", "hivemindd", "hivemind-log"].map { .executable(name: $0, targets: ["Main"]) },
+    targets: [.executableTarget(name: "Main", dependencies: ["CNumber", "Word"]), .systemLibrary(name: "CNumber"),
+        .target(name: "Word")])
+"""
+MAIN = "import CNumber\nimport Word\nprint(word, NUMBER)\n"
+FILES = {
+    "Package.swift": MANIFEST,
+    "Sources/Main/main.swift": MAIN,
+    "Sources/Word/Word.swift": 'public let word = "one"\n',
+    "Sources/CNumber/module.modulemap": 'module CNumber { header "shim.h" }\n',
+    "Sources/CNumber/shim.h": "#define NUMBER 1\n",
+}
+
+
+class CachedBuildTests(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cache = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+
+    def setUp(self):
+        self.assertEqual(self.printed({}), "one 1\n")
+
+    def build(self, changes, ci=""):
+        """Builds a new checkout whose files all look older than the cache."""
+        self.checkout = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        shutil.copytree(ROOT / "scripts", self.checkout / "scripts")
+        for path, text in {**FILES, **changes}.items():
+            if text is not None:
+                (self.checkout / path).parent.mkdir(parents=True, exist_ok=True)
+                (self.checkout / path).write_text(text)
+                os.utime(self.checkout / path, (1, 1))
+        environment = {**os.environ, "HIVEMIND_BUILD_CACHE": str(self.cache), "CI": ci}
+        command = [self.checkout / "scripts/build", "programs"]
+        return subprocess.run(command, env=environment, capture_output=True, text=True, timeout=300, check=False)
+
+    def printed(self, changes):
+        result = self.build(changes)
+        self.assertEqual(result.returncode, 0, result.stderr)
+        return subprocess.check_output([self.checkout / ".build/release/hivemind"], text=True)
+
+    def test_an_equal_checkout_compiles_nothing(self):
+        linked = (self.checkout / ".build/release/hivemind").stat().st_mtime_ns
+        self.assertEqual(self.printed({}), "one 1\n")
+        self.assertEqual((self.checkout / ".build/release/hivemind").stat().st_mtime_ns, linked)
+
+    def test_changed_sources_and_headers_are_compiled(self):
+        self.assertEqual(self.printed({"Sources/Word/Word.swift": 'public let word = "two"\n'}), "two 1\n")
+        self.assertEqual(self.printed({}), "one 1\n")
+        self.assertEqual(self.printed({"Sources/CNumber/shim.h": "#define NUMBER 2\n"}), "one 2\n")
+
+    def test_an_error_fails_every_time_and_names_the_file_of_the_checkout(self):
+        for _ in range(2):
+            result = self.build({"Sources/Main/main.swift": MAIN + "missing()\n"})
+            self.assertEqual(result.returncode, 1)
+            self.assertRegex(result.stderr, r"(?m)^Sources/Main/main.swift:4:1: error")
+
+    def test_a_removed_module_cannot_be_imported(self):
+        manifest = MANIFEST.replace(', "Word"', "").replace('.target(name: "Word")', "")
+        result = self.build({"Package.swift": manifest, "Sources/Word/Word.swift": None})
+        self.assertEqual(result.returncode, 1)
+        self.assertIn("no such module 'Word'", result.stderr)
+
+    def test_a_cached_warning_still_fails_ci(self):
+        warning = {"Sources/Main/main.swift": MAIN + "func unused() { let x = 1 }\n"}
+        self.assertEqual(self.build(warning).returncode, 0)
+        for _ in range(2):
+            result = self.build(warning, ci="true")
+            self.assertEqual(result.returncode, 1)
+            self.assertIn("CI treats warnings as errors: Sources/Main/main.swift", result.stderr)
+        self.assertEqual(self.build({}, ci="true").returncode, 0)
+
+
+if __name__ == "__main__":
+    unittest.main()
