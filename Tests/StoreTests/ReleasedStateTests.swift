@@ -100,6 +100,28 @@ import Testing
         }
     }
 
+    /// The recorded logs lack some rare kinds. `commands.txt` has every kind: its level, its name, and its bytes in Base64.
+    @Test func `every kind of command in a released level keeps its bytes and its level, and none is added`() throws {
+        let version = try #require(Released.versions.last)
+        func name(_ change: Change) -> String { String("\(change)".prefix { $0 != "(" }) }
+        func line(_ command: Command) throws -> String {
+            "\(command.change.level.rawValue) \(name(command.change)) \(Data(try command.encoded()).base64EncodedString())"
+        }
+        var released: Set<String> = []
+        for recorded in try String(contentsOfFile: Released.file(version, "commands.txt"), encoding: .utf8)
+            .split(separator: "\n")
+        {
+            let bytes = try #require(recorded.split(separator: " ").last.flatMap { Data(base64Encoded: String($0)) })
+            let command = try Command(decoding: Array(bytes))
+            #expect(try line(command) == recorded)
+            released.insert(name(command.change))
+        }
+        for change in CommandTests.changes where change.level <= .known(to: version) {
+            let added = try line(Command(at: Timestamp(milliseconds: 0), change: change))
+            #expect(released.contains(name(change)), "a new command needs the newest level in `Change.level`: \(added)")
+        }
+    }
+
     @Test(arguments: Released.versions)
     func `snapshots of a released program are put in force, and ours are of its form until the level rises`(
         version: String
