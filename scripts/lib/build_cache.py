@@ -83,7 +83,9 @@ class BuildCache:
 
     def _touch_importers(self, changed: set[Path], present: set[Path]) -> None:
         """SwiftPM does not compile a Swift module again when only a C header that it imports has changed."""
-        modules = {part for path in changed if path.suffix in (".h", ".modulemap") for part in path.parts[2:-1]}
+        headers = [path for path in changed if path.suffix in (".h", ".modulemap")]
+        # A C module is named like its folder or like its header: PageFiles is in Sources/Daemon/Page.
+        modules = {name for path in headers for name in (*path.parts[1:-1], path.stem)}
         if not modules:
             return
         for path in present:
