@@ -269,7 +269,9 @@ let targets: [Target] = [
 
     // The command line.
     module("ClientPlatform", "Sources/CLI/ClientPlatform"),
-    module("APIClient", "Sources/CLI/APIClient", optimized: true, uses: ["APIModel", "HTTPClient", "Model", "Crypto"]),
+    module(
+        "APIClient", "Sources/CLI/APIClient", optimized: true,
+        uses: ["APIModel", "ClientPlatform", "HTTPClient", "Model", "Threads", "Crypto"]),
     module("Compose", "Sources/CLI/Compose", uses: ["JSONTree", "Spelling", "Yams"]),
     module(
         "Console", "Sources/CLI/Console", optimized: true,

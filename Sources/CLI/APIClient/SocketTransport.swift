@@ -8,7 +8,8 @@ public struct SocketTransport: Transport {
     public let socket: String
     /// What it shows there; nil where whoever opens the socket needs nothing.
     private let identity: IdentityFile?
-    private let client = HTTPClient(userAgent: "hivemind/\(BuildInfo.version)", transfersMax: 4)
+    private let uploader = HTTPClient(userAgent: userAgent, transfersMax: 4)
+    private static let userAgent = "hivemind/\(BuildInfo.version)"
 
     public init(socket: String, identity: IdentityFile? = nil) {
         self.socket = socket
@@ -17,39 +18,41 @@ public struct SocketTransport: Transport {
 
     public func send(_ request: APIRequest) async throws -> APIReply {
         do {
-            return APIReply(try await client.send(httpRequest(request)))
-        } catch {
+            guard case .file = request.body else { return try await exchange(request).reply() }
+            // libcurl streams files and pipes. The time to load it does not matter for an upload.
+            var http = httpRequest(request, base: "http://hivemind")
+            http.unixSocket = socket
+            return APIReply(try await uploader.send(http))
+        } catch let error as HTTPError {
             throw describe(error, request)
         }
     }
 
     public func lines(_ request: APIRequest) -> AsyncThrowingStream<[UInt8], any Error> {
-        stream(client.lines(httpRequest(request)), request)
+        stream(request) { try await $0.nextLine() }
     }
 
     public func pieces(_ request: APIRequest) -> AsyncThrowingStream<[UInt8], any Error> {
-        stream(client.pieces(httpRequest(request)), request)
+        stream(request) { try await $0.nextPiece() }
     }
 
     private func stream(
-        _ lines: AsyncThrowingStream<[UInt8], any Error>, _ request: APIRequest
+        _ request: APIRequest, next: @escaping @Sendable (SocketExchange) async throws -> [UInt8]?
     ) -> AsyncThrowingStream<[UInt8], any Error> {
-        let iterator = LineIterator(lines.makeAsyncIterator())
+        let exchange = exchange(request)
         return AsyncThrowingStream {
-            do {
-                return try await iterator.next()
-            } catch let error as HTTPError {
-                if error.code == .status, let response = error.response {
-                    throw RefusedReply(reply: APIReply(response))
-                }
-                throw describe(error, request)
-            }
+            do { return try await next(exchange) } catch let error as HTTPError { throw describe(error, request) }
         }
     }
 
-    private func httpRequest(_ request: APIRequest) -> HTTPRequest {
-        var http = request.http(base: "http://hivemind")
-        http.unixSocket = socket
+    private func exchange(_ request: APIRequest) -> SocketExchange {
+        var http = httpRequest(request, base: "")
+        if http.headers["User-Agent"] == nil { http.headers["User-Agent"] = Self.userAgent }
+        return SocketExchange(http, socket: socket)
+    }
+
+    private func httpRequest(_ request: APIRequest, base: String) -> HTTPRequest {
+        var http = request.http(base: base)
         if let token = identity?.token { http.headers["Authorization"] = "Bearer \(token)" }
         return http
     }
@@ -118,7 +121,7 @@ actor LineIterator {
     }
 }
 
-/// Says why a socket cannot be connected to: libcurl only says that it cannot.
+/// Explains why a connection to a socket fails.
 enum SocketProbe {
     static func explain(socket path: String, otherwise text: String) -> CLIError {
         switch connectError(path) {
@@ -138,19 +141,7 @@ enum SocketProbe {
 
     /// errno of a connect, 0 when it worked.
     private static func connectError(_ path: String) -> Int32 {
-        var address = sockaddr_un()
-        address.sun_family = sa_family_t(AF_UNIX)
-        let bytes = Array(path.utf8)
-        guard !bytes.isEmpty, bytes.count < MemoryLayout.size(ofValue: address.sun_path) else { return ENAMETOOLONG }
-        withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: bytes) }
-        let descriptor = Glibc.socket(AF_UNIX, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
-        guard descriptor >= 0 else { return errno }
-        defer { close(descriptor) }
-        let status = withUnsafePointer(to: &address) { pointer in
-            pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                connect(descriptor, $0, socklen_t(MemoryLayout<sockaddr_un>.size))
-            }
-        }
-        return status == 0 ? 0 : errno
+        do { _ = try UnixConnection(path: path) } catch { return error.number }
+        return 0
     }
 }

@@ -180,8 +180,12 @@ package func runClientProgram() async -> Never {
     if !isManager, arguments.first == "daemon", (try? DaemonCommand.parse(Array(arguments.dropFirst()))) != nil {
         do { try DaemonProgram.exec(arguments) } catch { _exit(Terminal.current.report(error)) }
     }
-    // Nearly every command sends a request, so libcurl loads while the arguments are parsed.
-    if let first = arguments.first, !first.hasPrefix("-") { HTTPClient.prepare() }
+    // Only a remote cluster needs libcurl, which then loads while the arguments are parsed.
+    if arguments.contains("--context") {
+        HTTPClient.prepare()
+    } else if case .context? = try? Target.chosen(socket: nil, context: nil, Terminal.current) {
+        HTTPClient.prepare()
+    }
     let status = await (isManager ? Hivemind.executeAsManager(arguments) : Hivemind.execute(arguments))
     fflush(nil)
     _exit(status)
