@@ -92,6 +92,7 @@ func systemLibrary(_ name: String, _ path: String, pkgConfig: String, apt: [Stri
 
 let targets: [Target] = [
     // C.
+    .target(name: "CAllocator", path: "Sources/Daemon/CAllocator"),
     .target(name: "CCrashReports", path: "Sources/Model/CCrashReports"),
     .target(name: "CCurl", path: "Sources/Runtime/CCurl", linkerSettings: [.linkedLibrary("dl")]),
     .target(name: "CICUData", path: "Sources/CLI/CICUData"),
@@ -356,7 +357,8 @@ let targets: [Target] = [
     program(
         "ClientExecutable", "Sources/CLI/Executables/hivemind", uses: ["CCrashReports", "CICUData", "RootCommand"]),
     program(
-        "DaemonExecutable", "Sources/CLI/Executables/hivemindd", uses: ["CCrashReports", "CICUData", "DaemonTools"]),
+        "DaemonExecutable", "Sources/CLI/Executables/hivemindd",
+        uses: ["CAllocator", "CCrashReports", "CICUData", "DaemonTools"]),
     program("LogCapture", "Sources/Runtime/LogCapture", optimized: true, uses: ["CCrashReports"]),
 
     // Tests.

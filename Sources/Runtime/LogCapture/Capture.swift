@@ -27,7 +27,8 @@ struct Capture {
         var sources = [stdout, stderr].map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
         // A terminal has one output. containerd opens the other one all the same, and may never close it.
         if terminal != nil { sources[1].fd = -1 }
-        var buffer = [UInt8](repeating: 0, count: Self.readBytesMax)
+        // Most containers print little, and each has its own writer, so the buffer grows only when a read fills it.
+        var buffer = [UInt8](repeating: 0, count: 4 << 10)
         while sources.contains(where: { $0.fd >= 0 }) {
             guard poll(&sources, nfds_t(sources.count), -1) >= 0 || errno == EINTR else { break }
             for index in sources.indices where sources[index].fd >= 0 && sources[index].revents != 0 {
@@ -35,6 +36,9 @@ struct Capture {
                 if count > 0 {
                     terminal?.show(buffer[..<count])
                     splitters[index].take(buffer[..<count], at: LineTime.now()) { file.append($0) }
+                    if count == buffer.count, count < Self.readBytesMax {
+                        buffer = [UInt8](repeating: 0, count: Self.readBytesMax)
+                    }
                 } else if count == 0 || (errno != EINTR && errno != EAGAIN) {
                     splitters[index].finish(at: LineTime.now()) { file.append($0) }
                     sources[index].fd = -1
