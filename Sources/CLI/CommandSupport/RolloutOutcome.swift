@@ -13,9 +13,9 @@ package struct RolloutOutcome: Sendable {
     /// `deploy`, `scale`, `restart`.
     package let verb: String
     /// The release before is what was asked for.
-    var isWayBack = false
+    var isWayBack: Bool
     /// Paths of services at which what was asked for mounts something itself.
-    package var namedMounts: [String: Set<String>] = [:]
+    package var namedMounts: [String: Set<String>]
 
     package init(
         client: Client, output: Output, app: String, verb: String, isWayBack: Bool = false,

@@ -2,14 +2,14 @@
 
 /// Where a project is read from.
 package struct ProjectSource: Sendable {
-    package var files: [String] = []
-    package var environmentFiles: [String] = []
-    package var profiles: [String] = []
+    package var files: [String]
+    package var environmentFiles: [String]
+    package var profiles: [String]
     package var name: String?
     package var directory: String?
     /// As `ComposeRequest` has them.
-    package var namedServices: [String] = []
-    package var isForNames = false
+    package var namedServices: [String]
+    package var isForNames: Bool
     package var projectDirectory: String?
 
     package init(

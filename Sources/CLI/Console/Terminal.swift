@@ -32,47 +32,42 @@ package struct Terminal: Sendable {
     /// A transport to the daemon behind a socket path.
     package var connect: @Sendable (String) -> any Transport
     /// A transport to the nodes of a context.
-    package var remote: @Sendable (Context) -> any Transport = { RemoteTransport($0) }
+    package var remote: @Sendable (Context) -> any Transport
     /// One line of the terminal that does not show what is typed; nil at its end.
-    package var readSecret: @Sendable () -> String? = { SecretInput.readLine() }
+    package var readSecret: @Sendable () -> String?
     /// Of the window as it is now; nil where there is none.
-    package var windowSize: @Sendable () -> (columns: Int, rows: Int)? = { nil }
+    package var windowSize: @Sendable () -> (columns: Int, rows: Int)?
     /// Shows text with a pager, a command of the shell, and waits for its end; false when that cannot be run.
-    var page: @Sendable (_ command: String, _ text: [UInt8]) -> Bool = { _, _ in false }
+    var page: @Sendable (_ command: String, _ text: [UInt8]) -> Bool
     /// The words after the program's name.
-    package var arguments: [String] = []
+    package var arguments: [String]
     /// Set where they were those of `docker compose`: what is named is a service of this project first.
     package var project: ProjectSource?
     /// The next bytes of standard input, waited for; none at its end.
-    package var readInput: @Sendable () async -> [UInt8] = { await StandardInput.next() }
+    package var readInput: @Sendable () async -> [UInt8]
     /// Standard output for data that has to arrive whole.
-    package var writeData: @Sendable ([UInt8]) throws -> Void = { try StandardOutput.write($0) }
+    package var writeData: @Sendable ([UInt8]) throws -> Void
     /// Hands on every key as it is pressed, until what it returns is called.
-    package var makeRaw: @Sendable () -> @Sendable () -> Void = { StandardInput.makeRaw() }
+    package var makeRaw: @Sendable () -> @Sendable () -> Void
     /// Hands on keys as they are pressed and shows none, until what it returns is called; Ctrl-C stays a signal.
-    package var makeQuiet: @Sendable () -> @Sendable () -> Void = { StandardInput.makeQuiet() }
+    package var makeQuiet: @Sendable () -> @Sendable () -> Void
     /// Names of the signals that people send to what they watch; from then on they do nothing else here.
-    package var signals: @Sendable () -> AsyncStream<String> = { Terminal.passedOnSignals() }
-    package var terminalSize: @Sendable () -> TerminalSize = { StandardInput.size() }
+    package var signals: @Sendable () -> AsyncStream<String>
+    package var terminalSize: @Sendable () -> TerminalSize
     /// Whenever it changes.
-    package var terminalSizes: @Sendable () -> AsyncStream<TerminalSize> = {
-        Terminal.stream(of: SIGWINCH) { StandardInput.size() }
-    }
+    package var terminalSizes: @Sendable () -> AsyncStream<TerminalSize>
     /// What a credential helper of Docker has for a registry; nil when it has nothing.
     package var askCredentialHelper: @Sendable (_ name: String, _ server: String) throws(CLIError) -> RegistryLogin? = {
         (name, server) throws(CLIError) in try CredentialProgram.login(name, server: server)
     }
     /// The last lines that the daemon of this machine logged.
-    package var daemonLog: @Sendable () throws(CLIError) -> [UInt8] = { () throws(CLIError) in try DaemonJournal.lines()
-    }
+    package var daemonLog: @Sendable () throws(CLIError) -> [UInt8]
     /// Replaces this process with `hivemindd`, given these arguments.
-    package var execDaemonProgram: @Sendable ([String]) async throws -> Void = { try DaemonProgram.exec($0) }
+    package var execDaemonProgram: @Sendable ([String]) async throws -> Void
     /// All variables of the caller.
-    package var variables: @Sendable () -> [String: String] = { ProcessInfo.processInfo.environment }
+    package var variables: @Sendable () -> [String: String]
     /// Home directory of a user of this machine.
-    package var homeDirectory: @Sendable (_ user: String) -> String? = { user in
-        getpwnam(user).flatMap { $0.pointee.pw_dir }.map { String(cString: $0) }
-    }
+    package var homeDirectory: @Sendable (_ user: String) -> String?
 
     package init(
         isOutputTTY: Bool, isErrorTTY: Bool, isInputTTY: Bool, width: Int,

@@ -8,12 +8,12 @@ package struct ImageBuild: Hashable, Sendable {
     package var file: String?
     package var target: String?
     /// `NAME=value`, or a name whose value is this command's own.
-    package var arguments: [String] = []
-    package var labels: [String] = []
-    package var isWithoutCache = false
-    package var pulls = false
+    package var arguments: [String]
+    package var labels: [String]
+    package var isWithoutCache: Bool
+    package var pulls: Bool
     /// Further names of it.
-    package var tags: [String] = []
+    package var tags: [String]
 
     package init(
         image: String, context: String, file: String? = nil, target: String? = nil, arguments: [String] = [],

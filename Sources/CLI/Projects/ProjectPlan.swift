@@ -13,7 +13,7 @@ package struct ProjectPlan: Sendable {
         /// The project's directory, where it came without what is in it.
         package var absent: String?
         /// Services of the app's present release: what they have on volumes is not to be lost.
-        package var present: [ServiceSpec] = []
+        package var present: [ServiceSpec]
 
         package init(isThisMachine: Bool, files: LocalFiles, absent: String? = nil, present: [ServiceSpec] = []) {
             self.isThisMachine = isThisMachine
@@ -29,7 +29,7 @@ package struct ProjectPlan: Sendable {
         package var name: String
         package var content: SecretBytes
         /// Other apps may have it, too: what the cluster says there already stays.
-        package var isShared = false
+        package var isShared: Bool
 
         package init(kind: FileKind, name: String, content: SecretBytes, isShared: Bool = false) {
             self.kind = kind

@@ -6,35 +6,35 @@ internal import ServiceLifecycle
 /// How long requests may take.
 package struct RequestLimits: Sendable {
     /// From the end of the head to the answer.
-    var ordinary: Duration = .seconds(60)
+    var ordinary: Duration
     /// Pulling and importing images.
-    package var image: Duration = .seconds(30 * 60)
+    package var image: Duration
     /// A connection without a request ends after this time, also one that does not finish its handshake or the head of
     /// a request.
-    package var idle: Duration = .seconds(75)
+    package var idle: Duration
     /// What is left for requests once shutdown began.
-    var drain: Duration = .seconds(5)
+    var drain: Duration
     /// An event stream tells its position at least this often.
-    package var bookmark: Duration = .seconds(5)
+    package var bookmark: Duration
     /// Between two words of an event stream about how far the same job is.
-    package var progress: Duration = .seconds(1)
+    package var progress: Duration
     /// Between two words to an open web page about what changes without an entry of the log, such as who leads.
-    package var overview: Duration = .seconds(10)
+    package var overview: Duration
     /// An event stream ends when its client takes nothing for so long. The client can come back and go on after its
     /// last event.
-    var stall: Duration = .seconds(60)
+    var stall: Duration
     /// Streams without an end at once: events and followed logs. More are refused as busy, so that requests have connections.
-    var streamsMax = 512
+    var streamsMax: Int
     /// Between two checks that the client of such a stream still has the right to it.
-    var recheck: Duration = .seconds(2)
+    var recheck: Duration
     /// JSON bodies.
-    var jsonBytesMax = 4 << 20
+    var jsonBytesMax: Int
     /// Image archives.
-    var archiveBytesMax: Int64 = 32 << 30
+    var archiveBytesMax: Int64
     /// Free space an upload leaves on the disk of the data directory.
-    var reserveBytes: Int64 = 512 << 20
+    var reserveBytes: Int64
     /// Connections served at once; more wait in the backlog of the socket. A browser with the page open keeps up to six.
-    var connectionsMax = 4096
+    var connectionsMax: Int
 
     package init(
         ordinary: Duration = .seconds(60), image: Duration = .seconds(30 * 60), idle: Duration = .seconds(75),

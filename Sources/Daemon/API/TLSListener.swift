@@ -21,7 +21,7 @@ package struct TLSListener: Service {
     package let limits: RequestLimits
     package let metrics: APIMetrics
     /// Called once with the port, when clients can connect.
-    var onListening: @Sendable (Int) async -> Void = { _ in }
+    var onListening: @Sendable (Int) async -> Void
 
     package init(
         address: PeerAddress, dataDirectory: String, routes: RouteTable, node: any APINode,

@@ -28,9 +28,9 @@ package struct JobMessenger: Service {
     /// What the state does not say yet.
     package struct Memory: Sendable {
         /// The last end that each target was told of.
-        var told: [String: JobEndPlace] = [:]
+        var told: [String: JobEndPlace]
         /// Up to this entry everybody has heard everything.
-        var quietThrough: UInt64 = 0
+        var quietThrough: UInt64
 
         package init(told: [String: JobEndPlace] = [:], quietThrough: UInt64 = 0) {
             self.told = told

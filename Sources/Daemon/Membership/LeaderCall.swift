@@ -67,7 +67,7 @@ package struct JoinApplication: Codable, Sendable, CustomStringConvertible, Cust
     package var memoryBytes: Int64
     /// What a leader of 0.1.0 compares with its own version, letting in its equal alone. Every later program goes along
     /// with a cluster of that level, so it names that one here, and itself in `program`.
-    package var version = FeatureLevel.first.release
+    package var version: String
     /// Nil from 0.1.0.
     package var program: String?
     /// PEM request for a certificate.

@@ -12,14 +12,14 @@ internal import Synchronization
 package final class MetricStore: Sendable {
     package struct Limits: Hashable, Sendable {
         /// Of all files of a resolution.
-        package var bytesMax: [MetricResolution: Int] = [.tenSeconds: 128 << 20, .minute: 384 << 20]
+        package var bytesMax: [MetricResolution: Int]
         /// A reader holds a file in memory.
-        package var fileBytesMax = 2 << 20
+        package var fileBytesMax: Int
         /// Tasks that one file names.
-        var subjectsMax = 4_096
+        var subjectsMax: Int
         /// History takes no room from the node's log: it is written while the disk has more than this.
-        package var freeBytesMin: Int64 = 256 << 20
-        package var readsMax = 16
+        package var freeBytesMin: Int64
+        package var readsMax: Int
 
         package init(
             bytesMax: [MetricResolution: Int] = [.tenSeconds: 128 << 20, .minute: 384 << 20],

@@ -52,7 +52,7 @@ package enum MetricSubject: Hashable, Sendable {
 package struct MetricValues: Sendable {
     /// Not a SIMD vector: async functions hold these values, and optimised code that keeps a wide vector across an `await`
     /// writes beyond its frame.
-    package var slots = InlineArray<16, Double>(repeating: .nan)
+    package var slots: InlineArray<16, Double>
 
     package init(slots: InlineArray<16, Double> = InlineArray<16, Double>(repeating: .nan)) {
         self.slots = slots

@@ -3,10 +3,10 @@ package import Model
 
 /// What the parts of a node have counted since its daemon began.
 package struct NodeHealth: Sendable {
-    package var applies = WorkTotals()
-    package var pulls = WorkTotals()
-    package var questions: Int64 = 0
-    package var upstreamFailures: Int64 = 0
+    package var applies: WorkTotals
+    package var pulls: WorkTotals
+    package var questions: Int64
+    package var upstreamFailures: Int64
 
     package init(
         applies: WorkTotals = WorkTotals(), pulls: WorkTotals = WorkTotals(), questions: Int64 = 0,

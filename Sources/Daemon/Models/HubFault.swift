@@ -20,7 +20,7 @@ package struct HubFault: ReasonError, Hashable, Sendable {
     package var message: String
     package var hint: String?
     /// The same may go well later.
-    var isTransient = false
+    var isTransient: Bool
     var retryAfterSeconds: Int?
 
     package init(

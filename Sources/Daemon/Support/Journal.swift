@@ -4,8 +4,8 @@ package import Logging
 
 /// Lines for systemd's journal: it reads the level in front of a line and keeps the time itself.
 package struct JournalLogHandler: LogHandler {
-    package var logLevel = Logger.Level.info
-    package var metadata: Logger.Metadata = [:]
+    package var logLevel: Logger.Level
+    package var metadata: Logger.Metadata
 
     package init(logLevel: Logger.Level = Logger.Level.info, metadata: Logger.Metadata = [:]) {
         self.logLevel = logLevel

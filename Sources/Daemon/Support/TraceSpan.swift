@@ -11,11 +11,11 @@ package struct TraceSpan: Hashable, Sendable {
     package var parent: String?
     package var name: String
     /// Somebody asked for it from outside.
-    package var isServer = false
+    package var isServer: Bool
     /// Nanoseconds since 1970.
     package var start: Int64
     package var end: Int64
-    package var attributes: [String: String] = [:]
+    package var attributes: [String: String]
     /// Why it failed.
     package var failure: String?
 

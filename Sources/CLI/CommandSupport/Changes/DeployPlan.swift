@@ -10,7 +10,7 @@ package struct DeployPlan: Sendable {
     package let app: String
     package let request: PutAppRequest
     /// Domains that would lead to it.
-    package var routes: [ProjectRoute] = []
+    package var routes: [ProjectRoute]
 
     package init(app: String, request: PutAppRequest, routes: [ProjectRoute] = []) {
         self.app = app

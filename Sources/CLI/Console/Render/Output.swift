@@ -64,7 +64,7 @@ package struct Output: Sendable {
     package let format: OutputFormat
     package let terminal: Terminal
     /// Flags that make a suggested command reach the same objects, ` --namespace blue`.
-    package var context = ""
+    package var context: String
 
     package init(format: OutputFormat, terminal: Terminal, context: String = "") {
         self.format = format

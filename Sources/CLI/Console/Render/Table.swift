@@ -43,8 +43,8 @@ package struct Cell: Sendable, Hashable, ExpressibleByStringLiteral {
 
 /// What the output can show: colours, width, all columns.
 package struct Style: Sendable, Hashable {
-    package var isWide = false
-    package var usesColor = false
+    package var isWide: Bool
+    package var usesColor: Bool
     /// Columns to fit into; nil where lines may be any length.
     package var width: Int?
 
@@ -112,8 +112,8 @@ package struct Table: Sendable {
 
 /// One object for a person: labelled lines, then titled tables.
 package struct Block: Sendable {
-    package var fields: [(String, Cell)] = []
-    var sections: [(String, Table)] = []
+    package var fields: [(String, Cell)]
+    var sections: [(String, Table)]
 
     package init(fields: [(String, Cell)] = [], sections: [(String, Table)] = []) {
         self.fields = fields

@@ -14,7 +14,7 @@ package struct SingleRun: Sendable {
     /// It goes when it has ended, however that was.
     let isRemoved: Bool
     /// False where it is known that it has the files of another app.
-    var warnsOfSharedVolumes = true
+    var warnsOfSharedVolumes: Bool
 
     package init(client: Client, terminal: Terminal, app: String, isRemoved: Bool, warnsOfSharedVolumes: Bool = true) {
         self.client = client

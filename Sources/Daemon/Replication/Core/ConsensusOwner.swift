@@ -20,17 +20,17 @@ internal import Synchronization
 package final class ConsensusOwner: Sendable {
     /// What others may know of consensus without asking it.
     package struct Status: Sendable {
-        package var term: UInt64 = 0
-        package var commitIndex: UInt64 = 0
+        package var term: UInt64
+        package var commitIndex: UInt64
         package var leader: MemberID?
-        package var isLeader = false
-        package var isReady = false
-        package var lastIndex: UInt64 = 0
-        package var baseIndex: UInt64 = 0
+        package var isLeader: Bool
+        package var isReady: Bool
+        package var lastIndex: UInt64
+        package var baseIndex: UInt64
         package var configuration: ConfigurationPoint?
-        package var progress: [MemberProgress] = []
+        package var progress: [MemberProgress]
         /// This node is not a member of the log: term, leader and commit are what a member told it.
-        package var isObserver = false
+        package var isObserver: Bool
 
         package init(
             term: UInt64 = 0, commitIndex: UInt64 = 0, leader: MemberID? = nil, isLeader: Bool = false,

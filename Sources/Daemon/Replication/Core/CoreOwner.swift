@@ -12,8 +12,8 @@ package import Synchronization
 package final class CoreOwner: Sendable {
     /// What others may know of the core without asking it.
     package struct Status: Sendable {
-        package var consensus = ConsensusOwner.Status()
-        package var state = StateOwner.Status()
+        package var consensus: ConsensusOwner.Status
+        package var state: StateOwner.Status
         /// Why changes are not taken now.
         package var condition: String?
 

@@ -57,17 +57,17 @@ package final class StateOwner: @unchecked Sendable {
     }
 
     package struct Status: Sendable {
-        package var appliedIndex: UInt64 = 0
+        package var appliedIndex: UInt64
         /// Of the entries whose results were given out, none after this index has changed an app.
-        package var appsChangedThrough: UInt64 = 0
-        package var isCaughtUp = false
-        package var isAdopted = false
+        package var appsChangedThrough: UInt64
+        package var isCaughtUp: Bool
+        package var isAdopted: Bool
         /// The node applies no more: it met a command it does not know.
         package var halted: String?
         /// The disk of the state is full.
-        var isOutOfSpace = false
+        var isOutOfSpace: Bool
         /// Batches of entries.
-        package var applies = WorkTotals()
+        package var applies: WorkTotals
 
         package init(
             appliedIndex: UInt64 = 0, appsChangedThrough: UInt64 = 0, isCaughtUp: Bool = false, isAdopted: Bool = false,

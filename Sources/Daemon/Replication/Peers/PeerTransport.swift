@@ -13,17 +13,15 @@ internal import Synchronization
 /// ones in tasks of their own.
 package struct PeerEvents: Sendable {
     /// Messages of one member, as they arrived together. Sender and receiver are checked.
-    package var messages: @Sendable ([Message]) -> Void = { _ in }
+    package var messages: @Sendable ([Message]) -> Void
     /// A connection to or from this member that was open broke, and there is no other.
-    var disconnected: @Sendable (MemberID) -> Void = { _ in }
+    var disconnected: @Sendable (MemberID) -> Void
     /// A member does not take this one: `removed` and `incarnation` are for good.
-    package var refused: @Sendable (MemberID, PeerRefusal.Code) -> Void = { _, _ in }
+    package var refused: @Sendable (MemberID, PeerRefusal.Code) -> Void
     /// A request another member forwards; the task is cancelled when nobody waits for the answer any more.
-    package var request: @Sendable (MemberID, [UInt8]) async -> [UInt8] = { _, _ in [] }
+    package var request: @Sendable (MemberID, [UInt8]) async -> [UInt8]
     /// A snapshot is offered; throwing declines it.
-    package var snapshot: @Sendable (MemberID, SnapshotOffer) async throws -> any SnapshotReception = { _, _ in
-        throw PeerError(.busy, "this member takes no snapshots")
-    }
+    package var snapshot: @Sendable (MemberID, SnapshotOffer) async throws -> any SnapshotReception
 
     package init(
         messages: @escaping @Sendable ([Message]) -> Void = { _ in },
