@@ -30,6 +30,16 @@ import Testing
         #expect(ids.count == described.count && Set(ids).count == ids.count)
     }
 
+    @Test func `schemas keep their released names, whichever module has the type`() async throws {
+        let components = try #require(try await Self.document()["components"] as? [String: Any])
+        let schemas = try #require(components["schemas"] as? [String: Any])
+        let released = [
+            "Problem", "AppView", "APITokenView", "ItemListAPITokenView", "ItemListSwiftString", "JobResultsCopy",
+            "JoinWelcome", "NodeFileSeed", "OpenAIFailureDetails", "ScrapeTarget",
+        ]
+        #expect(released.filter { schemas[$0] == nil } == [])
+    }
+
     @Test(arguments: [
         ("get", "/v1/network-matrix", "namespace"), ("put", "/v1/network-default", "namespace"),
         ("get", "/v1/quotas", "namespace"), ("get", "/v1/rebalance", "namespace"),

@@ -59,7 +59,10 @@ final class SchemaBook {
 
     /// `ItemList<AppView>` is `ItemListAppView`.
     private static func name(of type: any Any.Type) -> String {
-        String(reflecting: type).replacing("Model.", with: "").replacing("Daemon.", with: "")
+        // Generated clients use these names, so they must not change when a type moves to another module.
+        // The released name `ItemListSwiftString` includes the standard library's module.
+        let qualifiedNames = String(reflecting: type).split { "<>, ".contains($0) }
+        return qualifiedNames.map { $0.hasPrefix("Swift.") ? $0 : $0.drop { $0 != "." } }.joined()
             .filter { $0.isLetter || $0.isNumber }
     }
 }
