@@ -43,6 +43,10 @@ import Testing
             try await eventually("the time grows") { try await leaderless() ?? 0 > first }
             try await withSimulatedNode(peers.options("n2")) { _ in
                 try await eventually("the header is gone") { try await leaderless() == nil }
+                // A node that is still registering when the quorum goes would wait for its deadline before it stops.
+                try await eventually("both nodes have registered") {
+                    try await server.node.backend.nodes().items.count == 2
+                }
             }
         }
     }

@@ -74,25 +74,28 @@ import Testing
     }
 
     @Test func `a model of a catalog is checked as the definition that it would be here`() async throws {
-        try await withServer { server async throws in
-            let model = """
-                {"id":"Chat.1","hfModelId":"a/m","runtime":"vllm-runtime","tolerations":[{"key":"gpu"}],
-                "env":[{"name":"HF_TOKEN","valueFrom":{"secretKeyRef":{"name":"hub","key":"token"}}}],
-                "vllm":{"maxModelLen":4096,"dtype":"float16"},"resources":{"limits":{"nvidia.com/gpu":"2"}}}
-                """
-            let answer = try await server.request("POST", "/catalog/validate", body: model)
-            let result = try object(answer)
-            // The reader of `SimulatedNode` refuses every definition with its text.
-            #expect(answer.status == 400 && result["valid"] as? Bool == false)
-            let errors = try #require(result["errors"] as? [String])
-            #expect(
-                errors == [
-                    #"{"arguments":["--dtype","float16"],"context":4096,"env":{},"name":"chat-1","resources":{"gpus":2},"#
-                        + #""runtime":"vllm","secrets":{"HF_TOKEN":"hub"},"weights":"m"}"#
-                ])
-            let checks = try #require(result["checks"] as? [[String: String]])
-            #expect(checks.map { $0["status"] } == ["fail", "warn", "warn", "warn"], "\(checks)")
-            #expect(try await server.request("POST", "/catalog/validate", body: "{}").status == 400)
+        try await withModelHub { hub in
+            try await withServer { server async throws in
+                try await server.node.installEndlessModel(from: hub)
+                let model = """
+                    {"id":"Chat.1","hfModelId":"a/m","runtime":"vllm-runtime","tolerations":[{"key":"gpu"}],
+                    "env":[{"name":"HF_TOKEN","valueFrom":{"secretKeyRef":{"name":"hub","key":"token"}}}],
+                    "vllm":{"maxModelLen":4096,"dtype":"float16"},"resources":{"limits":{"nvidia.com/gpu":"2"}}}
+                    """
+                let answer = try await server.request("POST", "/catalog/validate", body: model)
+                let result = try object(answer)
+                // The reader of `SimulatedNode` refuses every definition with its text.
+                #expect(answer.status == 400 && result["valid"] as? Bool == false)
+                let errors = try #require(result["errors"] as? [String])
+                #expect(
+                    errors == [
+                        #"{"arguments":["--dtype","float16"],"context":4096,"env":{},"name":"chat-1","resources":{"gpus":2},"#
+                            + #""runtime":"vllm","secrets":{"HF_TOKEN":"hub"},"weights":"m"}"#
+                    ])
+                let checks = try #require(result["checks"] as? [[String: String]])
+                #expect(checks.map { $0["status"] } == ["fail", "warn", "warn", "warn"], "\(checks)")
+                #expect(try await server.request("POST", "/catalog/validate", body: "{}").status == 400)
+            }
         }
     }
 
