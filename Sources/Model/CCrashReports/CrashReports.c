@@ -12,8 +12,9 @@
 #include <string.h>
 #include <unistd.h>
 
+// The preset shows all threads. `threads=all` would show only the crashed one in Swift 6.3.
 static const char defaults[] = "enable=yes,interactive=no,color=no,output-to=stderr,preset=full,registers=none,"
-                               "images=none,threads=all,symbolicate=fast";
+                               "images=none,symbolicate=fast";
 
 /// The value that the runtime uses when SWIFT_BACKTRACE is not set. `setenv` is no alternative: the runtime finds the program's
 /// arguments through `environ`, and children would inherit the variable. The symbol is private to the runtime, so it is weak

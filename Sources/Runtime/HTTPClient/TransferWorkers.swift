@@ -77,6 +77,8 @@ final class TransferWorkers: Sendable {
     private static func blockSignals() {
         var all = sigset_t()
         sigfillset(&all)
+        // A blocked fault would end the process without a backtrace. The crash handler stops threads with SIGPROF.
+        for number in [SIGILL, SIGTRAP, SIGBUS, SIGFPE, SIGSEGV, SIGPROF] { sigdelset(&all, number) }
         pthread_sigmask(SIG_BLOCK, &all, nil)
     }
 
