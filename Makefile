@@ -54,7 +54,7 @@ soak: ## Run for hours what `make test` runs a share of: SEEDS=10000 simulated c
 
 bench: ## Measure the promises of docs/explanation/performance.md (as root)
 	@scripts/setup bench
-	@$(MAKE) --no-print-directory build
+	@scripts/build tests
 	@Benchmarks/run
 
 fmt: ## Format the Swift sources and the Python scripts

@@ -13,7 +13,7 @@ struct SchedulerBench {
     func run() throws {
         let program = "\(binaries)/simulate"
         guard FileManager.default.isExecutableFile(atPath: program) else {
-            throw BenchError("there is no \(program)\nhint: swift build -c release --product simulate")
+            throw BenchError("there is no \(program)\nhint: scripts/build tests")
         }
         let output = try Program.run([
             program, "schedule", "--nodes", "\(Self.nodes)", "--tasks", "\(Self.tasks)", "--rounds", "\(rounds)",
