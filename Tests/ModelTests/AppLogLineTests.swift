@@ -37,10 +37,18 @@ import Testing
         #"{"at":"2026","service":"","stream":"stdout","task":"","text":""}"#,
         #"{"task":"k","service":"x","at":"2026-03-01T12:30:05.000Z","stream":"stdout","text":"T"}"#,
         #"{"at":"2026-03-01T12:30:05.000Z","new":1,"service":"x","stream":"stdout","task":"k","text":"T"}"#,
-        #"{"at":"2026-03-01T12:30:05.000Z","service":"x","stream":"stdout","task":"k","text":"\ud83d\udc1d"}"#,
+        #"{"at":"2026-03-01T12:30:05.000Z","service":"x","stream":"stdout","task":"k","text":"\ud83d"}"#,
     ])
     func `other forms are left to the general decoder`(text: String) {
         #expect(Array(text.utf8).withUnsafeBytes { AppLogLine(plain: $0) } == nil)
+    }
+
+    @Test func `a surrogate pair is read as the general decoder reads it`() throws {
+        let text =
+            #"{"at":"2026-03-01T12:30:05.000Z","service":"x","stream":"stdout","task":"k","text":"\ud83d\udc1d"}"#
+        let line = try JSON.decode(AppLogLine.self, from: Data(text.utf8))
+        #expect(line.text == "🐝")
+        #expect(Array(text.utf8).withUnsafeBytes { AppLogLine(plain: $0) } == line)
     }
 
     @Test func `a line is named as its task is on a command line, and gives back its bytes`() {
