@@ -18,7 +18,7 @@ extension NodeBackend {
                 } else { try AppPicture.all(state, namespace: namespace) }
             return try pictures.flatMap { picture in
                 let reason = try reasons.reason(for: picture, state)
-                return picture.services.filter { !$0.removed }.map { Views.service($0, picture, placement: reason) }
+                return Views.services(picture, placement: reason)
             }
         }
     }

@@ -7,8 +7,7 @@ internal import Store
 /// Rows as the API shows them.
 enum Views {
     static func app(_ picture: AppPicture, placement: Reason?) -> AppView {
-        let services = picture.services.filter { !$0.removed }
-        let views = services.map { service($0, picture, placement: placement) }
+        let views = services(picture, placement: placement)
         let replicas = views.map(\.replicas).reduce(ReplicaCounts(desired: 0, running: 0, ready: 0), +)
         let (status, reason) = status(picture, replicas, placement: placement)
         // The app is known by the service named like it, else by its first.
@@ -72,8 +71,17 @@ enum Views {
         count == 0 ? nil : Reason(.waiting, count == 1 ? "a task is still ending" : "\(count) tasks are still ending")
     }
 
-    static func service(_ row: ServiceRow, _ picture: AppPicture, placement: Reason?) -> ServiceView {
-        let tasks = picture.tasks.filter { $0.service == row.name && $0.goal == .run && !$0.isQuiet }
+    static func services(_ picture: AppPicture, placement: Reason?) -> [ServiceView] {
+        let tasks = Dictionary(grouping: picture.tasks, by: \.service)
+        return picture.services.filter { !$0.removed }.map {
+            service($0, tasks[$0.name] ?? [], picture, placement: placement)
+        }
+    }
+
+    private static func service(_ row: ServiceRow, _ own: [TaskRow], _ picture: AppPicture, placement: Reason?)
+        -> ServiceView
+    {
+        let tasks = own.filter { $0.goal == .run && !$0.isQuiet }
         let ready = tasks.filter { $0.status.ready && picture.silent[$0.node] == nil }
         let isStopped = picture.stoppedServices.contains(row.name)
         let reason =
@@ -106,11 +114,12 @@ enum Views {
     static func rollout(_ row: RolloutRow, _ picture: AppPicture) -> RolloutView {
         var updated = 0
         var total = 0
+        let tasks = Dictionary(grouping: picture.tasks, by: \.service)
         for service in picture.services where !service.removed {
             total += service.replicas
             updated +=
-                picture.tasks.filter {
-                    $0.service == service.name && $0.goal == .run && $0.generation == service.generation
+                tasks[service.name, default: []].filter {
+                    $0.goal == .run && $0.generation == service.generation
                         && ($0.status.ready || $0.status.state == .stopped)
                 }.count
         }

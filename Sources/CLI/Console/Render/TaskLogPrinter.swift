@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
-package import Console
 internal import Model
 
 /// Prints log lines, many at once; a task keeps its colour.
