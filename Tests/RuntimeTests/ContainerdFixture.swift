@@ -3,6 +3,7 @@ import FoundationEssentials
 import Glibc
 import Logging
 import Model
+import TestSupport
 import Testing
 
 @testable import ContainerRuntime
@@ -57,11 +58,9 @@ struct ContainerdFixture: Sendable {
     }
 
     static func configuration(in directory: String) -> ContainerdRuntimeConfiguration {
-        let own = CommandLine.arguments[0]
-        let beside = String(own.prefix(upTo: own.lastIndex(of: "/") ?? own.startIndex)) + "/hivemind-log"
         return ContainerdRuntimeConfiguration(
             dataDirectory: directory, nodeName: nodeName(directory),
-            logProgram: access(beside, X_OK) == 0 ? beside : nil, deviceDirectories: ["\(directory)/cdi"])
+            logProgram: "\(Repository.programs)/hivemind-log", deviceDirectories: ["\(directory)/cdi"])
     }
 
     static func nodeName(_ directory: String) -> String {

@@ -14,11 +14,7 @@ private struct Writer {
     private let stdout: Int32
     private let stderr: Int32
 
-    static var program: String {
-        // Beside the test bundle.
-        let parts = CommandLine.arguments[0].split(separator: "/").dropLast()
-        return "/" + parts.joined(separator: "/") + "/hivemind-log"
-    }
+    static var program: String { "\(Repository.programs)/hivemind-log" }
 
     init(_ arguments: [String]) throws {
         let (out, err, ready) = try (ChildProcess.pipe(), ChildProcess.pipe(), ChildProcess.pipe())
