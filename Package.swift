@@ -188,7 +188,7 @@ let targets: [Target] = [
             "Secrets", "Store", "Logging", "ServiceLifecycle",
         ]),
     module(
-        "WebRouting", "Sources/Daemon/Web", imports: .loose,
+        "WebRouting", "Sources/Daemon/Web", optimized: true, imports: .loose,
         uses: [
             "APIModel", "ContainerRuntime", "DaemonSupport", "HTTPClient", "Model", "NodeMetrics", "Orchestrator",
             "Raft", "Replication", "Secrets", "Store", "Crypto", "Logging", "ServiceLifecycle", "X509",
