@@ -124,6 +124,10 @@ extension BlackBox {
                                 try await asked.cli("top", "hello.\(replica)").checked()
                                 try await asked.cli("logs", "hello").checked()
                             }
+                            try await node.cli("volume", "create", "moved-\(place)").checked()
+                            for target in [cluster.nodes[2], node] {
+                                try await node.cli("volume", "move", "moved-\(place)", "--to", target.name).checked()
+                            }
                             continue
                         }
                         let refusal = try await node.cli("cluster", "set", "--overlay-port", "4790")
@@ -273,13 +277,11 @@ extension BlackBox {
                 "app deploy \(name) --image example/web:1 --replicas 3 --max-per-node 1 --secret \(name) --health-cmd true",
                 "exec \(name).1 -- true", "exec \(name).2 -- true", "exec \(name).3 -- true",
                 "pause \(name)", "unpause \(name)", "app stop \(name)", "app start \(name)",
-                "job run \(name)-job --image example/job:1 --constraint node.name==\(other.name) -- exit 0",
+                "job run \(name)-job --image example/job:1 --constraint node.hostname==\(other.name) -- exit 0",
                 "cron create \(name)-cron --schedule @yearly --image example/job:1",
                 "route add \(name).example.com --app \(name) --port 80 --https off",
                 "security network-policy create \(name) --to \(name) --from 192.0.2.0/24",
                 "quota set \(name) --apps 1", "alert rule disable disk_filling",
-                "volume create \(name)", "volume move \(name) --to \(other.name)",
-                "volume move \(name) --to \(node.name)",
             ]
             for command in commands { try await node.cli(command.split(separator: " ").map(String.init)).checked() }
             let lines = try await node.cli("logs", name, "-o", "json").checked().text.split(separator: "\n")
