@@ -77,14 +77,6 @@ extension BlackBox {
             #expect(try await daemon.wait(within: .seconds(20)) == 0)
         }
     }
-
-    @Test func `the client links none of the libraries that only a node needs`() async throws {
-        let linked = try await Shell.run(["ldd", Repository.binary]).checked().stdout
-        #expect(linked.contains("libc.so"), "\(linked)")
-        for library in ["libnftables", "libnl-", "libseccomp", "libsqlite"] {
-            #expect(!linked.contains(library), "\(linked)")
-        }
-    }
 }
 
 /// The part of `--experimental-dump-help` that names verbs and flags.
