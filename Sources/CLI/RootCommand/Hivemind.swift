@@ -95,9 +95,9 @@ struct Hivemind: AsyncParsableCommand {
     static func execute(_ typed: [String]) async -> Int32 {
         let leading = LeadingOptions(typed)
         let given = DockerImport.translated(leading.rest) ?? leading.rest
-        let isKnown = UsageError.isKnown(given, root: Hivemind.self)
+        let isKnown = UsageError.isKnown(given, root: tree(for: given))
         let command = isKnown ? given : inOwnWords(given)
-        let verbWords = UsageError.verbWords(command, root: Hivemind.self)
+        let verbWords = UsageError.verbWords(command, root: tree(for: command))
         let end = EndTime(command, verbWords: verbWords)
         let arguments = leading.moved(into: end.words, verbWords: verbWords)
         var terminal = Terminal.current
@@ -123,6 +123,16 @@ struct Hivemind: AsyncParsableCommand {
         }
     }
 
+    /// The verbs that scripts call in loops. Loading the types of the whole tree takes 7 % of the CPU time of `ps`.
+    private struct FrequentVerbs: ParsableCommand {
+        static let configuration = CommandConfiguration(subcommands: [PsCommand.self, ExecCommand.self])
+    }
+
+    /// The smallest tree in which the verb can be looked up.
+    private static func tree(for words: [String]) -> any ParsableCommand.Type {
+        UsageError.verb(words, root: FrequentVerbs.self) == nil ? Hivemind.self : FrequentVerbs.self
+    }
+
     private static func inOwnWords(_ given: [String]) -> [String] {
         let words = DockerVerbs.translated(given) ?? given
         return UsageError.renamed(words, root: Hivemind.self) ?? words
@@ -131,7 +141,7 @@ struct Hivemind: AsyncParsableCommand {
     /// The verb, read without the tree of all commands: making that is much of a short command's time. Nil for help and for what is wrong, whose
     /// texts need the tree.
     private static func parsedAlone(_ arguments: [String]) async -> (any ParsableCommand)? {
-        guard let found = UsageError.verb(arguments, root: Hivemind.self), !arguments.contains("--version"),
+        guard let found = UsageError.verb(arguments, root: tree(for: arguments)), !arguments.contains("--version"),
             let verb = found.type as? any AsyncParsableCommand.Type,
             let command = try? await verb.asyncParseAsRoot(Array(arguments.dropFirst(found.words)))
         else { return nil }
