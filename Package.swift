@@ -81,9 +81,11 @@ func program(_ name: String, _ path: String, optimized: Bool = false, uses: [Str
 }
 
 func tests(_ name: String, imports: Imports = .strict, exclude: [String] = [], uses: [String]) -> Target {
-    .testTarget(
+    // A separate job for the module's interface would expand every test macro a second time.
+    let oneJob = SwiftSetting.unsafeFlags(["-no-emit-module-separately-wmo"], .when(configuration: .release))
+    return .testTarget(
         name: name, dependencies: dependencies(uses), exclude: exclude,
-        swiftSettings: settings(optimized: false, imports), linkerSettings: [linker])
+        swiftSettings: settings(optimized: false, imports) + [oneJob], linkerSettings: [linker])
 }
 
 func systemLibrary(_ name: String, _ path: String, pkgConfig: String, apt: [String]) -> Target {
