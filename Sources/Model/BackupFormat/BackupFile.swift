@@ -75,8 +75,9 @@ public struct BackupCheck {
     }
 
     /// - Parameter name: of the file, for errors.
+    /// - Parameter acceptsAnySchema: for a caller that only stores the backup. Only a restore reads the state.
     /// - Throws: `Problem` `conflict` naming what is wrong with it.
-    public func finish(_ name: String) throws -> Contents {
+    public func finish(_ name: String, acceptsAnySchema: Bool = false) throws -> Contents {
         let mark = Array(BackupFile.mark.utf8)
         guard start.prefix(mark.count) == mark[...] else {
             if total < UInt64(mark.count), start == Array(mark.prefix(start.count)) { throw Self.cut(name, total, nil) }
@@ -113,7 +114,7 @@ public struct BackupCheck {
                 .conflict, "this build cannot read the snapshot manifest in \(name)",
                 hint: "install the version that wrote it: \(decoded.version)")
         }
-        guard FeatureLevel(rawValue: manifest.schemaVersion) != nil else {
+        guard acceptsAnySchema || FeatureLevel(rawValue: manifest.schemaVersion) != nil else {
             let schemas = "\(FeatureLevel.first.rawValue) to \(FeatureLevel.newest.rawValue)"
             throw Problem(
                 .conflict,

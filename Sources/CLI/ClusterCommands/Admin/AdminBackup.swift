@@ -31,11 +31,11 @@ struct AdminBackup: AsyncParsableCommand {
     func run() async throws {
         let output = try global.result()
         let terminal = output.terminal
-        var arriving = ArrivingBackup()
         if file == "-" {
             guard !terminal.isOutputTTY else {
                 throw CLIError.usage("a backup is not text for a terminal", hint: "name a file, or pipe it on")
             }
+            var arriving = ArrivingBackup()
             try await fetch { piece in
                 arriving.take(piece)
                 terminal.write(piece)
@@ -47,6 +47,16 @@ struct AdminBackup: AsyncParsableCommand {
         guard force || access(path, F_OK) != 0 else {
             throw CLIError(.conflict, "`\(path)` is there already", hint: "name another file, or add --force")
         }
+        guard let report = try await terminal.untilInterrupted({ try await save(to: path) }) else {
+            throw CLIError(.interrupted, "the backup was interrupted", hint: "run it again")
+        }
+        try report.show(output)
+        // `admin restore` takes no --socket and no --context.
+        Output(format: output.format, terminal: terminal).next("admin restore \(path) --dry-run")
+    }
+
+    private func save(to path: String) async throws -> BackupReport {
+        var arriving = ArrivingBackup()
         let target = try NewFile(path, fault: Self.fault)
         do {
             try await fetch { piece in
@@ -55,13 +65,11 @@ struct AdminBackup: AsyncParsableCommand {
             }
             let report = try arriving.finish(file: path)
             try target.finish()
-            try report.show(output)
+            return report
         } catch {
             target.discard()
             throw error
         }
-        // `admin restore` takes no --socket and no --context.
-        Output(format: output.format, terminal: terminal).next("admin restore \(path) --dry-run")
     }
 
     private static func fault(_ verb: String, _ path: String, _ number: Int32) -> CLIError {

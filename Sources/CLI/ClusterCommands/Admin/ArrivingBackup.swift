@@ -14,7 +14,8 @@ struct ArrivingBackup {
     /// - Throws: `CLIError` when not all of it came, or not as it was sent.
     func finish(file: String) throws -> BackupReport {
         do {
-            return BackupReport(try check.finish("what arrived"), file: file)
+            // The daemon may be newer than this client.
+            return BackupReport(try check.finish("what arrived", acceptsAnySchema: true), file: file)
         } catch let problem as Problem {
             throw CLIError.local(problem)
         }
