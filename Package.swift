@@ -372,9 +372,9 @@ let targets: [Target] = [
     tests(
         "CLITests", exclude: ["Golden"],
         uses: [
-            "APIClient", "APIModel", "AppCommands", "ClientPlatform", "ClusterCommands", "CommandSupport", "Compose",
-            "Console", "ContainerCommands", "DaemonSupport", "DaemonTools", "DaemonVerbs", "Kubernetes", "Model",
-            "ModelFiles", "MonitoringCommands", "NetworkCommands", "Parse", "Projects", "Raft", "Replication",
+            "APIClient", "APIModel", "AppCommands", "Archive", "ClientPlatform", "ClusterCommands", "CommandSupport",
+            "Compose", "Console", "ContainerCommands", "DaemonSupport", "DaemonTools", "DaemonVerbs", "Kubernetes",
+            "Model", "ModelFiles", "MonitoringCommands", "NetworkCommands", "Parse", "Projects", "Raft", "Replication",
             "RootCommand", "StorageCommands", "Store", "TestSupport", "Transfers", "ArgumentParser",
         ]),
     tests("ComposeTests", uses: ["Compose"]),

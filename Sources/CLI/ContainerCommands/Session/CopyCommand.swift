@@ -114,15 +114,24 @@ package struct CopyCommand: AsyncParsableCommand {
         let options = TarReader.Options(isContent: Self.isContent(inside), keepsOwner: archive)
         let pump = path == "-" ? nil : try FilePump.writing(Self.kept(terminal.absolutePath(path), path), options)
         let faults = CopyFaults()
-        let code: Int
-        do {
-            code = try await SessionClient(client: client).run(
+        let receive: @Sendable () async throws -> Int = {
+            try await SessionClient(client: client).run(
                 .readFiles(inside), in: task,
                 SessionClient.Streams(
                     output: { bytes in if let pump { try pump.write(bytes) } else { try write(bytes) } },
                     errorOutput: faults.add))
+        }
+        let code: Int?
+        do {
+            // A write to standard output can block, so there the signal must still end the process.
+            if pump == nil { code = try await receive() } else { code = try await terminal.untilInterrupted(receive) }
             if code == 0 { try await pump?.finish() }
         } catch let error as ArchiveError { throw CLIError(.general, error.message) }
+        guard let code else {
+            // The pump removes the incomplete file when its stream ends early.
+            try? await pump?.finish()
+            throw CLIError(.interrupted, "the copy was interrupted", hint: Self.partial)
+        }
         guard code == 0 else { throw faults.error(hint: Self.partial) }
     }
 
