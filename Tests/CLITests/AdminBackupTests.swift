@@ -44,6 +44,7 @@ import Testing
             #expect(saved.status == 0, "\(saved)")
             let text = try directory.read("good")
             #expect(text == Self.newer)
+            #expect(daemon.requests.first?.silence == .seconds(300), "a daemon that hangs must end the command")
             let refused = await hivemind("admin", "backup", directory.file("bad"), daemon: daemon)
             #expect(refused.status != 0 && refused.err.contains("damaged"), "\(refused)")
             let files = try FileManager.default.contentsOfDirectory(atPath: directory.path)

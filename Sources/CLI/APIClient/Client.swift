@@ -163,10 +163,12 @@ public struct Client: Sendable {
     /// The body of an answer in pieces.
     public func pieces(
         _ endpoint: Endpoint<NoBody, RawBody>, _ parameters: any PathParameter..., query: Query = [],
-        timeout: Duration?,
+        timeout: Duration?, silence: Duration? = nil,
         each: ([UInt8]) throws -> Void
     ) async throws {
-        try await pieces(request(endpoint.description, parameters, query: query, timeout: timeout), each: each)
+        var request = request(endpoint.description, parameters, query: query, timeout: timeout)
+        request.silence = silence
+        try await pieces(request, each: each)
     }
 
     private func pieces(_ request: APIRequest, each: ([UInt8]) throws -> Void) async throws {

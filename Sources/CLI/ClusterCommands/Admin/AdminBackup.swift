@@ -81,6 +81,7 @@ struct AdminBackup: AsyncParsableCommand {
     private func fetch(_ each: ([UInt8]) throws -> Void) async throws {
         try await global.client().pieces(
             SnapshotAPI.backup, query: [("consistency", read.consistency?.rawValue)], timeout: .seconds(24 * 3_600),
-            each: each)
+            // The daemon copies its state before the first byte, which can take minutes on a slow disk.
+            silence: .seconds(300), each: each)
     }
 }
