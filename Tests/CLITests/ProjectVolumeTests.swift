@@ -87,6 +87,23 @@ import Testing
         #expect(daemon.log.filter { $0.hasPrefix("DELETE /v1/volumes") } == ["DELETE /v1/volumes/web-more"])
     }
 
+    @Test func `down succeeds when a one-off container removes itself meanwhile`() async throws {
+        let directory = try TemporaryDirectory("down-run")
+        defer { directory.remove() }
+        try directory.write("name: web\nservices: {a: {image: a}}\n", to: "compose.yaml")
+        let service = ServiceSpec(name: "a", image: "a")
+        var run = Sample.app(of: RunOf(app: "web", service: "a").spec(from: service, named: "once"))
+        run.name = "once"
+        let daemon = FakeDaemon().on("GET /v1/volumes", .ok(ItemList<VolumeView>(items: [], index: 1)))
+            .on("GET /v1/apps/web", .ok(Sample.app(of: service)))
+            .on("GET /v1/apps", .ok(Sample.list(run)))
+            .on("DELETE /v1/apps/web", .ok(Sample.app(), status: 202))
+            .on("DELETE /v1/apps/once", .problem(Problem(.notFound, "no app `once`")))
+        let result = await hivemind("down", directory.path, "--no-wait", daemon: daemon)
+        #expect(result.status == 0, "\(result)")
+        #expect(daemon.log.contains("DELETE /v1/apps/once"))
+    }
+
     @Test func `down with a profile names what goes along of the others`() async throws {
         let directory = try TemporaryDirectory("down-profile")
         defer { directory.remove() }

@@ -54,7 +54,14 @@ package struct DownCommand: AsyncParsableCommand {
         {
             output.note("`\(plan.app)` is gone already")
         }
-        for name in runs { _ = try await client.send(AppAPI.delete, name) }
+        for name in runs {
+            do { _ = try await client.send(AppAPI.delete, name) } catch let error as CLIError
+                where error.exit == .notFound
+            {
+                // `app run --rm` removes its own app, which can happen after the list was read.
+                continue
+            }
+        }
         if !wait.isNotWaiting || volumes || !plan.files.isEmpty {
             let isGone: Bool? = try await terminal.untilInterrupted {
                 for name in [plan.app] + runs {
