@@ -109,13 +109,14 @@ let targets: [Target] = [
     systemLibrary("CSeccomp", "Sources/Runtime/CSeccomp", pkgConfig: "libseccomp", apt: ["libseccomp-dev"]),
 
     // Shared values and small system wrappers.
+    module("ByteText", "Sources/Model/ByteText", optimized: true),
     module("JSONTree", "Sources/Model/JSONTree", optimized: true),
     module("Spelling", "Sources/Model/Spelling"),
     module("Threads", "Sources/Model/Threads", optimized: true),
     module("Programs", "Sources/Model/Programs", optimized: true, uses: ["CLinux"]),
     module(
         "Model", "Sources/Model", optimized: true,
-        exclude: ["API", "BackupFormat", "CCrashReports", "JSONTree", "Programs", "Spelling", "Threads"],
+        exclude: ["API", "BackupFormat", "ByteText", "CCrashReports", "JSONTree", "Programs", "Spelling", "Threads"],
         uses: ["JSONTree"]),
     module("APIModel", "Sources/Model/API", optimized: true, uses: ["JSONTree", "Model"]),
     module("BackupFormat", "Sources/Model/BackupFormat", uses: ["Model", "Crypto"]),
