@@ -27,6 +27,21 @@ public enum ImageVolumes {
         }
     }
 
+    /// The paths of `image` that get a volume. A one-shot service gets none, as an empty volume would bind it to one node. It
+    /// keeps those that it has already, so that it loses no data and does not run again.
+    ///
+    /// A service is one-shot when another one waits for it to complete. `restart: no` does not tell: it is Compose's default,
+    /// also for databases.
+    public static func paths(
+        _ image: [String], for service: ServiceSpec, among services: [ServiceSpec], kept: [MountSpec]
+    ) -> [String] {
+        let isOneShot = services.contains { other in
+            other.dependsOn?.contains { $0.service == service.name && $0.condition == .completed } ?? false
+        }
+        guard isOneShot else { return image }
+        return image.filter { path in kept.contains { $0.target.split(separator: "/") == path.split(separator: "/") } }
+    }
+
     /// `db-var-lib-postgresql-data`; the same for every release.
     public static func name(of path: String, service: String, app: String) -> String {
         let words = (service == app ? app : "\(app)-\(service)") + path

@@ -126,6 +126,21 @@ public final class LocalVolumes: VolumeDriver, Sendable {
         }
     }
 
+    public func setAside(_ key: ObjectKey, as name: String) async throws {
+        let copy = ObjectKey(namespace: key.namespace, name: name)
+        try Self.check(key)
+        try Self.check(copy)
+        try await perform { [self] () throws(VolumeError) in
+            try locked { () throws(VolumeError) in
+                let namespace = try Directory.make(directory, mode: 0o700).ensure(key.namespace, mode: 0o700)
+                guard try namespace.open(name) == nil else { return }
+                if renameat(namespace.raw, key.name, namespace.raw, name) == 0 { return try namespace.sync() }
+                guard errno == ENOENT else { throw .system("rename", path(key), errno: errno) }
+                _ = try makeVolume(copy)
+            }
+        }
+    }
+
     /// Also those that a crash left unfinished. Entries whose names no volume can have are left out.
     public func list() async throws -> [ObjectKey] {
         try await perform { [self] () throws(VolumeError) in

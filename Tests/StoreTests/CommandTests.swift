@@ -107,6 +107,8 @@ import Testing
                     volume: key, place: "s3://b/p", bucket: BucketAccess(credentials: "keys", region: "eu"),
                     file: VolumeBackupFile(
                         at: Timestamp(milliseconds: 1), path: "s3://b/p/f", node: "n", bytes: 3, sha256: "00"))),
+            .restoreVolume(RestoreVolume(volume: key, node: "n", step: .resumeBackups)),
+            .recordOldCopy(RecordOldCopy(volume: key, node: "n")),
             .putVolumeProof(
                 PutVolumeProof(
                     volume: key, proof: VolumeProof(at: Timestamp(milliseconds: 1), path: "/b/f", entries: 2))),
@@ -219,7 +221,7 @@ import Testing
         }
         let ranges: [ClosedRange<UInt8>] = [
             1...25, 30...33, 35...36, 40...41, 46...46, 55...56, 60...62, 70...71, 80...88, 90...94, 100...110,
-            112...134, 140...140,
+            112...134, 140...140, 200...201,
         ]
         #expect(kinds == Set(ranges.joined().map { [0, $0] }))
     }

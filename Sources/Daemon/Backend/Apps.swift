@@ -108,8 +108,9 @@ extension NodeBackend {
             chosen.spec.services[index].imageDigest = image?.digest
             if let doubt = image?.doubt { chosen.doubts.append(doubt) }
             let kept = running.first { $0.name == sent.name }?.mounts
+            let paths = ImageVolumes.paths(image?.volumes ?? [], for: sent, among: spec.services, kept: kept ?? [])
             chosen.spec.services[index].mounts += ImageVolumes.mounts(
-                image?.volumes ?? [], for: sent, of: key.name, kept: kept ?? [])
+                paths, for: sent, of: key.name, kept: kept ?? [])
         }
         return chosen
     }

@@ -23,6 +23,10 @@ public struct AlertPlan: Sendable {
     /// Those of nodes: they say themselves when they begin and end.
     public static let nodeRules: Set<String> = ["disk_filling"]
 
+    /// The age of a backup in an alert is updated this often.
+    static let ageRefreshMilliseconds: Int64 = 60_000
+
+    private var agesRefreshedAt: Timestamp?
     private var firstSeen: [String: Timestamp] = [:]
     private var lastSeen: [String: Timestamp] = [:]
 
@@ -32,6 +36,8 @@ public struct AlertPlan: Sendable {
     /// - Parameter known: the alerts of the state.
     public mutating func next(_ found: [Alert], known: [AlertRow], nodes: [NodeRow], now: Timestamp) -> ChangeAlerts? {
         var change = ChangeAlerts()
+        let isAgeRefreshDue = agesRefreshedAt.map { now - $0 >= Self.ageRefreshMilliseconds } ?? true
+        if isAgeRefreshDue { agesRefreshedAt = now }
         let lasting = Dictionary(
             known.filter { $0.endedAt == nil }.map { ($0.alert.id, $0.alert) }, uniquingKeysWith: { first, _ in first })
         for alert in found {
@@ -40,7 +46,8 @@ public struct AlertPlan: Sendable {
             lastSeen[alert.id] = now
             if let old = lasting[alert.id] {
                 // Other words for the same trouble are not worth a change each second.
-                if old.hint != alert.hint { change.present.append(alert) }
+                let isAged = alert.rule == "volume_lost" && old.message != alert.message && isAgeRefreshDue
+                if old.hint != alert.hint || isAged { change.present.append(alert) }
             } else if now - since >= patience(of: alert) {
                 change.present.append(alert)
             }
@@ -117,7 +124,8 @@ public struct AlertPlan: Sendable {
                         "the last run of schedule `\(cron.key)` failed: \(job.reason?.message ?? "no reason given")",
                     hint: "hivemind job logs \(id)"))
         }
-        alerts += try state.volumeBackups().compactMap { VolumeBackupPlan.alert($0, now: now) }
+        alerts += try VolumeBackupPlan.alerts(state, now: now)
+        if meta.level >= .level6 { alerts += try VolumeRecovery.alerts(state, now: now) }
         return alerts.sorted { $0.id < $1.id }
     }
 

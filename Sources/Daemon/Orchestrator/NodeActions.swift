@@ -58,6 +58,12 @@ extension NodeReconciler {
                 Self.clean(&local, final: .stopped)
                 advance(&local, now: now, &output)
             } else if now >= until {
+                if let volume = heldVolume(of: local.row) {
+                    local.status.reason = Reason(
+                        .waiting,
+                        "waits for a leader to confirm that volume `\(volume)` was not restored on another node")
+                    return
+                }
                 if let name = local.row.spec.options?.networkOf {
                     guard let host = networkHost(for: local.row) else {
                         local.status.reason = Reason(.waiting, "it waits for `\(name)`, whose network it is to have")
@@ -95,6 +101,13 @@ extension NodeReconciler {
                 local.phase = .cleaning(final: final, underWay: true)
                 output.actions.append(.clean(local.row.id, local.leftovers + [local.container]))
             }
+        }
+    }
+
+    private func heldVolume(of task: TaskRow) -> String? {
+        guard !heldVolumes.isEmpty else { return nil }
+        return task.ownSpec.volumes(of: [Int]()).first {
+            heldVolumes.contains(ObjectKey(namespace: task.app.namespace, name: $0))
         }
     }
 

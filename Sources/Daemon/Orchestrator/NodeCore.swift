@@ -18,6 +18,8 @@ public struct NodeCore {
         case stateReplaced
         /// The state is current at this index: once it is applied, the node may act on what it says.
         case current(at: UInt64)
+        /// False before `current` when no leader has confirmed the state since the start; true once one has.
+        case confirmed(Bool)
         /// One of `Effect.propose` has a place in the log.
         case accepted(Accepted)
         /// One of `Effect.propose` has none, or lost it.
@@ -180,6 +182,10 @@ public struct NodeCore {
         case .current(let index):
             currentAt = max(currentAt ?? 0, index)
             try catchUp(now: now, &effects)
+        case .confirmed(true): reconciler.heldVolumes = []
+        case .confirmed(false):
+            // Only volumes with backups are held, so that other apps start without a quorum.
+            reconciler.heldVolumes = try state.read { try $0.nodes().count > 1 ? $0.volumesWithBackups() : [] }
         case .accepted(let accepted): try self.accepted(accepted, now: now)
         case .refused(let refused): ended(refused.token, nil, now: now)
         case .observed(let observation):

@@ -96,6 +96,8 @@ public struct NodeReconciler: Sendable {
     /// Tasks whose row has ended: their logs are kept.
     var endedRows: Set<TaskID> = []
     var deletingVolumes: [ObjectKey: VolumeDeletion] = [:]
+    /// Tasks that mount one of these do not start: the volume may have been restored elsewhere while this node was away.
+    var heldVolumes: Set<ObjectKey> = []
     /// Counts changes, so that an inventory can be told apart from what happened after it was asked for.
     var clock: UInt64 = 0
     var inventoryPending = false
@@ -141,7 +143,10 @@ public struct NodeReconciler: Sendable {
             }
             if row.status.state.isTerminal {
                 endedRows.insert(id)
-                locals[id] = nil
+                // The cluster gave it up while this node was cut off: its container must not run until the next inventory.
+                if let local = locals.removeValue(forKey: id), local.phase != .ended, isAdopted {
+                    actions.append(.clean(id, local.leftovers + [local.container]))
+                }
             } else if var local = locals[id] {
                 if row.goal == .stop, local.row.goal == .run {
                     local.status.reason = row.status.reason

@@ -56,8 +56,8 @@ extension Scheduler {
                 return Reason(
                     .volumeElsewhere,
                     "replica \(number) waits for its volume `\(volume.name)`, whose node is gone, and its data with it",
-                    hint: "to begin with an empty one: hivemind app scale \(service.app.name) \(number - 1), "
-                        + "hivemind volume delete \(volume.name), and scale it up again")
+                    hint: VolumeRecovery.command("restore", volume, "--from latest")
+                        + ", or --empty to start without data")
             }
             return refusal(of: position, want).map { reason in
                 Reason(

@@ -501,12 +501,14 @@ public struct Scheduler: Sendable {
                     "let the service tolerate it (--toleration \(taint)), or: hivemind node taint \(node.name) \(taint)-"
             )
         case .volume(let volume, let home):
-            let name = positions[home].map { nodes[$0].name } ?? home.raw
+            let restore = VolumeRecovery.command("restore", volume, "--from latest")
+            guard let owner = positions[home].map({ nodes[$0] }) else {
+                return Reason(.volumeElsewhere, "volume `\(volume.name)` was on a node that was removed", hint: restore)
+            }
             return Reason(
-                .volumeElsewhere, "volume `\(volume.name)` is on `\(name)`",
-                hint: positions[home] == nil
-                    ? "its node is gone, and its data with it: hivemind volume delete \(volume.name)"
-                    : "hivemind why node \(name)")
+                .volumeElsewhere, "volume `\(volume.name)` is on `\(owner.name)`",
+                hint: owner.liveness == .down
+                    ? "start node `\(owner.name)`, or: \(restore)" : "hivemind why node \(owner.name)")
         case .movingVolume(let volume):
             return Reason(
                 .volumeElsewhere, "volume `\(volume.name)` is on its way to another node",

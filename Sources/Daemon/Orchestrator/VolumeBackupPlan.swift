@@ -47,6 +47,14 @@ public enum VolumeBackupPlan {
     public static func nameStart(_ volume: ObjectKey) -> String { "\(volume.namespace).\(volume.name)." }
     private static let nameEnd = "Z.tar"
 
+    /// The volume that a backup file is named after; nil for other files.
+    public static func volume(ofFile name: String) -> ObjectKey? {
+        let parts = name.split(separator: ".")
+        guard parts.count == 4 else { return nil }
+        let key = ObjectKey(namespace: String(parts[0]), name: String(parts[1]))
+        return time(ofFile: name, key) == nil ? nil : key
+    }
+
     /// Nil for a file that is no backup of the volume.
     public static func time(ofFile name: String, _ volume: ObjectKey) -> Timestamp? {
         let start = nameStart(volume)
@@ -81,12 +89,33 @@ public enum VolumeBackupPlan {
         return files.values.sorted { ($0.at, $0.path) > ($1.at, $1.path) }
     }
 
+    /// At most one of each rule for a volume. The schedules of deleted volumes raise none.
+    static func alerts(_ state: StateView, now: Timestamp) throws -> [Alert] {
+        var ids: Set<String> = []
+        let hasLevel6 = try state.meta().level >= .level6
+        return try state.volumeBackups().compactMap { row in
+            guard try state.volume(row.volume) != nil, hasLevel6 || row.nextAt != nil else { return nil }
+            return alert(row, now: now).flatMap { ids.insert($0.id).inserted ? $0 : nil }
+        }
+    }
+
     static func alert(_ row: VolumeBackupRow, now: Timestamp) -> Alert? {
         let key = row.volume
         func alert(_ rule: String, _ message: String) -> Alert {
             Alert(
                 rule: rule, kind: "volume", namespace: key.namespace, name: key.name, message: message,
                 hint: "hivemind volume backup ls \(key.name)")
+        }
+        guard row.nextAt != nil else {
+            let target = "--to \(row.rule.directory)"
+            var stopped = alert(
+                "backup_stopped",
+                "the backups of volume `\(key)` to `\(row.rule.directory)` stopped when it was deleted")
+            stopped.hint =
+                "a restore resumes them: \(VolumeRecovery.command("restore", key, "--from latest --stop")); or back up "
+                + "the new data: \(VolumeRecovery.command("backup", key, "--schedule '\(row.rule.schedule)' \(target)")); "
+                + "or remove the schedule with --schedule off"
+            return stopped
         }
         if let due = row.nextAt, now - due > patienceMilliseconds {
             guard let began = row.runningSince else {

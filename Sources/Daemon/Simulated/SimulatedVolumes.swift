@@ -102,6 +102,20 @@ package final class SimulatedVolumes: VolumeDriver {
         }
     }
 
+    package func setAside(_ key: ObjectKey, as name: String) async throws {
+        let (old, target) = (try path(key), try path(ObjectKey(namespace: key.namespace, name: name)))
+        try await pool.runIfActive { [self] in
+            try state.withLock { state in
+                guard !FileManager.default.fileExists(atPath: target) else { return }
+                try Self.attempt("set aside", key) {
+                    try FileManager.default.createDirectory(atPath: old, withIntermediateDirectories: true)
+                    try FileManager.default.moveItem(atPath: old, toPath: target)
+                }
+                state.seeded.remove(key)
+            }
+        }
+    }
+
     package func list() async throws -> [ObjectKey] {
         try await pool.runIfActive { [directory] in
             guard FileManager.default.fileExists(atPath: directory) else { return [] }

@@ -8,8 +8,11 @@ package import Store
 package struct RenamedVolumes: VolumeDriver {
     package let base: any VolumeDriver
     package let state: StateMachine
+    /// This node. It sets an old copy aside before the original name is used again.
+    package let node: NodeID?
 
-    package init(base: any VolumeDriver, state: StateMachine) {
+    package init(base: any VolumeDriver, state: StateMachine, node: NodeID? = nil) {
+        self.node = node
         self.base = base
         self.state = state
     }
@@ -32,6 +35,7 @@ package struct RenamedVolumes: VolumeDriver {
     package func usedBytes(_ key: ObjectKey) async throws -> Int64? { try await base.usedBytes(try await settled(key)) }
     package func list() async throws -> [ObjectKey] { try await base.list() }
     package func rename(_ key: ObjectKey, to name: String) async throws { try await base.rename(key, to: name) }
+    package func setAside(_ key: ObjectKey, as name: String) async throws { try await base.setAside(key, as: name) }
 
     /// Of exactly that name: never of what was called so.
     package func delete(_ key: ObjectKey) async throws {
@@ -41,10 +45,11 @@ package struct RenamedVolumes: VolumeDriver {
 
     /// What the volume is called now; its directory is called so, too.
     private func settled(_ key: ObjectKey) async throws -> ObjectKey {
-        let (present, pending) = try await state.read { view in
+        let (present, pending, copies) = try await state.read { [node] view in
             let present = try view.volume(key) == nil ? view.formerVolume(key)?.volume ?? key : key
-            return (present, try view.pendingName(of: present))
+            return (present, try view.pendingName(of: present), try node.map(view.pendingOldCopies) ?? [])
         }
+        for copy in copies { try await base.setAside(copy.directory, as: copy.volume.name) }
         if let pending { try await base.rename(pending, to: present.name) }
         return present
     }

@@ -57,7 +57,7 @@ struct Services {
         self.state = state
         self.core = core
         var effects = running.effects
-        effects.volumes = RenamedVolumes(base: effects.volumes, state: state)
+        effects.volumes = RenamedVolumes(base: effects.volumes, state: state, node: identity.id)
         self.effects = effects
         images = running.images
         nameServerPort = try await running.startNameServer()

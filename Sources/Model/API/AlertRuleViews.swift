@@ -14,6 +14,8 @@ public enum AlertRule: String, Hashable, Codable, Sendable, CaseIterable {
     case scheduleHeld = "schedule_held"
     case backupFailed = "backup_failed"
     case backupOverdue = "backup_overdue"
+    case backupStopped = "backup_stopped"
+    case volumeLost = "volume_lost"
 
     /// When there is an alert.
     public var meaning: String {
@@ -30,6 +32,8 @@ public enum AlertRule: String, Hashable, Codable, Sendable, CaseIterable {
         case .scheduleHeld: "a schedule leaves times out, as a job of it is not over"
         case .backupFailed: "the last backup of a volume failed"
         case .backupOverdue: "the backup of a volume has not begun in time, or does not end"
+        case .backupStopped: "a volume was deleted and created again, and its backup schedule is suspended"
+        case .volumeLost: "the node of a volume is down or was removed"
         }
     }
 }

@@ -19,6 +19,12 @@ public struct VolumeView: Hashable, Codable, Sendable {
     public var createdAt: Timestamp
     /// The last time a backup was read whole; left out when none was, and of lists.
     public var proof: VolumeProof?
+    /// Set while its node is down or removed: the age of the latest backup, and the command that restores it.
+    public var lost: Reason?
+    /// The time of the latest backup that the cluster knows.
+    public var lastBackupAt: Timestamp?
+    /// Set for an old copy: the volume that was restored on another node, or that was here before the node left its cluster.
+    public var oldCopyOf: String?
 
     public init(
         name: String, namespace: String, driver: String, node: String, path: String, sizeBytes: Int64,

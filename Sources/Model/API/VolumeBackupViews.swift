@@ -16,22 +16,37 @@ public struct VolumeBackupOutcome: Hashable, Codable, Sendable {
 /// Which backup becomes the files of a volume, or is only tried.
 public struct VolumeRestoreRequest: Hashable, Codable, Sendable {
     public static let latest = "latest"
+    /// The tar stream is the input of the session. Only for a volume that is lost or does not exist.
+    public static let input = "-"
+    /// No backup: a lost volume starts again without files.
+    public static let empty = "empty"
 
-    /// `latest`, a file on a node, `s3://bucket/prefix/name` or `restic:repository/name`.
+    /// `latest`, `-`, `empty`, a file on a node, `s3://bucket/prefix/name` or `restic:repository/name`. A directory, prefix or
+    /// repository stands for the latest backup in it.
     public var from: String
     /// How the bucket is reached; nil when that is known.
     public var bucket: BucketAccess?
     /// All of it is read, and nothing is made of it.
     public var test: Bool?
+    /// The node for a volume that is lost or does not exist. Nil lets the cluster choose.
+    public var node: String?
 
-    public init(from: String, bucket: BucketAccess? = nil, test: Bool? = nil) {
+    /// Whether `from` is a path or URL.
+    public var namesPlace: Bool { ![Self.latest, Self.input, Self.empty].contains(from) }
+
+    public init(from: String, bucket: BucketAccess? = nil, test: Bool? = nil, node: String? = nil) {
+        self.node = node
         self.from = from
         self.bucket = bucket
         self.test = test
     }
 
     public func validated() throws(Problem) -> Self {
-        if from == Self.latest {
+        guard test != true || namesPlace || from == Self.latest else {
+            throw Problem(
+                .badRequest, "`\(from)` is not a backup that can be tested", hint: "name a backup, or `latest`")
+        }
+        if !namesPlace {
             _ = try bucket?.validated()
             return self
         }
@@ -41,7 +56,41 @@ public struct VolumeRestoreRequest: Hashable, Codable, Sendable {
     }
 }
 
-/// The backups of a volume.
+/// The last line of a restore session.
+public struct VolumeRestoreOutcome: Hashable, Codable, Sendable {
+    /// The backup that was restored.
+    public var file: VolumeBackupFile
+    /// A newer backup that could not be read.
+    public var skipped: VolumeBackupFile?
+
+    public init(file: VolumeBackupFile, skipped: VolumeBackupFile? = nil) {
+        self.file = file
+        self.skipped = skipped
+    }
+}
+
+/// One backup schedule of a volume. A volume has at most one for each target.
+public struct BackupScheduleView: Hashable, Codable, Sendable {
+    public var rule: VolumeBackupRule
+    /// Nil while the schedule is suspended, because its volume was deleted.
+    public var nextAt: Timestamp?
+    public var runningSince: Timestamp?
+    public var lastAt: Timestamp?
+    /// Why the last backup failed.
+    public var reason: Reason?
+
+    public init(
+        rule: VolumeBackupRule, nextAt: Timestamp?, runningSince: Timestamp?, lastAt: Timestamp?, reason: Reason?
+    ) {
+        self.rule = rule
+        self.nextAt = nextAt
+        self.runningSince = runningSince
+        self.lastAt = lastAt
+        self.reason = reason
+    }
+}
+
+/// The backups of a volume. `rule` and the times beside it describe the first schedule, or the one that a request has set.
 public struct VolumeBackupsView: Hashable, Codable, Sendable {
     public var volume: String
     public var namespace: String
@@ -58,6 +107,10 @@ public struct VolumeBackupsView: Hashable, Codable, Sendable {
     public var files: [VolumeBackupFile]
     /// Why directories and buckets could not be looked at: what should be there is said instead. Nil when nobody looked.
     public var faults: [Reason]?
+    /// All schedules. Older nodes leave it out.
+    public var schedules: [BackupScheduleView]?
+    /// In the reply to a new schedule: the schedule that it replaced.
+    public var replaced: VolumeBackupRule?
 
     public init(
         volume: String, namespace: String, rule: VolumeBackupRule?, nextAt: Timestamp?, runningSince: Timestamp?,

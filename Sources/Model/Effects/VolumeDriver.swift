@@ -25,6 +25,10 @@ public protocol VolumeDriver: Sendable {
     /// empty while there is one of the new name; an error when both have files.
     func rename(_ key: ObjectKey, to name: String) async throws
 
+    /// Renames a volume unless `name` exists already, and creates `name` empty if neither exists. So a repeated call never
+    /// takes a newer volume that has the original name.
+    func setAside(_ key: ObjectKey, as name: String) async throws
+
     /// Volumes present here, sorted.
     func list() async throws -> [ObjectKey]
 

@@ -48,6 +48,8 @@ public enum Change: Hashable, Sendable {
     case changeWeights(ChangeWeights)
     case putBackupPlace(PutBackupPlace)
     case putVolumeProof(PutVolumeProof)
+    case restoreVolume(RestoreVolume)
+    case recordOldCopy(RecordOldCopy)
     case putConfig(PutConfig)
     case deleteConfig(DeleteConfig)
     /// Changes nothing: marks the index at which members compare their state.
@@ -123,7 +125,10 @@ public enum Change: Hashable, Sendable {
         case .setNetwork, .putRegistryLogin, .removeRegistryLogin: .level5
         case .stopApp, .startApp, .rollBackApp, .guideRollout, .passReleaseCommand, .switchTraffic: .level5
         case .putSecret, .deleteSecret, .reloadTasks: .level5
-        case .beginVolumeMove, .stepVolumeMove, .putVolumeBackup, .recordVolumeBackup: .level5
+        case .beginVolumeMove, .stepVolumeMove: .level5
+        case .putVolumeBackup(let body): body.place == nil && body.forgets == nil ? .level5 : .level6
+        case .recordVolumeBackup(let body): body.place == nil ? .level5 : .level6
+        case .restoreVolume, .recordOldCopy: .level6
         case .putWeights, .changeWeights: .level5
         case .putBackupPlace, .putVolumeProof: .level5
         case .putJob, .startJob, .endJob, .removeJob, .putCron, .setCron, .deleteCron, .fireCron, .recordActs: .level5

@@ -52,6 +52,8 @@ extension Command {
         case .recordVolumeBackup(let body): try encoded(123, body)
         case .putBackupPlace(let body): try encoded(128, body)
         case .putVolumeProof(let body): try encoded(129, body)
+        case .restoreVolume(let body): try encoded(200, body)
+        case .recordOldCopy(let body): try encoded(201, body)
         case .putConfig(let body):
             try encoded(16, reserving: body.data.utf8.count + 128) { writer in
                 writer.put(key: body.config)
@@ -185,6 +187,8 @@ extension Command {
         case 123: return try json(RecordVolumeBackup.self, Change.recordVolumeBackup)
         case 128: return try json(PutBackupPlace.self, Change.putBackupPlace)
         case 129: return try json(PutVolumeProof.self, Change.putVolumeProof)
+        case 200: return try json(RestoreVolume.self, Change.restoreVolume)
+        case 201: return try json(RecordOldCopy.self, Change.recordOldCopy)
         case 16:
             guard let key = reader.key(), let condition = reader.condition(), let data = reader.text(),
                 reader.rest.isEmpty

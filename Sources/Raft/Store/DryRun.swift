@@ -74,6 +74,7 @@ private struct QuietObject: Hashable {
         ("external-service", "external_services", "namespace", "name", "*"),
         ("volume-move", "volume_moves", "namespace", "volume", "*"),
         ("backup-rule", "volume_backups", "namespace", "volume", "rule"),
+        ("backup-rule", "further_volume_backups", "namespace", "volume", "rule"),
         ("model", "weights", "namespace", "name", "version"),
         ("alert", "alerts", "''", "id", "acked_by, silenced_until"),
         ("disabled-alert-rule", "alert_rules_off", "''", "rule", "since"),

@@ -99,6 +99,8 @@ package final class CoreOwner: Sendable {
     private let logBegun: @Sendable () throws -> Void
     package let log: Logger
     package let condition = Mutex<String?>(nil)
+    /// A leader has confirmed the state since this node started. Until then its volumes may be stale copies.
+    package let isConfirmed = Mutex(false)
     let isShortOfSpace = Mutex(false)
     let peers = Mutex<(any PeerLink)?>(nil)
     private let sinks = Mutex<Sinks?>(nil)

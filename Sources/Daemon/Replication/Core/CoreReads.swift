@@ -66,7 +66,17 @@ extension CoreOwner {
         while index == nil, proposals.appliedIndex == 0, !Task.isCancelled {
             index = try? await readBarrier(deadline: .milliseconds(Self.noLeaderMilliseconds))
         }
-        if index == nil { log.warning("no leader yet: this node acts on the state it has") }
+        if index == nil {
+            log.warning("no leader yet: this node acts on the state it has")
+            stateOwner.put(.event(.confirmed(false)))
+        }
         stateOwner.put(.event(.current(at: index ?? proposals.appliedIndex)))
+        if index == nil {
+            while (try? await readBarrier()) == nil {
+                do { try await Task.sleep(for: .milliseconds(200)) } catch { return }
+            }
+            stateOwner.put(.event(.confirmed(true)))
+        }
+        isConfirmed.withLock { $0 = true }
     }
 }

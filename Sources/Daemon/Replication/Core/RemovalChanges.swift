@@ -32,6 +32,9 @@ extension Change {
         case .putAutoscaler(let change): change.rule == nil
         case .putVolumeBackup(let change): change.rule == nil
         case .recordVolumeBackup(let change): change.end != nil
+        case .restoreVolume(let change): change.step == .abandon
+        // An old copy can be deleted only after this.
+        case .recordOldCopy: true
         case .putBackupPlace(let change): change.forgets == true
         case .renameVolume(let change): change.isDone == true
         case .changeAuthority(let change): if case .drop = change { true } else { false }

@@ -34,7 +34,7 @@ public enum VolumeAPI {
         summary: "Back up a volume regularly", query: ["now"], statuses: [200, 201])
     public static let deleteBackupRule = Endpoint<NoBody, NoBody>(
         .delete, "/v1/volumes/{name}/backups", access: .write(.volume), group: .data,
-        summary: "Make no more regular backups of a volume", statuses: [204])
+        summary: "Make no more regular backups of a volume", query: ["to", "forget"], statuses: [204])
     public static let backUp = Endpoint<VolumeBackupOrder, SessionView>(
         .post, "/v1/volumes/{name}/backups", access: .write(.volume), group: .data, summary: "Back up a volume now",
         statuses: [201])

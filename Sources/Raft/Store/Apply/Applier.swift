@@ -77,6 +77,8 @@ final class Applier {
         case .changeWeights(let change): try changeWeights(change)
         case .putBackupPlace(let change): try putBackupPlace(change)
         case .putVolumeProof(let change): try putVolumeProof(change)
+        case .restoreVolume(let change): try restoreVolume(change)
+        case .recordOldCopy(let change): try recordOldCopy(change)
         case .putConfig(let change): try putConfig(change)
         case .deleteConfig(let change): try deleteConfig(change)
         case .compareState: .done(.unchanged)

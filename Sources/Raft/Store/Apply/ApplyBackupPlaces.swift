@@ -13,7 +13,8 @@ extension Applier {
     func putBackupPlace(_ change: PutBackupPlace) throws -> Applied.Outcome {
         let level = try StateMachine.level(db)
         guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
-        guard try hasVolume(change.volume) else { return .refused(Self.noVolume(change.volume)) }
+        // From level 6 on, a restore names its source before the volume exists.
+        guard try level >= .level6 || hasVolume(change.volume) else { return .refused(Self.noVolume(change.volume)) }
         if change.forgets == true {
             try db.run(
                 "DELETE FROM backup_places WHERE namespace = ? AND volume = ? AND place = ? AND files = '[]'",
@@ -21,6 +22,7 @@ extension Applier {
             return .done(.changed)
         }
         try noteBackupPlace(change)
+        if level >= .level6 { try limitTargetsOfDeletedVolumes(in: change.volume.namespace) }
         return .done(.changed)
     }
 

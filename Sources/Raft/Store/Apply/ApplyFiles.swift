@@ -45,7 +45,9 @@ extension Applier {
                     .conflict, "secret `\(key)` is used by the route `\(route.address)`",
                     hint: "change the route first, or take it away: hivemind route rm \(route.address)"))
         }
-        let backups = try StateView(db: db).volumeBackups().filter { $0.volume.namespace == key.namespace }
+        let backups = try StateView(db: db).volumeBackups().filter {
+            try $0.volume.namespace == key.namespace && !isSuspended($0)
+        }
         if let row = backups.first(where: { $0.rule.bucket?.credentials == key.name }) {
             return .refused(
                 Problem(

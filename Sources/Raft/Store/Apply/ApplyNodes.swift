@@ -223,6 +223,7 @@ extension Applier {
         for task in tasks { try lose(task, reason) }
         try endVolumeMoves(of: node.id)
         try endWeights(of: node.id)
+        try endRestores(of: node.id)
         try removeVolumes(of: node.id)
         try forgetDevices(of: node.id)
         try forgetKey(of: node.id)
@@ -239,7 +240,7 @@ extension Applier {
     }
 
     /// Ends a task whose node will not say any more how it ended.
-    private func lose(_ id: TaskID, _ reason: Reason) throws {
+    func lose(_ id: TaskID, _ reason: Reason) throws {
         guard let task = try taskHead(id), !task.status.state.isTerminal else { return }
         var status = task.status
         (status.state, status.ready, status.reason) = (.failed, false, reason)

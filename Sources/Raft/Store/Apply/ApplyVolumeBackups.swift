@@ -5,32 +5,89 @@ internal import Model
 
 /// Regular backups of volumes. Kept from feature level 5 on.
 extension Applier {
+    static let backupSchedulesMax = 8
+    /// A namespace remembers the backup targets of this many deleted volumes.
+    static let deletedVolumesWithTargetsMax = 200
+    /// The first backup after a restore waits this long, so that the app is up for its `--before` command.
+    static let resumeDelayMilliseconds: Int64 = 60_000
+
     func putVolumeBackup(_ change: PutVolumeBackup) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
+        let level = try StateMachine.level(db), needed = Change.putVolumeBackup(change).level
+        guard level >= needed else { return .refused(LevelGap(needed, since: level, []).problem) }
         let (key, view) = (change.volume, StateView(db: db))
-        let known = try view.volumeBackup(of: key)
-        guard let rule = change.rule else {
-            guard let known else { return .refused(Self.noBackups(key)) }
-            try releaseBackups(of: known)
-            try db.run("DELETE FROM volume_backups WHERE namespace = ? AND volume = ?", [key.namespace, key.name])
-            return .done(.changed)
-        }
+        guard let rule = change.rule else { return try endBackups(change) }
         guard let volume = try view.volume(key), !volume.deleting else { return .refused(Self.noVolume(key)) }
+        let all = try view.volumeBackups(of: key)
+        let known = all.first { $0.rule.directory == rule.directory } ?? (change.place == nil ? all.first : nil)
+        guard known != nil || all.count < Self.backupSchedulesMax else {
+            return .refused(
+                Problem(
+                    .conflict, "volume `\(key)` has \(all.count) backup schedules, which is the limit",
+                    hint: "remove one: hivemind volume backup \(key.name) --schedule off --to TARGET"))
+        }
         // One that is due, or is being made, is made all the same; but one that is asked for now takes its place.
         let isNow = change.nextAt.map { $0 <= now } ?? false
         let next = isNow ? change.nextAt : known?.nextAt.flatMap { $0 <= now ? $0 : nil } ?? change.nextAt
-        // What was made stays known, so that it does not pile up.
-        try db.run(
-            """
-            INSERT INTO volume_backups VALUES (?, ?, ?, ?, ?, NULL, NULL, NULL, '[]')
-            ON CONFLICT (namespace, volume) DO UPDATE SET rule = excluded.rule, zone_rule = excluded.zone_rule,
-                next_at = excluded.next_at, reason = NULL
-            """,
-            [key.namespace, key.name, try exactText(rule), change.zoneRule, next?.milliseconds])
+        let values: [(any DatabaseValueConvertible)?] = [try exactText(rule), change.zoneRule, next?.milliseconds]
+        if let known {
+            // What was made stays known, so that it does not pile up.
+            try update(known, "rule = ?, zone_rule = ?, next_at = ?, reason = NULL", values)
+        } else if all.allSatisfy(\.isFurther) {
+            try db.run(
+                "INSERT INTO volume_backups VALUES (?, ?, ?, ?, ?, NULL, NULL, NULL, '[]')",
+                [key.namespace, key.name] + StatementArguments(values))
+        } else {
+            try db.run(
+                "INSERT INTO further_volume_backups VALUES (?, ?, ?, ?, ?, NULL, NULL, NULL, '[]', ?)",
+                [key.namespace, key.name] + StatementArguments(values + [rule.directory]))
+        }
         // So that what is there can be deleted when its time is over, wherever the next ones go.
         try noteBackupPlace(PutBackupPlace(volume: key, place: rule.directory, bucket: rule.bucket))
         return .done(known == nil ? .created : .changed)
+    }
+
+    private func endBackups(_ change: PutVolumeBackup) throws -> Applied.Outcome {
+        let (key, view) = (change.volume, StateView(db: db))
+        let all = try view.volumeBackups(of: key)
+        let ended = all.filter { change.place == nil || $0.rule.directory == change.place }
+        let forgotten = try view.backupPlaces(namespace: key.namespace, volume: key.name).filter {
+            change.forgets == true && (change.place == nil || $0.place == change.place)
+        }
+        guard !ended.isEmpty || !forgotten.isEmpty else {
+            guard let place = change.place, !all.isEmpty else { return .refused(Self.noBackups(key)) }
+            let targets: [String] = all.map { "`\($0.rule.directory)`" }
+            return .refused(
+                Problem(
+                    .notFound, "volume `\(key)` has no backup schedule for `\(place)`",
+                    hint: "its targets are \(targets.joined(separator: ", "))"))
+        }
+        for row in ended {
+            try releaseBackups(of: row)
+            let (table, condition, arguments) = Self.address(of: row)
+            try db.run("DELETE FROM \(table) WHERE \(condition)", arguments)
+        }
+        if change.forgets == true {
+            try db.run(
+                "DELETE FROM backup_places WHERE namespace = ? AND volume = ? AND place = coalesce(?, place)",
+                [key.namespace, key.name, change.place])
+        }
+        return .done(.changed)
+    }
+
+    private static func address(of row: VolumeBackupRow) -> (table: String, condition: String, StatementArguments) {
+        let key = row.volume
+        guard row.isFurther else {
+            return ("volume_backups", "namespace = ? AND volume = ?", [key.namespace, key.name])
+        }
+        return (
+            "further_volume_backups", "namespace = ? AND volume = ? AND place = ?",
+            [key.namespace, key.name, row.rule.directory]
+        )
+    }
+
+    private func update(_ row: VolumeBackupRow, _ columns: String, _ values: [(any DatabaseValueConvertible)?]) throws {
+        let (table, condition, arguments) = Self.address(of: row)
+        try db.run("UPDATE \(table) SET \(columns) WHERE \(condition)", StatementArguments(values) + arguments)
     }
 
     static func noBackups(_ key: ObjectKey) -> Problem {
@@ -40,54 +97,77 @@ extension Applier {
     }
 
     func recordVolumeBackup(_ change: RecordVolumeBackup) throws -> Applied.Outcome {
-        let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
+        let level = try StateMachine.level(db), needed = Change.recordVolumeBackup(change).level
+        guard level >= needed else { return .refused(LevelGap(needed, since: level, []).problem) }
         let key = change.volume
-        guard let row = try StateView(db: db).volumeBackup(of: key) else { return .done(.unchanged) }
+        guard let row = try StateView(db: db).volumeBackup(of: key, to: change.place) else { return .done(.unchanged) }
+        let files = try exactText(Array((change.end?.files ?? []).prefix(VolumeBackupRule.keepMax)))
         guard row.nextAt == change.due else {
             // Another one was asked for while it was made: its time stays, and the file counts.
             guard let end = change.end, end.at > row.lastAt ?? Timestamp(milliseconds: 0) else {
                 return .done(.unchanged)
             }
-            try db.run(
-                """
-                UPDATE volume_backups SET running_since = NULL, last_at = ?, files = ?
-                WHERE namespace = ? AND volume = ?
-                """,
-                [
-                    end.at.milliseconds, try exactText(Array(end.files.prefix(VolumeBackupRule.keepMax))),
-                    key.namespace,
-                    key.name,
-                ])
+            try update(row, "running_since = NULL, last_at = ?, files = ?", [end.at.milliseconds, files])
             return .done(.changed)
         }
         if let schedule = change.end?.schedule, schedule != row.schedule {
             return .refused(Problem(.conflict, "the schedule of the backups of volume `\(key)` has changed meanwhile"))
         }
         guard let end = change.end else {
-            try db.run(
-                "UPDATE volume_backups SET running_since = ? WHERE namespace = ? AND volume = ?",
-                [now.milliseconds, key.namespace, key.name])
+            try update(row, "running_since = ?", [now.milliseconds])
             return .done(.changed)
         }
-        try db.run(
-            """
-            UPDATE volume_backups SET next_at = ?, running_since = NULL, last_at = ?, reason = ?, files = ?
-            WHERE namespace = ? AND volume = ?
-            """,
-            [
-                end.next?.milliseconds, end.at.milliseconds, try end.reason.map { try exactText($0) },
-                try exactText(Array(end.files.prefix(VolumeBackupRule.keepMax))), key.namespace, key.name,
-            ])
+        try update(
+            row, "next_at = ?, running_since = NULL, last_at = ?, reason = ?, files = ?",
+            [end.next?.milliseconds, end.at.milliseconds, try end.reason.map { try exactText($0) }, files])
         if let reason = end.reason {
             try happened(.volume, key, "backup failed", app: try volumeUsers(key).first, detail: reason.message)
         }
         return .done(.changed)
     }
 
+    // MARK: - Targets outlive their volume
+
+    /// From level 6 on the targets stay and the schedules are suspended. They must not run for a new, empty volume of the same
+    /// name: its backups would push out the real ones.
     func forgetBackups(of key: ObjectKey) throws {
-        guard try StateMachine.level(db) >= .level5 else { return }
-        for table in ["volume_backups", "backup_places", "volume_proofs"] {
+        let level = try StateMachine.level(db)
+        guard level >= .level5 else { return }
+        for table in level >= .level6 ? ["volume_proofs"] : ["volume_backups", "backup_places", "volume_proofs"] {
+            try db.run("DELETE FROM \(table) WHERE namespace = ? AND volume = ?", [key.namespace, key.name])
+        }
+        guard level >= .level6 else { return }
+        for row in try StateView(db: db).volumeBackups(of: key) {
+            try update(row, "next_at = NULL, running_since = NULL, reason = NULL", [])
+            try noteBackupPlace(PutBackupPlace(volume: key, place: row.rule.directory, bucket: row.rule.bucket))
+        }
+        try limitTargetsOfDeletedVolumes(in: key.namespace)
+    }
+
+    func isSuspended(_ row: VolumeBackupRow) throws -> Bool {
+        try row.nextAt == nil && StateMachine.level(db) >= .level6
+    }
+
+    /// - Parameter isMoved: the volume has a new node, so the backups that the old one owed are postponed, too.
+    func resumeBackups(of key: ObjectKey, isMoved: Bool) throws {
+        for row in try StateView(db: db).volumeBackups(of: key) where row.nextAt.map({ isMoved && $0 <= now }) ?? true {
+            try update(row, "next_at = ?, running_since = NULL", [(now + Self.resumeDelayMilliseconds).milliseconds])
+        }
+    }
+
+    func limitTargetsOfDeletedVolumes(in namespace: String) throws {
+        let names = try db.rows(
+            """
+            SELECT volume FROM backup_places WHERE namespace = ?1
+                AND volume NOT IN (SELECT name FROM volumes WHERE namespace = ?1)
+            GROUP BY volume ORDER BY max(used_at) DESC, volume LIMIT -1 OFFSET ?2
+            """, [namespace, Self.deletedVolumesWithTargetsMax]
+        ).map { $0.text("volume") }
+        for name in names { try dropBackupTargets(of: ObjectKey(namespace: namespace, name: name)) }
+    }
+
+    func dropBackupTargets(of key: ObjectKey) throws {
+        for table in ["volume_backups", "further_volume_backups", "backup_places"] {
             try db.run("DELETE FROM \(table) WHERE namespace = ? AND volume = ?", [key.namespace, key.name])
         }
     }

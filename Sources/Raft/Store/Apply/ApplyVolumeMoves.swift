@@ -65,7 +65,7 @@ extension Applier {
 
     /// While a volume is on its way nobody else disposes of it.
     func refusal(ofMoving key: ObjectKey) throws -> Problem? {
-        if let problem = try refusal(ofUnfinishedName: key) { return problem }
+        if let problem = try refusal(ofUnfinishedName: key) ?? refusal(ofPendingCopy: key) { return problem }
         guard let move = try StateView(db: db).volumeMove(of: key), !move.phase.isOver else { return nil }
         let name = try StateView(db: db).node(move.leftover)?.name ?? move.leftover.raw
         return Problem(

@@ -32,7 +32,12 @@ extension Applier {
         let users = try volumeUsers(old)
         let tasks = try view.tasks(mounting: [old.name], in: old.namespace).map(\.id)
         try renameInSpecs(old, new.name)
-        for table in Self.tablesOfVolumes {
+        if level >= .level6 {
+            // A deleted volume may have left its backup targets under the new name.
+            try dropBackupTargets(of: new)
+            try forgetOldCopy(old)
+        }
+        for table in Self.tablesOfVolumes + (level >= .level6 ? ["further_volume_backups"] : []) {
             try db.run(
                 "UPDATE \(table) SET volume = ? WHERE namespace = ? AND volume = ?",
                 [new.name, old.namespace, old.name])

@@ -81,6 +81,7 @@ extension Applier {
             note(.volume, change.volume, .deleted)
             try forgetMove(of: change.volume)
             try forgetBackups(of: change.volume)
+            try forgetOldCopy(change.volume)
             try forgetWeights(in: change.volume)
             try forgetFormerNames(ofVolume: change.volume)
         }

@@ -93,6 +93,15 @@ extension StateView {
         ).map(BackupPlaceRow.init)
     }
 
+    /// The volumes that have a backup target, also deleted ones.
+    public func volumesWithBackups() throws -> Set<ObjectKey> {
+        guard try StateMachine.level(db) >= .level5 else { return [] }
+        let keys = try db.rows("SELECT DISTINCT namespace, volume FROM backup_places ORDER BY namespace, volume").map {
+            ObjectKey(namespace: $0.text("namespace"), name: $0.text("volume"))
+        }
+        return Set(keys).union(try volumeBackups().map(\.volume))
+    }
+
     public func volumeProof(of key: ObjectKey) throws -> VolumeProof? {
         guard try StateMachine.level(db) >= .level5 else { return nil }
         return try db.row(
@@ -107,7 +116,9 @@ extension StateView {
         let rules = try volumeBackups().filter {
             $0.volume.namespace == secret.namespace && $0.rule.bucket?.credentials == secret.name
         }
-        if try (places.map(\.volume) + rules.map(\.volume)).contains(where: { try volume($0)?.node == node }) {
+        let restored = Set(try volumeRestores(on: node).map(\.volume))
+        let keys: [ObjectKey] = places.map(\.volume) + rules.map(\.volume)
+        if try keys.contains(where: { try restored.contains($0) || volume($0)?.node == node }) {
             return true
         }
         guard let name = try self.node(node)?.name else { return false }

@@ -3,13 +3,13 @@ internal import FoundationEssentials
 internal import GRDB
 public import Model
 
-/// The regular backups of one volume. The node that has it makes them, each time once, and says what came of it.
+/// One backup schedule of a volume. The node that has it makes them, each time once, and says what came of it.
 public struct VolumeBackupRow: Hashable, Sendable {
     public var volume: ObjectKey
     public var rule: VolumeBackupRule
     /// How far the clocks of the rule's zone are from UTC.
     public var zoneRule: String
-    /// The time it waits for; nil when none comes any more.
+    /// The time it waits for; nil while it is suspended, because its volume was deleted.
     public var nextAt: Timestamp?
     /// When the node began with that; nil while it does nothing.
     public var runningSince: Timestamp?
@@ -18,6 +18,8 @@ public struct VolumeBackupRow: Hashable, Sendable {
     public var reason: Reason?
     /// Newest first.
     public var files: [VolumeBackupFile]
+    /// `volume_backups` has room for one schedule of a volume. The others are in `further_volume_backups`.
+    let isFurther: Bool
 
     /// With its zone.
     public var schedule: String { "\(rule.schedule) \(zoneRule)" }
@@ -28,6 +30,7 @@ public struct VolumeBackupRow: Hashable, Sendable {
         }
         volume = ObjectKey(namespace: row.text("namespace"), name: row.text("volume"))
         rule = try value(VolumeBackupRule.self, row.text("rule"))
+        isFurther = row.hasColumn("place")
         zoneRule = row.text("zone_rule")
         nextAt = row.optionalTime("next_at")
         runningSince = row.optionalTime("running_since")
@@ -43,8 +46,18 @@ public struct PutVolumeBackup: Hashable, Codable, Sendable {
     public var rule: VolumeBackupRule?
     public var zoneRule: String
     public var nextAt: Timestamp?
+    /// The target whose schedule is set or removed; the other schedules stay. With nil a rule replaces the first schedule, and no
+    /// rule removes all.
+    public var place: String?
+    /// Without a rule: also forgets the targets, with their endpoints and lists of backups.
+    public var forgets: Bool?
 
-    public init(volume: ObjectKey, rule: VolumeBackupRule?, zoneRule: String = "", nextAt: Timestamp? = nil) {
+    public init(
+        volume: ObjectKey, rule: VolumeBackupRule?, zoneRule: String = "", nextAt: Timestamp? = nil,
+        place: String? = nil, forgets: Bool? = nil
+    ) {
+        self.place = place
+        self.forgets = forgets
         self.volume = volume
         self.rule = rule
         self.zoneRule = zoneRule
@@ -79,8 +92,11 @@ public struct RecordVolumeBackup: Hashable, Codable, Sendable {
     public var due: Timestamp
     /// Nil when it begins.
     public var end: End?
+    /// The target of the schedule; nil for the first schedule.
+    public var place: String?
 
-    public init(volume: ObjectKey, due: Timestamp, end: End?) {
+    public init(volume: ObjectKey, due: Timestamp, end: End?, place: String? = nil) {
+        self.place = place
         self.volume = volume
         self.due = due
         self.end = end
@@ -108,15 +124,34 @@ enum VolumeBackupTable {
 
 // Kept from feature level 5 on.
 extension StateView {
-    public func volumeBackups() throws -> [VolumeBackupRow] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
-        return try db.rows("SELECT * FROM volume_backups ORDER BY namespace, volume").map(VolumeBackupRow.init)
+    public func volumeBackups() throws -> [VolumeBackupRow] { try backupSchedules(where: "1", []) }
+
+    /// The schedules of one volume, also of a deleted one.
+    public func volumeBackups(of key: ObjectKey) throws -> [VolumeBackupRow] {
+        try backupSchedules(where: "namespace = ? AND volume = ?", [key.namespace, key.name])
     }
 
-    public func volumeBackup(of key: ObjectKey) throws -> VolumeBackupRow? {
-        guard try StateMachine.level(db) >= .level5 else { return nil }
-        return try db.row(
-            "SELECT * FROM volume_backups WHERE namespace = ? AND volume = ?", [key.namespace, key.name]
-        ).map(VolumeBackupRow.init)
+    /// - Parameter place: the target; nil for the first schedule.
+    public func volumeBackup(of key: ObjectKey, to place: String? = nil) throws -> VolumeBackupRow? {
+        try volumeBackups(of: key).first { place == nil || $0.rule.directory == place }
+    }
+
+    /// All backups of a volume that the state knows, newest first.
+    public func knownBackups(of key: ObjectKey) throws -> [VolumeBackupFile] {
+        let files: [VolumeBackupFile] =
+            try volumeBackups(of: key).flatMap(\.files)
+            + backupPlaces(namespace: key.namespace, volume: key.name).flatMap(\.files)
+        return files.sorted { ($0.at, $0.path) > ($1.at, $1.path) }
+    }
+
+    private func backupSchedules(where condition: String, _ arguments: StatementArguments) throws -> [VolumeBackupRow] {
+        let level = try StateMachine.level(db)
+        guard level >= .level5 else { return [] }
+        var rows = try db.rows("SELECT * FROM volume_backups WHERE \(condition) ORDER BY namespace, volume", arguments)
+        if level >= .level6 {
+            rows += try db.rows(
+                "SELECT * FROM further_volume_backups WHERE \(condition) ORDER BY namespace, volume, place", arguments)
+        }
+        return try rows.map(VolumeBackupRow.init)
     }
 }

@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+public import Model
+public import Store
+
+/// Decisions about volumes whose node is down or removed: what to tell the user, which node takes over, and from which backup.
+/// Pure.
+public enum VolumeRecovery {
+    /// `hivemind volume VERB NAME FLAGS`, with the namespace unless it is the default one.
+    public static func command(_ verb: String, _ key: ObjectKey, _ flags: String) -> String {
+        let scope = key.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(key.namespace)"
+        return "hivemind volume \(verb) \(key.name) \(flags)\(scope)"
+    }
+
+    /// Names the node, the age of the latest backup and the command that brings the volume back.
+    public static func reason(_ lost: LostVolume, in state: StateView, now: Timestamp) throws -> Reason {
+        let key = lost.volume.key
+        let fact =
+            "volume `\(key)` is on node `\(lost.nodeName)`, which \(lost.isNodeRemoved ? "was removed" : "is down")"
+        let wait = lost.isNodeRemoved ? "" : "start that node, or "
+        guard let latest = try state.knownBackups(of: key).first else {
+            return Reason(
+                .volumeElsewhere, "\(fact); no backup of it is known",
+                hint: "\(wait)restore your own copy: \(command("restore", key, "FILE")); "
+                    + "or start without the data: \(command("restore", key, "--empty"))")
+        }
+        let isOnLostNode = !latest.isRemote && latest.node == lost.nodeName
+        return Reason(
+            .volumeElsewhere,
+            "\(fact); its latest backup is \(age(now - latest.at)) old (\(latest.at))"
+                + (isOnLostNode ? ", in `\(latest.place)` of that node" : ""),
+            hint: "\(wait)restore it on another node: \(command("restore", key, "--from latest"))")
+    }
+
+    static func age(_ milliseconds: Int64) -> String {
+        let seconds = max(0, milliseconds / 1_000)
+        if seconds < 120 { return "\(seconds)s" }
+        if seconds < 7_200 { return "\(seconds / 60)m" }
+        return seconds < 172_800 ? "\(seconds / 3_600)h" : "\(seconds / 86_400)d"
+    }
+
+    /// One alert for each lost volume that an app uses or that has backups. Model files are fetched again instead.
+    static func alerts(_ state: StateView, now: Timestamp) throws -> [Alert] {
+        let lost = try state.lostVolumes()
+        guard !lost.isEmpty else { return [] }
+        let (models, backedUp) = (Set(try state.weightsVolumes().map(\.key)), try state.volumesWithBackups())
+        return try lost.compactMap { lost in
+            let key = lost.volume.key
+            guard !models.contains(key), !lost.volume.users.isEmpty || backedUp.contains(key) else { return nil }
+            let why = try reason(lost, in: state, now: now)
+            return Alert(
+                rule: "volume_lost", kind: "volume", namespace: key.namespace, name: key.name, message: why.message,
+                hint: why.hint)
+        }
+    }
+
+    // MARK: - The new node
+
+    /// The node for a restored volume: the one with the volumes that are mounted beside it, else one that can run its apps. If no
+    /// node can, the data is restored all the same, and `why` explains the app.
+    /// - Parameter preferred: comes first among equal nodes.
+    /// - Returns: nil if no node is ready and active.
+    public static func target(
+        for key: ObjectKey, preferred: NodeID?, in state: StateView, now: Timestamp
+    ) throws -> NodeRow? {
+        let services = try state.services(namespace: key.namespace).filter { !$0.removed }
+        let group = Set(
+            VolumeMovePlan.group(of: key.name, among: services).map { ObjectKey(namespace: key.namespace, name: $0) })
+        let homes = Set(try group.compactMap { try state.volume($0)?.node })
+        let users: [ServiceRow] = services.flatMap { service -> [ServiceRow] in
+            guard service.spec.hasReplicaVolumes else { return [service] }
+            return ReplicaVolumes.numbers(of: service.replicas).map { service.replica($0) }
+        }.filter { $0.spec.volumes(of: [Int]()).contains(key.name) }
+        let scheduler = Scheduler(try ClusterPicture(state), now: now)
+        var counts: [NodeID: Int] = [:]
+        for (volume, node) in try state.volumeHomes() where volume.namespace == key.namespace {
+            counts[node, default: 0] += 1
+        }
+        func rank(_ node: NodeRow) -> (Int, Int, Int, Int, String) {
+            let refusals = users.count { scheduler.refusal(of: $0, on: node.id, with: group) != nil }
+            return (
+                homes.contains(node.id) ? 0 : 1, refusals, node.id == preferred ? 0 : 1, counts[node.id] ?? 0, node.name
+            )
+        }
+        return try state.nodes().filter { $0.liveness == .ready && $0.availability == .active }
+            .map { (node: $0, rank: rank($0)) }.min { $0.rank < $1.rank }?.node
+    }
+
+    // MARK: - The backup
+
+    /// The newest backup that the restoring node can read, and the newest one after it that it cannot.
+    /// - Parameters:
+    ///   - known: the backups in the state.
+    ///   - seen: the backups that the restoring node found, by target. A target that did not answer is missing.
+    ///   - node: the name of the restoring node.
+    ///   - ready: the names of the nodes that answer.
+    /// - Returns: a file that the node has found itself names that node, also if another one wrote it to a shared directory.
+    public static func latest(
+        known: [VolumeBackupFile], seen: [String: [VolumeBackupFile]], on node: String, ready: Set<String>
+    ) -> (file: VolumeBackupFile?, skipped: VolumeBackupFile?) {
+        let found = Set(seen.values.joined().map(\.path))
+        let files = VolumeBackupPlan.present(known, seen: seen, on: node)
+        let readable = files.first { file in
+            found.contains(file.path) || !file.isRemote && file.node != node && ready.contains(file.node)
+        }
+        guard var file = readable else { return (nil, files.first) }
+        let skipped = files.first { $0.at > file.at }
+        if found.contains(file.path) { file.node = node }
+        return (file, skipped)
+    }
+
+    /// How to reach `place`, from the options of the request and the targets that the namespace has used.
+    ///
+    /// An endpoint that the request leaves out comes from the closest target in the same bucket, or else from a target with the
+    /// same keys. So keys for the user's own server are never sent to Amazon.
+    /// - Parameter known: the most recently used first.
+    /// - Returns: nil if the request names no credentials and none are known.
+    public static func access(
+        to place: String, given: BucketAccess?, for key: ObjectKey, known: [BackupPlaceRow]
+    ) -> BucketAccess? {
+        let isBucket = place.hasPrefix(BucketPlace.scheme)
+        func bucket(_ place: String) -> String? { (try? BucketPlace(place))?.bucket }
+        func closeness(_ row: BackupPlaceRow) -> (Int, Int)? {
+            guard let access = row.bucket else { return nil }
+            if row.place == place { return (row.volume == key ? 4 : 3, 0) }
+            if place.hasPrefix("\(row.place)/") { return (2, row.place.utf8.count) }
+            guard isBucket, row.place.hasPrefix(BucketPlace.scheme) else { return nil }
+            if bucket(row.place) == bucket(place) { return (1, 0) }
+            return access.credentials == given?.credentials ? (0, 0) : nil
+        }
+        var closest: (access: BucketAccess?, closeness: (Int, Int))?
+        for row in known {
+            guard let value = closeness(row), closest.map({ value > $0.closeness }) ?? true else { continue }
+            closest = (row.bucket, value)
+        }
+        guard var access = given else { return closest?.access }
+        if access.endpoint == nil {
+            access.endpoint = closest?.access?.endpoint
+            access.region = access.region ?? closest?.access?.region
+        }
+        return access
+    }
+}

@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import GRDB
+internal import Model
+
+/// Restores that give a volume a new node, and the old copies that they leave behind. Kept from feature level 6 on.
+///
+/// The new node has all files before the state names it, so a restore that fails changes nothing.
+extension Applier {
+    func restoreVolume(_ change: RestoreVolume) throws -> Applied.Outcome {
+        let level = try StateMachine.level(db)
+        guard level >= .level6 else { return .refused(LevelGap(.level6, since: level, []).problem) }
+        let key = change.volume
+        switch change.step {
+        case .begin:
+            if let problem = try refusal(ofRestoring: change) { return .refused(problem) }
+            try db.run(
+                "INSERT OR REPLACE INTO volume_restores VALUES (?, ?, ?, ?)",
+                [key.namespace, key.name, change.node.raw, now.milliseconds])
+        case .commit:
+            guard try StateView(db: db).volumeRestores(on: change.node).contains(where: { $0.volume == key }) else {
+                return .refused(
+                    Problem(.conflict, "the restore of volume `\(key)` was cancelled", hint: "run it again"))
+            }
+            if let problem = try refusal(ofRestoring: change) { return .refused(problem) }
+            if let problem = try commit(change) { return .refused(problem) }
+            try endRestore(change)
+        case .abandon: try endRestore(change)
+        case .resumeBackups:
+            guard try StateView(db: db).volume(key)?.deleting == false else { return .refused(Self.noVolume(key)) }
+            try resumeBackups(of: key, isMoved: false)
+        }
+        return .done(.changed)
+    }
+
+    private func endRestore(_ change: RestoreVolume) throws {
+        try db.run(
+            "DELETE FROM volume_restores WHERE namespace = ? AND volume = ? AND node = ?",
+            [change.volume.namespace, change.volume.name, change.node.raw])
+    }
+
+    private func refusal(ofRestoring change: RestoreVolume) throws -> Problem? {
+        let (key, view) = (change.volume, StateView(db: db))
+        guard let target = try view.node(change.node) else { return Self.noNode(change.node) }
+        guard target.liveness != .down else {
+            return Problem(.conflict, "node `\(target.name)` is down", hint: "name another node with --node")
+        }
+        guard let volume = try view.volume(key) else { return try refusal(ofTakingName: key) }
+        guard try view.needsHome(key) else {
+            guard !volume.deleting, let home = try volume.node.flatMap(view.node) else {
+                return Problem(.conflict, "volume `\(key)` is being deleted", hint: "try again in a moment")
+            }
+            return Problem(
+                .conflict, "volume `\(key)` is on node `\(home.name)`, which is up; its files were not changed",
+                hint: "to replace them, run the restore again with --stop")
+        }
+        if let problem = try refusal(ofPendingCopy: key) { return problem }
+        guard let move = try view.volumeMove(of: key), !move.phase.isOver else { return nil }
+        // Removing the node ends the move. If the volume was arriving there, its complete copy on the first node takes over.
+        let name = try view.loss(of: volume)?.nodeName ?? "NODE"
+        return Problem(
+            .conflict, "volume `\(key)` was being moved when node `\(name)` went down",
+            hint: "try again in a moment; if the node is gone for good, end the move: hivemind node remove \(name)")
+    }
+
+    private func commit(_ change: RestoreVolume) throws -> Problem? {
+        let (key, view) = (change.volume, StateView(db: db))
+        if let volume = try view.volume(key) {
+            if let loss = try view.loss(of: volume) {
+                if !loss.isNodeRemoved { try keepOldCopy(of: volume) }
+                let reason = Reason(.nodeLost, "its volume `\(key.name)` was restored on another node")
+                for task in try view.tasks(mounting: [key.name], in: key.namespace) { try lose(task.id, reason) }
+            }
+            try db.run(
+                "UPDATE volumes SET node = ?, deleting = 0, version = ? WHERE namespace = ? AND name = ?",
+                [change.node.raw, version, key.namespace, key.name])
+            // The new node's directory has the present name.
+            try db.run(
+                "UPDATE former_volumes SET done = 1 WHERE namespace = ? AND volume = ?", [key.namespace, key.name])
+            try forgetMove(of: key)
+            try forgetOldCopy(key)
+            note(.volume, key, .updated)
+            touched.volumes.insert(key)
+        } else if case .refused(let problem) = try putVolume(PutVolume(volume: key, node: change.node)) {
+            return problem
+        }
+        try resumeBackups(of: key, isMoved: true)
+        let users = try volumeUsers(key), name = try view.node(change.node)?.name ?? change.node.raw
+        touched.apps.formUnion(users.map { ObjectKey(namespace: key.namespace, name: $0) })
+        try happened(.volume, key, "restored", app: users.first, detail: "on node `\(name)`")
+        return nil
+    }
+
+    // MARK: - Old copies
+
+    private func keepOldCopy(of volume: VolumeRow) throws {
+        let (key, view) = (volume.key, StateView(db: db))
+        let name = try OldCopyName.make(for: key.name, at: now) { name in
+            let other = ObjectKey(namespace: key.namespace, name: name)
+            return try view.volume(other) != nil || view.formerVolume(other) != nil
+        }
+        let copy = ObjectKey(namespace: key.namespace, name: name)
+        _ = try putVolume(PutVolume(volume: copy, node: volume.node))
+        try db.run(
+            "INSERT OR REPLACE INTO old_volume_copies VALUES (?, ?, ?, 1)",
+            [key.namespace, name, try (view.pendingName(of: key) ?? key).name])
+    }
+
+    func recordOldCopy(_ change: RecordOldCopy) throws -> Applied.Outcome {
+        let level = try StateMachine.level(db)
+        guard level >= .level6 else { return .refused(LevelGap(.level6, since: level, []).problem) }
+        let (key, view) = (change.volume, StateView(db: db))
+        guard try view.node(change.node) != nil else { return .refused(Self.noNode(change.node)) }
+        if let volume = try view.volume(key) {
+            guard volume.node == change.node else { return .done(.unchanged) }
+            try db.run(
+                "UPDATE old_volume_copies SET pending = 0 WHERE namespace = ? AND volume = ?",
+                [key.namespace, key.name])
+            return .done(.changed)
+        }
+        guard let origin = OldCopyName.origin(of: key.name) else { return .refused(Self.noVolume(key)) }
+        let outcome = try putVolume(PutVolume(volume: key, node: change.node))
+        guard case .done = outcome else { return outcome }
+        try db.run("INSERT OR REPLACE INTO old_volume_copies VALUES (?, ?, ?, 0)", [key.namespace, key.name, origin])
+        return outcome
+    }
+
+    /// Until the node has renamed the directory, a delete, move or rename would miss the data.
+    func refusal(ofPendingCopy key: ObjectKey) throws -> Problem? {
+        let view = StateView(db: db)
+        guard try view.oldCopies().contains(where: { $0.volume == key && $0.isPending }) else { return nil }
+        let name = try view.volume(key)?.node.flatMap(view.node)?.name ?? "NODE"
+        return Problem(
+            .conflict, "volume `\(key)` is an old copy on node `\(name)`, which has not come back yet",
+            hint: "start that node; if it is gone for good: hivemind node remove \(name)")
+    }
+
+    func forgetOldCopy(_ key: ObjectKey) throws {
+        guard try StateMachine.level(db) >= .level6 else { return }
+        try db.run("DELETE FROM old_volume_copies WHERE namespace = ? AND volume = ?", [key.namespace, key.name])
+    }
+
+    /// The machine of a removed node keeps its old copies, and reports them again if it joins a cluster.
+    func endRestores(of node: NodeID) throws {
+        guard try StateMachine.level(db) >= .level6 else { return }
+        let view = StateView(db: db)
+        try db.run("DELETE FROM volume_restores WHERE node = ?", [node.raw])
+        for copy in try view.oldCopies() {
+            guard let volume = try view.volume(copy.volume), volume.node == node, volume.users.isEmpty else { continue }
+            try db.run(
+                "UPDATE volumes SET deleting = 1 WHERE namespace = ? AND name = ?",
+                [volume.key.namespace, volume.key.name])
+        }
+    }
+}
