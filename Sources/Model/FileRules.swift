@@ -52,6 +52,9 @@ extension Validation {
                 }
             }
             file.mode = mode(of: file, field, &faults)
+            if let owner = file.owner, file.ownerIDs == nil {
+                faults.add(field, "owner \(shown(owner)) of \(shown(file.name)) is not UID:GID")
+            }
             if let variable = file.variable {
                 check(variable, file, kind, spec, field, &faults)
             } else if kind == .config, file.target == nil {

@@ -16,6 +16,10 @@ public struct FileSpec: Hashable, Codable, Sendable {
     /// Permission bits of the file in octal, as `755`, and it belongs to the container's user then; nil for `444`. Nobody writes it,
     /// whatever they say.
     public var mode: String?
+    /// The owner and group of the file as numbers, `0:2000`; nil for the default that `mode` describes.
+    public var owner: String?
+    /// The container of the pod that gets it; nil for the main one.
+    public var container: String?
 
     public init(
         name: String, target: String? = nil, variable: String? = nil, version: UInt64? = nil, mode: String? = nil
@@ -34,11 +38,19 @@ public struct FileSpec: Hashable, Codable, Sendable {
     }
 
     public var permissions: UInt16 { mode.flatMap { UInt16($0, radix: 8) } ?? 0o444 }
+    /// Nil without an `owner`, or with one that is not two numbers.
+    public var ownerIDs: (user: UInt32, group: UInt32)? {
+        let parts = (owner ?? "").split(separator: ":", omittingEmptySubsequences: false)
+        guard parts.count == 2, let user = UInt32(parts[0]), let group = UInt32(parts[1]) else { return nil }
+        return (user, group)
+    }
     /// Somebody may run it.
     public var isExecutable: Bool { permissions & 0o111 != 0 }
 
     /// Whether it comes to the same place: one of the two has to go.
-    public func isPlaced(like other: FileSpec) -> Bool { target == other.target && variable == other.variable }
+    public func isPlaced(like other: FileSpec) -> Bool {
+        target == other.target && variable == other.variable && container == other.container
+    }
 }
 
 /// What such a file can be made of.

@@ -12,7 +12,7 @@ public enum ImageVolumes {
         guard service.replicas <= 1, !service.isGlobal, service.attach == nil || service.attach == .console else {
             return []
         }
-        var targets = service.mounts.map(\.target)
+        var targets = service.mainContainer.mounts.map(\.target)
         return paths.sorted().compactMap { path in
             var clean = Substring(path)
             while clean.count > 1, clean.hasSuffix("/") { clean.removeLast() }

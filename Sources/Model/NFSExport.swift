@@ -78,7 +78,7 @@ extension MountSpec {
     public var writesToNode: Bool {
         switch source {
         case .volume, .bind: !readOnly
-        case .tmpfs, .nfs: false
+        case .tmpfs, .nfs, .emptyDirectory: false
         }
     }
 }

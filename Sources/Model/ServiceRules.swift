@@ -5,8 +5,12 @@
 extension Validation {
     /// - Parameter path: prefix of the field names in faults, empty for a service by itself.
     static func normalised(_ spec: ServiceSpec, _ path: String, _ faults: inout SpecFaults) -> ServiceSpec {
+        guard spec.otherContainers.isEmpty else { return normalised(pod: spec, path, &faults) }
         var spec = spec
         func field(_ name: String) -> String { path.isEmpty ? name : "\(path).\(name)" }
+        spec.pod = spec.pod?.fileGroup.map { PodSpec(fileGroup: $0) }
+        checkContainerNames(of: spec, field("pod"), &faults)
+        checkEmptyDirectories(of: spec, field("mounts"), &faults)
 
         if let fault = labelFault(spec.name, max: 40) {
             faults.add(
@@ -176,11 +180,11 @@ extension Validation {
         }
     }
 
-    /// `name`, `uid`, and either with `:group`.
+    /// `name`, `uid`, either with `:group`, or `:group` alone, which keeps the user of the image.
     private static func userFault(_ user: String) -> String? {
         let parts = user.split(separator: ":", omittingEmptySubsequences: false)
         let bad = user.unicodeScalars.contains { $0.properties.isWhitespace || isControl($0) || $0 == "/" }
-        if bad || user.utf8.count > 100 || parts.count > 2 || parts.contains("") {
+        if bad || user.utf8.count > 100 || parts.count > 2 || parts.last == "" {
             return "\(shown(user)) is not USER, UID, USER:GROUP or UID:GID"
         }
         if let part = parts.first(where: { Int64($0) != nil && UInt32($0) == nil }) {
@@ -240,7 +244,9 @@ extension Validation {
                 }
                 if mode == "1777" { mount.mode = nil }
             }
+            normaliseSubPath(of: &mount, field, &faults)
             switch mount.source {
+            case .emptyDirectory(let directory): check(directory, field, &faults)
             case .volume(let name):
                 if let fault = ReplicaVolumes.fault(name) {
                     faults.add(

@@ -81,6 +81,8 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
     public var beforeRelease: ReleaseCommand?
     /// Nil for one replica after the other.
     public var balance: BalanceMode?
+    /// Nil for tasks with one container and no file group.
+    public var pod: PodSpec?
 
     public init(
         name: String,
@@ -250,6 +252,7 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
         identity = try c.decodeIfPresent(APIRole.self, forKey: .identity)
         beforeRelease = try c.decodeIfPresent(ReleaseCommand.self, forKey: .beforeRelease)
         balance = try c.decodeIfPresent(BalanceMode.self, forKey: .balance)
+        pod = try c.decodeIfPresent(PodSpec.self, forKey: .pod)
     }
 }
 
@@ -264,6 +267,8 @@ public struct MountSpec: Hashable, Codable, Sendable {
         case tmpfs(sizeBytes: Int64?)
         /// A directory of a server, the same on every node.
         case nfs(NFSExport)
+        /// A directory that belongs to the task.
+        case emptyDirectory(EmptyDirectory)
     }
 
     public var source: Source
@@ -272,6 +277,12 @@ public struct MountSpec: Hashable, Codable, Sendable {
     public var readOnly: Bool
     /// Of memory: its permission bits in octal; nil for `1777`, which lets every user write.
     public var mode: String?
+    /// The path below the source that is mounted in its place; it is created when it is missing.
+    public var subPath: String?
+    /// Like `subPath`, with `$(NAME)` for an environment variable of the container.
+    public var subPathExpression: String?
+    /// The container of the pod that has this mount; nil for the main one.
+    public var container: String?
 
     public init(source: Source, target: String, readOnly: Bool = false, mode: String? = nil) {
         self.source = source
@@ -280,8 +291,14 @@ public struct MountSpec: Hashable, Codable, Sendable {
         self.mode = mode
     }
 
-    private enum Kind: String, Codable { case volume, bind, tmpfs, nfs }
-    private enum CodingKeys: String, CodingKey { case type, source, target, readOnly, sizeBytes, mode, options }
+    private enum Kind: String, Codable {
+        case volume, bind, tmpfs, nfs
+        case emptyDirectory = "empty_dir"
+    }
+    private enum CodingKeys: String, CodingKey {
+        case type, source, target, readOnly, sizeBytes, mode, options
+        case inMemory, subPath, subPathExpression, container
+    }
 
     public init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
@@ -292,7 +309,16 @@ public struct MountSpec: Hashable, Codable, Sendable {
         case .nfs:
             let options = try container.decodeIfPresent([String].self, forKey: .options) ?? []
             source = .nfs(NFSExport(source: try container.decode(String.self, forKey: .source), options: options))
+        case .emptyDirectory:
+            source = .emptyDirectory(
+                EmptyDirectory(
+                    name: try container.decode(String.self, forKey: .source),
+                    isInMemory: try container.decodeIfPresent(Bool.self, forKey: .inMemory) ?? false,
+                    sizeBytes: try container.decodeIfPresent(Int64.self, forKey: .sizeBytes)))
         }
+        subPath = try container.decodeIfPresent(String.self, forKey: .subPath)
+        subPathExpression = try container.decodeIfPresent(String.self, forKey: .subPathExpression)
+        self.container = try container.decodeIfPresent(String.self, forKey: .container)
         target = try container.decode(String.self, forKey: .target)
         readOnly = try container.decodeIfPresent(Bool.self, forKey: .readOnly) ?? false
         mode = try container.decodeIfPresent(String.self, forKey: .mode)
@@ -314,10 +340,18 @@ public struct MountSpec: Hashable, Codable, Sendable {
             try container.encode(Kind.nfs, forKey: .type)
             try container.encode(export.source, forKey: .source)
             if !export.options.isEmpty { try container.encode(export.options, forKey: .options) }
+        case .emptyDirectory(let directory):
+            try container.encode(Kind.emptyDirectory, forKey: .type)
+            try container.encode(directory.name, forKey: .source)
+            if directory.isInMemory { try container.encode(true, forKey: .inMemory) }
+            try container.encodeIfPresent(directory.sizeBytes, forKey: .sizeBytes)
         }
         try container.encode(target, forKey: .target)
         try container.encode(readOnly, forKey: .readOnly)
         try container.encodeIfPresent(mode, forKey: .mode)
+        try container.encodeIfPresent(subPath, forKey: .subPath)
+        try container.encodeIfPresent(subPathExpression, forKey: .subPathExpression)
+        try container.encodeIfPresent(self.container, forKey: .container)
     }
 }
 

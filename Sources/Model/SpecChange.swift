@@ -78,7 +78,7 @@ public struct SpecChange: Hashable, Codable, Sendable {
 /// here.
 private enum SpecFields {
     static let environment = "env "
-    static let plurals = ["port": "ports", "volume": "volumes", "label": "labels"]
+    static let plurals = ["port": "ports", "volume": "volumes", "label": "labels", "container": "containers"]
 
     static func of(_ spec: ServiceSpec) throws -> [String: String] {
         var fields: [String: String] = [:]
@@ -86,6 +86,11 @@ private enum SpecFields {
             return fields
         }
         for key in ["name", "environment", "labels", "ports", "mounts"] { top[key] = nil }
+        // Listed below, so that the values of their environment variables stay hidden.
+        if case .object(var pod)? = top["pod"] {
+            pod["containers"] = nil
+            top["pod"] = .object(pod)
+        }
         add(.object(top), "", to: &fields)
         for (key, value) in spec.environment { fields[environment + key] = value }
         for (key, value) in spec.labels { fields["label \(key)"] = value }
@@ -100,10 +105,21 @@ private enum SpecFields {
                 case .volume(let name): name
                 case .bind(let path): path
                 case .nfs(let export): "nfs \(export)"
+                case .emptyDirectory(let directory): directory.description
                 case .tmpfs(let size): "memory\(size.map { " of \($0) bytes" } ?? "")"
                 }
-            fields["volume \(mount.target)"] = source + (mount.readOnly ? ", read only" : "")
+            let part = (mount.subPath ?? mount.subPathExpression).map { ", subpath \($0)" } ?? ""
+            fields["volume \(mount.target)\(mount.container.map { " of \($0)" } ?? "")"] =
+                source + part + (mount.readOnly ? ", read only" : "")
         }
+        for other in spec.otherContainers {
+            let name = other.spec.name
+            fields["container \(name)"] = other.role.rawValue
+            for (key, value) in try of(other.spec) {
+                fields[key.hasPrefix(environment) ? "\(key) of \(name)" : "container \(name) \(key)"] = value
+            }
+        }
+        if spec.otherContainers.count > 1 { fields["container order"] = spec.containerNames.joined(separator: ", ") }
         return fields
     }
 

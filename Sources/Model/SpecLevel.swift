@@ -4,6 +4,7 @@ extension ServiceSpec {
     /// Below it there are nodes that would drop a part of this in silence, so that their state would differ from then on.
     /// Every field that a release added is named here.
     public var level: FeatureLevel {
+        if usesPodFields { return .level6 }
         let fifth: [Bool] = [
             health != nil, attach != nil, noNewPrivileges != nil, secrets != nil, configs != nil, options != nil,
             aliases != nil, dependsOn != nil, networks != nil, confined != nil, update != nil, rollback != nil,

@@ -239,6 +239,9 @@ struct KubePodExport: Sendable {
                 if !export.options.isEmpty { lose("it mounts `\(export.source)` without its options") }
                 let source: JSONValue = ["server": .text(export.server), "path": .text(export.path)]
                 add(["nfs": source], at: entry.target, readOnly: entry.readOnly)
+            case .emptyDirectory(let directory):
+                let medium = directory.isInMemory ? Self.memory(directory.sizeBytes) : .object([:])
+                add(["emptyDir": medium], at: entry.target, readOnly: entry.readOnly)
             case .tmpfs(let size): add(["emptyDir": Self.memory(size)], at: entry.target, readOnly: entry.readOnly)
             }
         }

@@ -225,6 +225,8 @@ package struct ComposeExport: Sendable {
                     (entry["type"], entry["source"]) = (.text("volume"), .text(names.exports[export] ?? ""))
                     entry["volume"] = .object(["nocopy": .bool(true)])
                 case .bind(let path): (entry["type"], entry["source"]) = (.text("bind"), .text(path))
+                // A volume without a name is the closest that Compose has.
+                case .emptyDirectory(let directory): entry["type"] = .text(directory.isInMemory ? "tmpfs" : "volume")
                 case .tmpfs(let size):
                     entry["type"] = .text("tmpfs")
                     var options: [String: JSONValue] = [:]

@@ -56,7 +56,7 @@ struct MountMapping: Sendable {
             }
         case .volume:
             if mount.staysEmpty { verdicts.append((.changed, "a new volume gets what the image has there")) }
-        case .tmpfs, .nfs: break
+        case .tmpfs, .nfs, .emptyDirectory: break
         }
         return verdicts
     }

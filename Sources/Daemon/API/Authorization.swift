@@ -117,7 +117,7 @@ extension Authorization {
         }
         guard let own = caller.namespace else { return }
         let hint = "ask an operator who is not bound to a namespace to deploy it"
-        for service in spec.services {
+        for service in spec.services.flatMap(\.containers) {
             for mount in service.mounts {
                 if let export = mount.export {
                     throw Problem(

@@ -333,8 +333,8 @@ package final class Agent: Service {
                 }
                 mounts.append(
                     ContainerMount(kind: .bind(source: path), target: mount.target, readOnly: mount.readOnly))
-            // The runtime mounts it, for as long as the container is there.
-            case .nfs: break
+            // The runtime mounts these.
+            case .nfs, .emptyDirectory: break
             case .tmpfs(let size):
                 mounts.append(
                     ContainerMount(kind: .tmpfs(sizeBytes: size), target: mount.target, readOnly: mount.readOnly))

@@ -111,7 +111,9 @@ extension NodeBackend {
 
     package func removeImage(_ reference: String) async throws {
         let name = (try? ImageReference(reference))?.description ?? reference
-        func needs(_ spec: ServiceSpec) -> Bool { (try? ImageReference(spec.image))?.description == name }
+        func needs(_ spec: ServiceSpec) -> Bool {
+            spec.containers.contains { (try? ImageReference($0.image))?.description == name }
+        }
         let (services, jobs) = try await state.read { (try $0.services(), try $0.comingJobs()) }
         let users = services.filter { !$0.removed && needs($0.spec) }
         guard users.isEmpty else {

@@ -27,8 +27,8 @@ extension NodeBackend {
                         cpuMillis: node.cpuMillis, memoryBytes: node.memoryBytes,
                         tasks: AddressPool.containerOffsets(of: node.subnet).count),
                     allocated: NodeResources(
-                        cpuMillis: mine.map { $0.spec.resources.reservedCpuMillis ?? 0 }.reduce(0, +),
-                        memoryBytes: mine.map { $0.spec.resources.reservedMemoryBytes ?? 0 }.reduce(0, +),
+                        cpuMillis: mine.map { $0.spec.totalResources.reservedCpuMillis ?? 0 }.reduce(0, +),
+                        memoryBytes: mine.map { $0.spec.totalResources.reservedMemoryBytes ?? 0 }.reduce(0, +),
                         tasks: mine.count),
                     appliedIndex: index, version: node.version, runtime: node.id == own ? info : nil,
                     taints: node.taints.isEmpty ? nil : node.taints, availability: node.availability.rawValue)

@@ -102,7 +102,7 @@ package struct Autoscaler: Service {
             }
             memory.plans[key, default: AutoscalePlan()].note(forwarded: counts[key] ?? [:])
             let wanted = memory.plans[key, default: AutoscalePlan()].next(
-                row.rule, service.spec.resources, replicas: service.replicas, use: use,
+                row.rule, service.spec.totalResources, replicas: service.replicas, use: use,
                 requestsPerSecond: subject.isCounted ? requests.map { $0[key] ?? 0 } : nil, queue: queue,
                 isSettled: subject.isSettled, mayGrow: subject.mayGrow, isReleasing: subject.isReleasing,
                 now: Clock.now())

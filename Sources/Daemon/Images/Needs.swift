@@ -16,8 +16,10 @@ package struct Needs: Sendable {
     package init(_ specs: [(app: ObjectKey, spec: ServiceSpec)], models: [ObjectKey] = []) {
         self.models = Set(models)
         for (app, spec) in specs {
-            references.insert(Self.full(spec.image))
-            if let digest = spec.imageDigest { digests.insert(digest) }
+            for container in spec.containers {
+                references.insert(Self.full(container.image))
+                if let digest = container.imageDigest { digests.insert(digest) }
+            }
             for mount in spec.mounts {
                 if case .volume(let name) = mount.source { volumes[app.namespace, default: []].insert(name) }
             }

@@ -162,7 +162,7 @@ public struct AppPicture: Hashable, Sendable {
             var choice = GlobalNodes(
                 take: Set(fit.filter { $0.availability == .active && able.take.contains($0.id) }.map(\.id)),
                 keep: able.keep.union(kept(of: service, on: nodes)))
-            if service.spec.resources.isReserving {
+            if service.spec.totalResources.isReserving {
                 let has = Set(
                     tasks.filter {
                         $0.service == service.name && $0.goal == .run && $0.generation == service.generation

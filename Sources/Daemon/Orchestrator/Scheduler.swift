@@ -382,8 +382,8 @@ public struct Scheduler: Sendable {
 
         init(_ service: ServiceRow) {
             key = Generation(app: service.app, service: service.name, number: service.generation)
-            cpuMillis = service.spec.resources.reservedCpuMillis ?? 0
-            memoryBytes = service.spec.resources.reservedMemoryBytes ?? 0
+            cpuMillis = service.spec.totalResources.reservedCpuMillis ?? 0
+            memoryBytes = service.spec.totalResources.reservedMemoryBytes ?? 0
             volumes = service.spec.mounts.compactMap { mount in
                 guard case .volume(let name) = mount.source else { return nil }
                 return ObjectKey(namespace: service.app.namespace, name: name)

@@ -78,7 +78,7 @@ public struct NamespaceUse: Hashable, Sendable {
     /// With one more job under way.
     public func adding(_ job: JobSpec, id: String) -> NamespaceUse {
         var use = self
-        let resources = job.service.resources
+        let resources = job.service.totalResources
         func said<Value: BinaryInteger>(_ reserved: Value?, _ limit: Value?) -> Value? {
             reserved.flatMap { $0 > 0 ? $0 : nil } ?? limit
         }

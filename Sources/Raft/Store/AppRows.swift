@@ -162,8 +162,9 @@ public struct ReservationRow: Hashable, Sendable {
             coalesce(json_extract(spec, '$.resources.reserved_cpu_millis'), 0) AS cpu_millis,
             coalesce(json_extract(spec, '$.resources.reserved_memory_bytes'), 0) AS memory_bytes,
             CASE WHEN EXISTS (SELECT 1 FROM json_each(spec, '$.ports') WHERE json_extract(value, '$.mode') = 'host')
-                THEN json_extract(spec, '$.ports') END AS ports
-        FROM specs WHERE (cpu_millis > 0 OR memory_bytes > 0 OR ports IS NOT NULL) \(condition)
+                THEN json_extract(spec, '$.ports') END AS ports,
+            CASE WHEN json_type(spec, '$.pod.containers') IS NOT NULL THEN spec END AS pod
+        FROM specs WHERE (cpu_millis > 0 OR memory_bytes > 0 OR ports IS NOT NULL OR pod IS NOT NULL) \(condition)
         ORDER BY namespace, app, service, generation
         """
     }
@@ -172,8 +173,10 @@ public struct ReservationRow: Hashable, Sendable {
         app = ObjectKey(namespace: row.text("namespace"), name: row.text("app"))
         service = row.text("service")
         generation = row.integer("generation")
-        cpuMillis = row.integer("cpu_millis")
-        memoryBytes = row["memory_bytes"]
+        let pod = try row.optionalText("pod").map { try decodeSpec($0).totalResources }
+        cpuMillis = pod?.reservedCpuMillis ?? row.integer("cpu_millis")
+        let ownBytes: Int64 = row["memory_bytes"]
+        memoryBytes = pod?.reservedMemoryBytes ?? ownBytes
         ports =
             try row.optionalText("ports").map { text in
                 try JSON.decode([PortSpec].self, from: Data(text.utf8)).compactMap { port in

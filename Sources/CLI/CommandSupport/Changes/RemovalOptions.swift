@@ -212,7 +212,7 @@ extension MountSpec.Source {
         case .volume(let name): name == text
         case .bind(let path): path == text
         case .nfs(let export): export.source == text
-        case .tmpfs: false
+        case .tmpfs, .emptyDirectory: false
         }
     }
 }

@@ -36,7 +36,7 @@ package struct SharedWrites: Sendable {
             case .volume(let name): ReplicaVolumes.isOwn(name) ? nil : "volume \(name)"
             // Each node has its own.
             case .bind(let path): spec.placement?.maxReplicasPerNode == 1 ? nil : "\(path) of a node"
-            case .tmpfs, .nfs: nil
+            case .tmpfs, .nfs, .emptyDirectory: nil
             }
         }
     }

@@ -118,9 +118,12 @@ package enum Format {
             case .volume(let name): "volume \(name)"
             case .bind(let path): "bind \(path)"
             case .nfs(let export): "nfs \(export)"
+            case .emptyDirectory(let directory): directory.description
             case .tmpfs(let size): size.map { "tmpfs of \(bytes($0))" } ?? "tmpfs"
             }
-        return "\(source) on \(mount.target)\(mount.readOnly ? " (read-only)" : "")"
+        let part = (mount.subPath ?? mount.subPathExpression).map { "\($0) of " } ?? ""
+        let container = mount.container.map { " in container \($0)" } ?? ""
+        return "\(part)\(source) on \(mount.target)\(container)\(mount.readOnly ? " (read-only)" : "")"
     }
 
     /// Where a secret or config is, never what it says.

@@ -37,6 +37,8 @@ package enum AppSchema {
         case service, mount, port, resources, placement, health, http, tcp, file, options, ulimit, host, device,
             dependency, rules, reservation
         case releaseCommand = "release_command"
+        case pod
+        case podContainer = "pod_container"
     }
 
     private static let name = #"^[a-z0-9]([a-z0-9-]*[a-z0-9])?$"#
@@ -55,8 +57,8 @@ package enum AppSchema {
         case .mount:
             [
                 Field(
-                    "type", .words(["volume", "bind", "tmpfs", "nfs"]),
-                    "A volume, a path of the node, memory, or an NFS export.",
+                    "type", .words(["volume", "bind", "tmpfs", "nfs", "empty_dir"]),
+                    "A volume, a path of the node, memory, an NFS export, or a directory that belongs to the task.",
                     isRequired: true),
                 Field(
                     "source", .text(),
@@ -67,6 +69,25 @@ package enum AppSchema {
                 Field("read_only", .flag, "Nobody writes it."),
                 Field("size_bytes", .number(4096...memoryMax), "Of memory; without it half of the node's."),
                 Field("mode", .text(pattern: "^[0-7]{3,4}$"), "Of memory: permission bits in octal; 1777 without it."),
+                Field("in_memory", .flag, "Puts an empty_dir in memory instead of on the node's disk."),
+                Field("sub_path", .text(most: 1000), "Mounts this path below the source; it is created if missing."),
+                Field("sub_path_expression", .text(most: 1000), "Like sub_path, with $(NAME) for a variable."),
+                Field("container", .text(most: 63), "The container of the pod that has it; the main one without it."),
+            ]
+        case .pod:
+            [
+                Field("container_name", .text(pattern: name, most: 63), "The name of the main container."),
+                Field(
+                    "containers", .list(.object(.podContainer), most: Validation.podContainersMax - 1),
+                    "The other containers; init containers and sidecars start in this order."),
+                Field("file_group", .number(0...Int64(UInt32.max)), "The group that owns the pod's volumes."),
+            ]
+        case .podContainer:
+            [
+                Field("role", words(PodContainer.Role.self), "When the container starts and stops.", isRequired: true),
+                Field(
+                    "spec", .object(.service), "Its name, image, command, environment, resources, health and rights.",
+                    isRequired: true),
             ]
         case .port:
             [
@@ -148,6 +169,8 @@ package enum AppSchema {
                 Field("variable", .text(most: 256), "Of a secret: the variable that has it instead."),
                 Field("version", .number(0...Int64.max), "Given by the cluster; without it the newest."),
                 Field("mode", .text(pattern: "^[0-7]{3,4}$"), "Permission bits of the file in octal; 444 without it."),
+                Field("owner", .text(pattern: "^[0-9]+:[0-9]+$"), "The owner and group of the file, as UID:GID."),
+                Field("container", .text(most: 63), "The container of the pod that gets it; the main one without it."),
             ]
         case .options: options
         case .ulimit:
@@ -224,7 +247,7 @@ package enum AppSchema {
         Field("entrypoint", .list(.text()), "In place of the image's."),
         Field("command", .list(.text()), "In place of the image's."),
         Field("environment", .map(.text(most: 128 << 10), most: 1000), "Variables."),
-        Field("user", .text(pattern: #"^[^\s/:]+(:[^\s/:]+)?$"#, most: 100), "USER, UID, USER:GROUP or UID:GID."),
+        Field("user", .text(pattern: #"^([^\s/:]*:)?[^\s/:]+$"#, most: 100), "USER, UID, USER:GROUP, UID:GID or :GID."),
         Field("working_directory", .text(pattern: path, most: 4000), "Where the program begins."),
         Field("restart", words(RestartPolicy.self), "What follows when a container ends by itself; always without it."),
         Field("health", .object(.health), "How it is known to be well; without it as the image says."),
@@ -272,6 +295,7 @@ package enum AppSchema {
         Field("capabilities_drop", .list(.text()), "Rights it does not have; ALL for all."),
         Field("no_new_privileges", .flag, "Programs as sudo get nobody else's rights."),
         Field("options", .object(.options), "What few containers need."),
+        Field("pod", .object(.pod), "More containers in each task, which share its network and empty directories."),
     ]
 
     private static let options: [Field] = [
