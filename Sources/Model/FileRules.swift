@@ -17,7 +17,6 @@ extension Validation {
 
     /// Says nothing of what is in it.
     public static func secretData(_ data: SecretBytes) throws(Problem) {
-        if data.bytes.isEmpty { throw Problem(.badRequest, "the secret is empty", hint: "nothing was changed") }
         guard data.bytes.count > secretBytesMax else { return }
         throw Problem(
             .payloadTooLarge, "the secret has \(data.bytes.count) bytes, more than \(secretBytesMax)",

@@ -18,7 +18,7 @@ public struct PutSecretRequest: Hashable, Codable, Sendable {
 
     public init(_ bytes: SecretBytes) { self.init(data: bytes.base64, encoding: .base64) }
 
-    /// - Throws: for what is too long, empty, or no Base64.
+    /// - Throws: for what is too long, or no Base64.
     public func content() throws(Problem) -> SecretBytes {
         let bytes = encoding == .base64 ? SecretBytes(base64: data) : SecretBytes(Array(data.text.utf8))
         guard let bytes else {

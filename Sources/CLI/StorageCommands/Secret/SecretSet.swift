@@ -56,6 +56,7 @@ struct SecretSet: AsyncParsableCommand {
         let client = global.client(namespace: scope.namespace)
         let content = SecretBytes(try read(name, output.terminal))
         do throws(Problem) { try Validation.secretData(content) } catch { throw CLIError(error) }
+        if content.bytes.isEmpty, file == nil || file == "-" { try await confirmEmpty(name, client, output) }
         let answer = try await client.call(SecretAPI.put, name, body: PutSecretRequest(content))
         let apps = answer.value.versions.first?.usedBy ?? []
         if answer.value.unchanged == true {
@@ -71,6 +72,19 @@ struct SecretSet: AsyncParsableCommand {
         if let app = apps.first { return output.next("app info \(app)") }
         if let route = await route(with: answer.value, client) { return output.next("route check \(route)") }
         output.next("app update APP --secret \(name)", "secret info \(name)")
+    }
+
+    /// Empty input usually means that the command before the pipe failed. That must not erase a password.
+    private func confirmEmpty(_ name: String, _ client: Client, _ output: Output) async throws {
+        let hint: String = "to store an empty value: hivemind secret set \(name) --file /dev/null"
+        guard fromCommand == nil else {
+            throw CLIError(.general, "the command printed nothing, so secret `\(name)` was not changed", hint: hint)
+        }
+        do { _ = try await client.send(SecretAPI.get, name) } catch let error as CLIError where error.exit == .notFound
+        {
+            return output.note("warning: secret `\(name)` is empty")
+        }
+        throw CLIError(.general, "the input is empty, so secret `\(name)` was not changed", hint: hint)
     }
 
     /// A domain whose certificate or users it has: that takes it by itself.
