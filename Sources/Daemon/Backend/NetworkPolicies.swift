@@ -23,12 +23,18 @@ extension NodeBackend {
                 "service `\(open)` of `\(spec.to.app)` has the network of its node: no policy guards that",
                 hint: "deploy it without --network host, or guard its port with the firewall of the node")
         }
+        let before: Reachability = try await state.read { try Reachability($0) }
         let (index, effect) = try await write(.putNetworkPolicy(PutNetworkPolicy(policy: key, spec: spec)))
         let view = try await state.read { view -> NetworkPolicyView? in
             guard let row = try view.networkPolicies(namespace: key.namespace).first(where: { $0.key == key }) else {
                 return nil
             }
-            return try Self.view(row, try Reachability(view), view)
+            let after = try Reachability(view)
+            var policy = try Self.view(row, after, view)
+            let lost: [String] = PolicyEffect.shutOut(
+                by: row, before: before, after: after, jobs: Set(try view.jobKeys()))
+            policy.shutOut = lost.isEmpty ? nil : lost
+            return policy
         }
         guard let view else {
             throw Problem(.notFound, "network policy `\(key)` was taken away meanwhile", hint: "create it again")
@@ -105,12 +111,15 @@ extension NodeBackend {
         _ row: NetworkPolicyRow, _ reachability: Reachability, _ state: StateView
     ) throws -> NetworkPolicyView {
         let absent: [String] = try absentCallers(of: row, reachability.members, state)
-        return NetworkPolicyView(
+        let blocked: [String] = try PolicyEffect.blocked(by: row, reachability, state)
+        var view = NetworkPolicyView(
             name: row.key.name, namespace: row.key.namespace, to: row.spec.to.description,
             from: row.spec.from.map(\.description),
             services: reachability.members.count { member in
                 member.app.namespace == row.key.namespace && reachability.policies(for: member).contains(row)
             }, absent: absent.isEmpty ? nil : absent, createdAt: row.createdAt, version: row.version)
+        view.blocked = blocked.isEmpty ? nil : blocked
+        return view
     }
 
     private static func item(_ callee: Reachability.Member, _ reachability: Reachability) -> NetworkMatrixView.Item {

@@ -24,6 +24,10 @@ public struct NetworkPolicyView: Hashable, Codable, Sendable {
     public var services: Int
     /// Those of `from` that are nobody now; left out where there are none.
     public var absent: [String]?
+    /// Callers in `from` that still cannot connect, because they share no network with the target.
+    public var blocked: [String]?
+    /// In the reply to a write: services that could connect before the policy and no longer can.
+    public var shutOut: [String]?
     public var createdAt: Timestamp
     public var version: UInt64
 

@@ -19,6 +19,9 @@ struct SecurityNetworkPolicyCreate: AsyncParsableCommand {
             without one, published ports of the app are closed to them, and 0.0.0.0/0 lets
             all in. Containers are let in by their names alone.
 
+            A policy only restricts. If the target is on Compose networks, a caller must
+            also be on one of them: see --network of `job run` and `cron create`.
+
             With --egress it is the other way round: the app or service in --from calls
             what each --to names, and nothing else: apps, services, namespaces, ranges of
             addresses outside, each with or without a port. Both ends must agree.
@@ -68,8 +71,26 @@ struct SecurityNetworkPolicyCreate: AsyncParsableCommand {
             NetworkPolicyAPI.put, name,
             body: NetworkPolicyRequest(to: target, from: from))
         let view = answer.value
+        let blocked: [String] = view.blocked ?? []
+        let admitted: [String] = view.from.filter { !blocked.contains($0) }
         try output.show(json: answer.body, names: [name]) { _ in
-            "`\(view.to)` is called by \(view.from.joined(separator: ", ")) and nobody else, but for other policies\n"
+            admitted.isEmpty
+                ? "policy `\(name)` allows no connections to `\(view.to)`\n"
+                : "`\(view.to)` is called by \(admitted.joined(separator: ", ")) and nobody else, but for other policies\n"
+        }
+        if !blocked.isEmpty {
+            output.note(
+                "warning: \(EachOf.list(blocked)) cannot connect to `\(view.to)` without a network in common")
+            output.note(
+                "hint: add --network NAME to the caller, such as a job or a schedule; `hivemind security network-policy "
+                    + "matrix` shows the networks. A network ends at its namespace")
+        }
+        if let lost = view.shutOut {
+            let more: String = lost.count > 10 ? " and \(lost.count - 10) more" : ""
+            output.note(
+                "warning: \(EachOf.list(Array(lost.prefix(10))))\(more) can no longer connect to `\(view.to)`")
+            output.note(
+                "hint: allow them in another policy, or undo this one: hivemind security network-policy delete \(name)")
         }
         if view.services == 0 { output.note("note: there is no `\(view.to)` yet; it is guarded from its first moment") }
         note(view.absent, of: view.from.count, "this policy lets nobody in", output)
