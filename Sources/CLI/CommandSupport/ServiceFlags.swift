@@ -44,6 +44,7 @@ package struct ServiceFlags: Sendable {
         }
         spec.resources.reservedDevices = try container.reservations()
         spec.aliases = container.alias.isEmpty ? nil : container.alias
+        spec.networks = container.networkNames.isEmpty ? nil : container.networkNames
         spec.dependsOn = try container.dependencies()
         spec.update = update
         spec.identity = container.identity?.role

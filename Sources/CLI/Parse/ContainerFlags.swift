@@ -64,9 +64,10 @@ package struct ContainerFlags: ParsableArguments {
     @Option(
         name: [.long, .customLong("net")],
         help: ArgumentHelp(
-            "In place of an address, the node's own network, none, or that of another service of the app.",
-            valueName: "host|none|service:name"))
-    package var network: String?
+            "Join a Compose network, such as shop_back (repeatable); or use the network of the node, no network, or "
+                + "that of another service of the app.",
+            valueName: "name|host|none|service:name"))
+    package var network: [String] = []
 
     @Option(
         name: [.long, .customLong("network-alias")],
@@ -136,19 +137,23 @@ package struct ContainerFlags: ParsableArguments {
         if !groupAdd.isEmpty { options.groupAdd = groupAdd }
         if privileged { options.privileged = true }
         if hasInit { options.initProcess = true }
-        options.network = try network.flatMap { text throws(CLIError) in
-            if let mode = ContainerNetworkMode(rawValue: text) { return mode }
-            if text.hasPrefix("service:") {
-                options.networkOf = String(text.dropFirst("service:".count))
-                return nil
+        if let mode = network.last(where: Self.isMode) {
+            guard networkNames.isEmpty else {
+                throw .usage("--network \(mode) cannot be combined with a named network", hint: "omit one of them")
             }
-            // Docker's own names for what every container has.
-            if ["bridge", "default"].contains(text) { return nil }
-            throw .usage(
-                "--network `\(text)`: all apps are in one network",
-                hint: "leave it out: apps reach one another by name; host, none and service:NAME are others")
+            options.network = ContainerNetworkMode(rawValue: mode)
+            if options.network == nil { options.networkOf = String(mode.dropFirst("service:".count)) }
         }
         return options.isEmpty ? nil : options
+    }
+
+    /// The Compose networks in `--network`, sorted. `bridge` and `default` are Docker's names for what every container has.
+    package var networkNames: [String] {
+        Set(network.filter { !Self.isMode($0) && !["bridge", "default"].contains($0) }).sorted()
+    }
+
+    private static func isMode(_ text: String) -> Bool {
+        ContainerNetworkMode(rawValue: text) != nil || text.hasPrefix("service:")
     }
 
     /// Nil without any; each kind once.

@@ -56,7 +56,7 @@ package struct DockerOptions: ParsableArguments {
             ("this deploys without a terminal", "leave it out, or write `hivemind run -dit`, then `hivemind attach`")
         case "link":
             (
-                "all apps are in one network",
+                "apps need no links",
                 "leave it out: apps reach one another by name; for a port of the node itself write "
                     + "--port target=80,published=80,mode=host"
             )

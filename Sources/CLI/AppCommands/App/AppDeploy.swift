@@ -88,7 +88,7 @@ package struct AppDeploy: AsyncParsableCommand {
         let client = global.client(namespace: scope.namespace)
         let timeout = try wait.deadline()
         let routes = try DeployedRoutes(domain, app: name)
-        let spec = try service.spec(name: name, command: command, terminal: terminal)
+        let spec = try await service.checkingNetworks(client).spec(name: name, command: command, terminal: terminal)
         try await routes.check(client)
         let request = PutAppRequest(services: [spec], given: try routes.given())
         if !dryRun { try await routes.checkPorts(client, of: [spec]) { request } }

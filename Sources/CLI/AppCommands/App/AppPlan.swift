@@ -73,7 +73,7 @@ struct AppPlan: AsyncParsableCommand {
         }
         let name = try app.required()
         let routes = try DeployedRoutes(domain, app: name)
-        let spec = try service.spec(name: name, command: command, terminal: terminal)
+        let spec = try await service.checkingNetworks(client).spec(name: name, command: command, terminal: terminal)
         try await routes.check(client)
         let request = PutAppRequest(services: [spec], given: try routes.given())
         let plan = DeployPlan(app: name, request: request, routes: try await routes.due(client).map(\.route))

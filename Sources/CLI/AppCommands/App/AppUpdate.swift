@@ -56,10 +56,11 @@ struct AppUpdate: AsyncParsableCommand {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         let name = try await AppWords.app(word, client)
-        let change = try ServiceChange(
+        let change = try await ServiceChange(
             ServiceFlags(
                 options: service, docker: docker, health: health, container: container, update: try update.rules(),
-                beforeRelease: try update.command()),
+                beforeRelease: try update.command()
+            ).checkingNetworks(client),
             command: command, terminal: terminal)
         // Alone it changes the share of a canary that is out.
         let canary = try update.share()

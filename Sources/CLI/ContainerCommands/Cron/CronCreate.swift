@@ -51,7 +51,8 @@ struct CronCreate: AsyncParsableCommand {
         let name = try cron.required("schedule")
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
-        let flags = ServiceFlags(options: service, docker: docker, health: health, container: container)
+        let flags = try await ServiceFlags(options: service, docker: docker, health: health, container: container)
+            .checkingNetworks(client)
         let request = CronRequest(
             schedule: schedule, zone: zone, overlap: overlap,
             windowMilliseconds: try window.map { try DurationParser.milliseconds($0, flag: "--window") },

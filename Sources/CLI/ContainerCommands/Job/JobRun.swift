@@ -50,7 +50,8 @@ struct JobRun: AsyncParsableCommand {
         let name = try job.required("job")
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
-        let flags = ServiceFlags(options: service, docker: docker, health: health, container: container)
+        let flags = try await ServiceFlags(options: service, docker: docker, health: health, container: container)
+            .checkingNetworks(client)
         let spec = try options.spec(
             try JobService.spec(flags, name: name, command: command, terminal: terminal), after: after)
         let limit = try timeout.map { Duration.milliseconds(try DurationParser.milliseconds($0, flag: "--timeout")) }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
+internal import APIModel
 package import ArgumentParser
 package import CommandSupport
 package import Console
@@ -30,6 +31,8 @@ package struct RunCommand: AsyncParsableCommand {
     var tty = false
     @Option(help: ArgumentHelp("Name of the app it is (default made from the image's).", valueName: "name"))
     package var name: String?
+    @Option(help: ArgumentHelp("When to pull the image (default always).", valueName: "when"))
+    var pull: PullPolicy?
     @OptionGroup(title: "What runs") package var service: ServiceOptions
     @OptionGroup(visibility: .hidden) var docker: DockerOptions
     @OptionGroup(title: "What runs") package var health: HealthOptions
@@ -71,14 +74,14 @@ package struct RunCommand: AsyncParsableCommand {
         service.image = image
         let isDetached = docker.detach
         let name = name ?? SingleRun.name(like: image)
-        var spec = try service.spec(name: name, command: command, terminal: terminal)
+        let client = global.client(namespace: scope.namespace)
+        var spec = try await service.checkingNetworks(client).spec(name: name, command: command, terminal: terminal)
         spec.restart = service.restart ?? .no
         guard !isRemoved || spec.restart != .always else {
             throw CLIError.usage(
                 "--rm removes it when it has ended, and with --restart always it never does", hint: "leave one out")
         }
-        let run = SingleRun(
-            client: global.client(namespace: scope.namespace), terminal: terminal, app: name, isRemoved: isRemoved)
+        let run = SingleRun(client: client, terminal: terminal, app: name, isRemoved: isRemoved, pull: pull)
         if isDetached {
             // Without -t as well: what is logged has an input by a terminal alone.
             if interactive || tty { spec.attach = .console }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIClient
-internal import APIModel
+package import APIModel
 internal import ArgumentParser
 internal import CommandSupport
 package import Console
@@ -15,8 +15,14 @@ package struct SingleRun: Sendable {
     let isRemoved: Bool
     /// False where it is known that it has the files of another app.
     var warnsOfSharedVolumes: Bool
+    /// Nil leaves the choice to the daemon.
+    let pull: PullPolicy?
 
-    package init(client: Client, terminal: Terminal, app: String, isRemoved: Bool, warnsOfSharedVolumes: Bool = true) {
+    package init(
+        client: Client, terminal: Terminal, app: String, isRemoved: Bool, warnsOfSharedVolumes: Bool = true,
+        pull: PullPolicy? = nil
+    ) {
+        self.pull = pull
         self.client = client
         self.terminal = terminal
         self.app = app
@@ -47,11 +53,17 @@ package struct SingleRun: Sendable {
         try await deploy(spec)
     }
 
+    private func request(for spec: ServiceSpec) -> PutAppRequest {
+        var request = PutAppRequest(services: [spec])
+        request.pull = pull.map { [spec.name: $0] }
+        return request
+    }
+
     private func deploy(_ spec: ServiceSpec) async throws {
         do {
             let answer = try await LoginHandover(client: client, terminal: terminal).retrying {
                 try await client.call(
-                    AppAPI.put, app, body: PutAppRequest(services: [spec]), headers: ["If-None-Match": "*"],
+                    AppAPI.put, app, body: request(for: spec), headers: ["If-None-Match": "*"],
                     timeout: .seconds(300))
             }
             // A second database on the volume of one that runs destroys both.
