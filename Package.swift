@@ -140,7 +140,7 @@ let targets: [Target] = [
         ]),
     module(
         "ContainerNetwork", "Sources/Network", optimized: true, exclude: ["CLinux", "CNetlink", "CNftables"],
-        uses: ["CLinux", "CNetlink", "CNftables", "JSONTree", "Model", "Programs", "Threads"]),
+        uses: ["ByteText", "CLinux", "CNetlink", "CNftables", "JSONTree", "Model", "Programs", "Threads"]),
     module("Volumes", "Sources/Volumes", uses: ["CLinux", "Model", "Threads"]),
     module(
         "Discovery", "Sources/Discovery", optimized: true, imports: .loose,
@@ -225,7 +225,7 @@ let targets: [Target] = [
         "Alerts", "Sources/Daemon/Alerts", imports: .loose,
         uses: [
             "APIModel", "ClusterMembership", "DaemonSupport", "HTTPClient", "Images", "Model", "Orchestrator",
-            "Replication", "Secrets", "Store", "Logging", "NIOSSL", "ServiceLifecycle",
+            "Replication", "Secrets", "Store", "WebRouting", "Logging", "NIOSSL", "ServiceLifecycle",
         ]),
     module(
         "OfflineTools", "Sources/Daemon/Offline", imports: .loose,

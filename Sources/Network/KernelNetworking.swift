@@ -48,7 +48,7 @@ public final class KernelNetworking: Networking {
         self.hostFirewall = hostFirewall
         webProxy = WebProxy(
             worker: try WorkerThread(namespacePath: namespacePath), dataDirectory: dataDirectory, ports: webPorts)
-        proxyRest = ProxyRest(dataDirectory: dataDirectory, giveUp: proxyUntold)
+        proxyRest = ProxyRest(dataDirectory: dataDirectory, warn: proxyUntold)
         proxyRequests = ProxyRequests(
             worker: try WorkerThread(namespacePath: namespacePath),
             path: "\(dataDirectory)/web/\(ProxyConfiguration.requestPipe)")

@@ -39,23 +39,26 @@ import Testing
                 return all.count > 2
             }
         }
-        let rest = ProxyRest(pause: .milliseconds(1), ask: ask, giveUp: { _ in })
+        let rest = ProxyRest(pause: .milliseconds(1), ask: ask, warn: { _ in })
         await rest.follow([Self.service(0, 7)])
         try await eventually("it has taken the line") { lines.all.withLock { $0.count } == 3 }
         #expect(lines.all.withLock { Set($0) } == Set(ProxyKeeping.commands(resting: [Self.addresses[0]])))
     }
 
-    @Test func `it is said when a proxy is told no more`() async throws {
-        let lines = Lines()
-        let giveUp: @Sendable ([IPv4Address]) -> Void = { addresses in
-            let texts: [String] = addresses.map { "\($0)" }
-            lines.all.withLock { $0.append(contentsOf: texts) }
+    @Test func `a proxy that stays silent for long is reported once, and told until it answers`() async throws {
+        let (asked, warnings) = (Lines(), Lines())
+        let ask: @Sendable (String) -> Bool = { line in
+            asked.all.withLock { all in
+                all.append(line)
+                return all.count == 40
+            }
         }
-        let rest = ProxyRest(pause: .milliseconds(1), ask: { _ in false }, giveUp: giveUp)
+        let rest = ProxyRest(pause: .milliseconds(1), ask: ask) { addresses in
+            warnings.all.withLock { $0 += addresses.map { "\($0)" } }
+        }
         await rest.follow([Self.service(0, 7)])
-        try await eventually("it has given up") { lines.all.withLock { $0.count } == 1 }
-        let said: [String] = lines.all.withLock { $0 }
-        #expect(said == ["\(Self.addresses[0])"])
+        try await eventually("the proxy has answered") { asked.all.withLock { $0.count } == 40 }
+        #expect(warnings.all.withLock { $0 } == ["\(Self.addresses[0])"])
     }
 
     private final class Lines: Sendable {

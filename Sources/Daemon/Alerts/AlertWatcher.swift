@@ -8,6 +8,7 @@ internal import Orchestrator
 package import Replication
 internal import ServiceLifecycle
 package import Store
+internal import WebRouting
 
 /// Looks for what people should know: the leader for the whole cluster, each node for its own disk.
 package struct AlertWatcher: Service {
@@ -20,11 +21,12 @@ package struct AlertWatcher: Service {
     /// Nil in a cluster that is a list of peers.
     package var duties: LeaderDuties?
     package let notifier: Notifier
+    let calls: NodeCalls
     package let log: Logger
 
     package init(
         node: NodeID, core: CoreOwner, state: StateMachine, disk: NodeDisk, duties: LeaderDuties? = nil,
-        notifier: Notifier, log: Logger
+        notifier: Notifier, calls: NodeCalls, log: Logger
     ) {
         self.node = node
         self.core = core
@@ -32,16 +34,17 @@ package struct AlertWatcher: Service {
         self.disk = disk
         self.duties = duties
         self.notifier = notifier
+        self.calls = calls
         self.log = log
     }
 
     package func run() async throws {
         await cancelWhenGracefulShutdown {
-            var plan = AlertPlan(), filling = DiskFilling()
+            var plan = AlertPlan(), filling = DiskFilling(), errors = RouteErrors()
             var reading = Duration.zero
             while true {
                 do { try await Task.sleep(for: Self.pause(after: reading)) } catch { return }
-                do { reading = try await look(&plan, &filling) } catch {
+                do { reading = try await look(&plan, &filling, &errors) } catch {
                     log.debug("alerts are not looked for now", metadata: ["error": "\(error)"])
                 }
             }
@@ -52,7 +55,9 @@ package struct AlertWatcher: Service {
     package static func pause(after reading: Duration) -> Duration { min(max(interval, reading * 10), .seconds(30)) }
 
     /// - Returns: how long it took to read the whole cluster; zero for a node that does not lead.
-    private func look(_ plan: inout AlertPlan, _ filling: inout DiskFilling) async throws -> Duration {
+    private func look(_ plan: inout AlertPlan, _ filling: inout DiskFilling, _ errors: inout RouteErrors) async throws
+        -> Duration
+    {
         let now = Clock.now()
         let (level, name, known, off) = try await state.read { view in
             (try view.meta().level, try view.node(node)?.name, try view.alerts(), try view.alertRulesOff())
@@ -68,7 +73,7 @@ package struct AlertWatcher: Service {
         }
         guard core.consensus.status.isReady else {
             // Whoever leads next begins anew.
-            plan = AlertPlan()
+            (plan, errors) = (AlertPlan(), RouteErrors())
             return .zero
         }
         let begun = ContinuousClock.now
@@ -76,11 +81,28 @@ package struct AlertWatcher: Service {
         let reading = ContinuousClock.now - begun
         var found = seen
         if let clocks = duties?.clocks { found += clocks.alerts(nodes, leader: node, known: known) }
+        found += try await failingRoutes(&errors, now: now)
         found += try await notifier.alerts(known: known, now: now)
         found.removeAll { off.contains($0.rule) }
         if let change = plan.next(found, known: known, nodes: nodes, now: now) { try await propose(change) }
         if let change = try await notifier.tellOfAlerts(now: now) { try await propose(change) }
         return reading
+    }
+
+    private func failingRoutes(_ errors: inout RouteErrors, now: Timestamp) async throws -> [Alert] {
+        let (routes, nodes) = try await state.read { (try RouteErrors.watchedRoutes($0), try $0.nodes()) }
+        guard !routes.isEmpty else {
+            errors = RouteErrors()
+            // Without routes the next counters start at zero, so the first errors of a new route count.
+            if try await state.read({ try $0.webRoutes() }).isEmpty {
+                for node in nodes { errors.add([], from: node.id, now: now) }
+            }
+            return []
+        }
+        for (node, answer) in try await calls.askAll(WebCall.routeErrors, deadline: .seconds(1)) {
+            if case .success(let told) = answer { errors.add(told.errors ?? [], from: node.id, now: now) }
+        }
+        return errors.alerts(routes, now: now)
     }
 
     private func propose(_ change: ChangeAlerts) async throws {

@@ -71,24 +71,12 @@ extension NodeBackend {
             }
         }
         if let name = spec.users {
-            let lines = try await text(name).split(whereSeparator: \.isNewline).map {
-                $0.trimmingCharacters(in: .whitespaces)
+            let file = PasswordFile(SecretBytes(Array(try await text(name).utf8)))
+            if let fault = file.fault {
+                throw Problem(.invalidSpec, "in secret `\(name)`, \(fault.message)", hint: fault.hint)
             }
-            // Of crypt(3), which knows neither `$apr1$` nor `{SHA}`.
-            let known = ["$2", "$5$", "$6$", "$y$", "$1$"]
-            let bad = lines.filter { !$0.isEmpty && !$0.hasPrefix("#") }.first { line in
-                let hash = line.split(separator: ":", maxSplits: 1).dropFirst().first ?? ""
-                return !known.contains { hash.hasPrefix($0) }
-            }
-            if let bad {
-                let user = bad.split(separator: ":").first.map(String.init) ?? ""
-                throw Problem(
-                    .invalidSpec,
-                    "secret `\(name)`: nobody could come in as \(Validation.shown(user)), by the form of his hash",
-                    hint: "make it with `htpasswd -nB NAME` or `openssl passwd -6`")
-            }
-            guard lines.contains(where: { $0.contains(":") }) else {
-                throw Problem(.invalidSpec, "secret `\(name)` names nobody", hint: "each line is NAME:HASH")
+            guard !file.users.isEmpty else {
+                throw Problem(.invalidSpec, "secret `\(name)` has no users", hint: "each line is NAME:HASH")
             }
         }
     }

@@ -63,6 +63,8 @@ public struct WebPlan: Hashable, Sendable {
             }
             (target.servers, target.port) = (places[0].servers, places[0].port)
             target.maySleep = places.contains(where: \.maySleep)
+            target.namespace = row.namespace
+            target.hasSeveralReplicas = places.filter { $0.weight > 0 }.reduce(0) { $0 + $1.replicas } > 1
             target.isBySource = places.contains(where: \.isBySource)
             if row.spec.shares != nil { target.shares = shares(places) } else { target.isOnNodes = places[0].isOnNodes }
             target.isSecured =
@@ -83,6 +85,8 @@ public struct WebPlan: Hashable, Sendable {
         var maySleep = false
         var isOnNodes = false
         var isBySource = false
+        /// The desired number, so that the proxy is not reloaded whenever a replica restarts.
+        var replicas: Int = 0
     }
 
     private static func place(
@@ -106,6 +110,14 @@ public struct WebPlan: Hashable, Sendable {
             try goal.weight > 0 && sleepers.contains { $0.app == service.app && $0.service == service.name }
             && state.stopTime(of: service.app) == nil
             && !state.stoppedServices(of: service.app).contains(service.name)
+        place.replicas = service.replicas
+        // Requests wait for a service that is waking up, and a global service has no desired number.
+        if place.maySleep || service.spec.mode == .global {
+            let home: String = home(of: service, services).name
+            place.replicas = try state.tasks(app: service.app).count { task in
+                task.service == home && task.goal == .run && (task.status.ready || !place.maySleep)
+            }
+        }
         return place
     }
 

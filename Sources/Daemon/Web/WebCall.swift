@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Model
+package import Orchestrator
 internal import Raft
 package import Replication
 internal import Store
@@ -12,11 +13,14 @@ package enum WebCall: NodeCall {
     case webState
     /// How many requests of these routes its web proxy has passed on until this moment.
     case forwarded(Set<WebAddress>)
+    /// The requests and 5xx answers of every route that has had a request. Older nodes reject this call and are not counted.
+    case routeErrors
 
     package struct Answer: Codable, Sendable {
         package var secret: SecretBytes?
         package var web: [WebObstacle]?
         package var forwarded: [ForwardedCount]?
+        package var errors: [RouteErrors.Count]?
 
         package init(secret: SecretBytes? = nil, web: [WebObstacle]? = nil, forwarded: [ForwardedCount]? = nil) {
             self.secret = secret
@@ -46,6 +50,15 @@ extension WebCall {
                     ForwardedCount(address: $0.address, goal: $0.source.goal, requests: $0.forwarded)
                 }
                 return Answer(forwarded: counts)
+            case .routeErrors:
+                let traffic: [WebTraffic] = await networking.webTraffic().filter { $0.requests > 0 }
+                var answer = Answer()
+                answer.errors = Dictionary(grouping: traffic, by: \.address).map { address, goals in
+                    RouteErrors.Count(
+                        address: address, requests: goals.reduce(0) { $0 + $1.requests },
+                        errors: goals.reduce(0) { $0 + $1.errors })
+                }
+                return answer
             }
         }
     }

@@ -60,6 +60,8 @@ package final class WebCertificates: Sendable {
         }
         let shown = table.certificates
         good.withLock { $0 = shown }
+        var files: [WebPlan.Source: PasswordFile] = [:]
+        var budgets: [String: Int] = [:]
         for route in plan.routes {
             var target = route.target
             if let source = route.users {
@@ -69,7 +71,21 @@ package final class WebCertificates: Sendable {
                     table.targets.append(target)
                     continue
                 }
-                target.users = users
+                // The secret may have changed since the route was checked.
+                let budget: Int = budgets[target.namespace] ?? PasswordFile.totalMillisecondsMax
+                let file: PasswordFile = files[source] ?? PasswordFile(users, budget: budget)
+                if files.updateValue(file, forKey: source) == nil {
+                    budgets[target.namespace] = budget - file.milliseconds
+                }
+                if let fault = file.fault {
+                    let message: String =
+                        "a user of route `\(target.address)` cannot log in: in secret "
+                        + "`\(target.spec.users ?? "")`, \(fault.message)"
+                    faults.append(
+                        WebObstacle(
+                            domain: target.address.domain, reason: Reason(.secretUnfit, message, hint: fault.hint)))
+                }
+                target.users = file.content
             }
             if table.certificates[target.address.domain] == nil { target.isSecured = false }
             table.targets.append(target)

@@ -161,7 +161,7 @@ struct Services {
             ImageCleaner(disk: disk, log: log), pageListener,
             AlertWatcher(
                 node: identity.id, core: core, state: state, disk: disk, duties: peers?.duties, notifier: notifier,
-                log: log),
+                calls: calls, log: log),
             JobMessenger(core: core, state: state, notifier: notifier, log: log),
             LevelRaiser(core: core, state: state, log: log),
             VolumeMover(

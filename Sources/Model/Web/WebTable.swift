@@ -56,6 +56,10 @@ public struct WebTarget: Hashable, Sendable {
     public var isOnNodes = false
     /// A service of it keeps each client with one replica. The proxy has to see to that: the kernel knows only the proxy's address.
     public var isBySource = false
+    /// A request that one replica fails to answer can be sent to another.
+    public var hasSeveralReplicas: Bool = false
+    /// The routes of a namespace share a limit on password checks.
+    public var namespace: String = ObjectKey.defaultNamespace
     /// Lines `name:hash`; nil: nobody is asked who he is.
     public var users: SecretBytes?
 

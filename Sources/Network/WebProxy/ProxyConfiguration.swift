@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import ByteText
 internal import Model
 
 /// A web table as HAProxy (2.4 and newer) reads it. Pure: files by their names in the proxy's directory.
@@ -89,8 +90,7 @@ struct ProxyConfiguration: Hashable, Sendable {
 
     /// In quotes within which nothing means anything, but for the format of logs, which many values are.
     static func quoted(_ text: String, isFormat: Bool = true) -> String {
-        let literal = isFormat ? text.replacing("%", with: "%%") : text
-        return "'\(literal.replacing("'", with: "'\\''"))'"
+        (isFormat ? text.replacingBytes("%", with: "%%") : text).singleQuoted
     }
 
     /// A condition that is met by addresses of these ranges.
@@ -132,43 +132,54 @@ struct ProxyConfiguration: Hashable, Sendable {
         }.joined(separator: "\n")
     }
 
-    /// Only a request that reached nobody is sent again: one that ends its replica would end the others, too. A connection to an
-    /// app is used again only as `ProxyKeeping` says.
+    /// By default only failed connections are retried; see `retryLines`. A connection to an app is used again only as
+    /// `ProxyKeeping` says.
     private func body(hasEmptySeats: Bool) -> String {
-        ([
-            """
-                stats socket \(directory)/\(Self.socket) mode 600 level admin
-                uid 65534
-                gid 65534
-                hard-stop-after 24h
-                expose-experimental-directives
-                tune.h2.initial-window-size 1048576
-                tune.bufsize \(Self.headerBytesMax * 3 / 2)
-                ssl-load-extra-files none
-                ssl-default-bind-options ssl-min-ver TLSv1.2 no-tls-tickets
-            defaults
-                mode http
-                option redispatch
-                option idle-close-on-response
-                retries 3
-                retry-on conn-failure
-                timeout connect 5s
-                timeout http-request 10s
-                timeout http-keep-alive 60s
-                timeout client 5m
-                timeout server 5m
-                timeout tunnel 24h
-                timeout queue 10s
+        let logins = ProxyLogins(table.targets)
+        return
+            ([
+                """
+                    stats socket \(directory)/\(Self.socket) mode 600 level admin expose-fd listeners
+                    uid 65534
+                    gid 65534
+                    hard-stop-after 24h
+                    expose-experimental-directives
+                    tune.h2.initial-window-size 1048576
+                    tune.http.maxhdr 2000
+                    tune.bufsize \(Self.headerBytesMax * 3 / 2)
+                    ssl-load-extra-files none
+                    ssl-default-bind-options ssl-min-ver TLSv1.2 no-tls-tickets
+                defaults
+                    mode http
+                    balance roundrobin
+                    option redispatch
+                    option idle-close-on-response
+                    retries 3
+                    retry-on conn-failure
+                    timeout connect 5s
+                    timeout http-request 10s
+                    timeout http-keep-alive 60s
+                    timeout client 5m
+                    timeout server 5m
+                    timeout tunnel 24h
+                    timeout queue 10s
 
-            """, frontend,
-            """
-            backend none
-                http-request return status 404 content-type text/plain string "there is no route for this address\\n"
+                """, frontend,
+                """
+                backend none
+                    http-request return status 404 content-type text/plain string "there is no route for this address\\n"
 
-            """,
-            ProxyKeeping.section, sleepers,
-        ] + table.targets.flatMap { [userList($0), backend($0, hasEmptySeats: hasEmptySeats)] }).joined()
+                """,
+                ProxyKeeping.section, sleepers, logins.sections,
+            ] + table.targets.map { backend($0, logins, hasEmptySeats: hasEmptySeats) }).joined()
     }
+
+    /// Sends a GET or HEAD to another replica when the first closed the connection without an answer. Only once, because the
+    /// request may be what crashed it. HAProxy has one count for all kinds of retries.
+    private static let retryLines: [String] = [
+        "    retries 1", "    option redispatch 1", "    retry-on conn-failure empty-response",
+        "    http-request disable-l7-retry unless METH_GET",
+    ]
 
     private var sleepers: String {
         guard table.targets.contains(where: \.maySleep) else { return "" }
@@ -191,6 +202,7 @@ struct ProxyConfiguration: Hashable, Sendable {
             "    option dontlognull",
         ]
         lines += ProxyFronts(table.fronts).lines
+        lines += ProxyRequestSyntax.lines
         lines += [
             // Behind a `?` there may be secrets.
             "    http-request set-var(txn.asked) path",
@@ -233,19 +245,7 @@ struct ProxyConfiguration: Hashable, Sendable {
         return lines.joined(separator: "\n") + "\n"
     }
 
-    private func userList(_ target: WebTarget) -> String {
-        guard let users = target.users else { return "" }
-        var text = "userlist users_\(Self.backend(target.address))\n"
-        for line in String(decoding: users.bytes, as: UTF8.self).split(whereSeparator: \.isNewline) {
-            let parts = line.split(separator: ":", maxSplits: 1)
-            guard parts.count == 2, !parts[0].contains(where: \.isWhitespace) else { continue }
-            text += "    user \(Self.quoted(String(parts[0]), isFormat: false)) password "
-            text += "\(Self.quoted(String(parts[1]).filter { !$0.isWhitespace }, isFormat: false))\n"
-        }
-        return text
-    }
-
-    private func backend(_ target: WebTarget, hasEmptySeats: Bool) -> String {
+    private func backend(_ target: WebTarget, _ logins: ProxyLogins, hasEmptySeats: Bool) -> String {
         let (spec, name) = (target.spec, Self.backend(target.address))
         let servers =
             ProxySeats.areUsed(by: target)
@@ -276,12 +276,7 @@ struct ProxyConfiguration: Hashable, Sendable {
             }
             lines.append("    http-request redirect scheme https code 308 if \(isOpen)")
         }
-        if target.users != nil {
-            lines.append(
-                "    http-request auth realm \(Self.quoted(target.address.domain, isFormat: false)) "
-                    + "unless { http_auth(users_\(name)) }")
-            lines.append("    http-request set-var(txn.user) http_auth_user")
-        }
+        lines += logins.lines(for: target)
         if spec.maintenance == true {
             lines.append(
                 "    http-request return status 503 content-type \"text/html; charset=utf-8\" hdr Retry-After 60 string "
@@ -308,7 +303,7 @@ struct ProxyConfiguration: Hashable, Sendable {
             // Whoever was refused before this wakes nobody.
             lines.append("    http-request track-sc2 str(\(name)) table \(Self.asked)")
             // With several servers it is awake, and another one takes over from one that is gone.
-            if servers.count < 2 {
+            if servers.count < 2, !target.hasSeveralReplicas {
                 lines += [
                     // One that is chosen again each time may have got another address meanwhile.
                     target.isOnNodes ? "    option redispatch 1" : "    no option redispatch",
@@ -318,6 +313,7 @@ struct ProxyConfiguration: Hashable, Sendable {
                 ]
             }
         }
+        if target.hasSeveralReplicas { lines += Self.retryLines }
         if let time = spec.timeoutMilliseconds { lines.append("    timeout server \(time)ms") }
         if let address = ProxyKeeping.address(of: target) {
             lines += ProxyKeeping.lines(to: address, port: target.port, busyRate: busyRate)

@@ -9,33 +9,33 @@ internal import Synchronization
 final class ProxyRest: Sendable {
     private let ask: @Sendable (String) -> Bool
     private let pause: Duration
-    private let giveUp: @Sendable ([IPv4Address]) -> Void
+    private let warn: @Sendable ([IPv4Address]) -> Void
     /// `addresses` is nil until the routes are known: a proxy that another daemon has left may keep connections to any.
     private let known = Mutex<(addresses: Set<IPv4Address>?, services: [BalancedService]?)>((nil, nil))
 
-    /// What the proxy has not taken, and how often it is still offered. Not empty while a task does that.
+    /// Addresses that the proxy has not confirmed, with the number of failed tries. Not empty while a task retries them.
     private let untold = Mutex<[IPv4Address: Int]>([:])
 
-    convenience init(dataDirectory: String, giveUp: @escaping @Sendable ([IPv4Address]) -> Void) {
+    convenience init(dataDirectory: String, warn: @escaping @Sendable ([IPv4Address]) -> Void) {
         let socket = ProxySocket(path: "\(dataDirectory)/web/\(ProxyConfiguration.socket)")
         let ask: @Sendable (String) -> Bool = { line in socket.ask(line) != nil }
         let report: @Sendable ([IPv4Address]) -> Void = { addresses in
             // A node that never had a proxy keeps no connections.
-            if access(socket.path, F_OK) == 0 { giveUp(addresses) }
+            if access(socket.path, F_OK) == 0 { warn(addresses) }
         }
-        self.init(pause: .seconds(1), ask: ask, giveUp: report)
+        self.init(pause: .seconds(1), ask: ask, warn: report)
     }
 
     /// - Parameters:
     ///   - pause: before the proxy is told again.
     ///   - ask: gives it a line and says whether it answered; blocks.
-    ///   - giveUp: hears of the virtual addresses, sorted, that the proxy is not told of any more.
+    ///   - warn: receives the sorted virtual addresses that the proxy has not confirmed for a long time.
     init(
-        pause: Duration, ask: @escaping @Sendable (String) -> Bool, giveUp: @escaping @Sendable ([IPv4Address]) -> Void
+        pause: Duration, ask: @escaping @Sendable (String) -> Bool, warn: @escaping @Sendable ([IPv4Address]) -> Void
     ) {
         self.pause = pause
         self.ask = ask
-        self.giveUp = giveUp
+        self.warn = warn
     }
 
     /// - Parameter isInForce: false before the proxy has them: it may have those of before as well.
@@ -44,7 +44,7 @@ final class ProxyRest: Sendable {
         known.withLock { $0.addresses = isInForce ? addresses : $0.addresses?.union(addresses) }
     }
 
-    /// Once the kernel has these. A proxy that is too busy to answer is told again, for as long as the rest would have lasted.
+    /// Once the kernel has these. A proxy that is too busy to answer is told again until it answers, or no route has them.
     func follow(_ services: [BalancedService]) async {
         let (addresses, before) = known.withLock { known in
             defer { known.services = services }
@@ -54,7 +54,7 @@ final class ProxyRest: Sendable {
         let changed = ProxyKeeping.changes(among: addresses, from: before, to: services)
         guard !changed.isEmpty, await !tell(changed) else { return }
         let isFirst = untold.withLock { untold in
-            defer { for address in changed { untold[address] = ProxyKeeping.restSeconds } }
+            defer { for address in changed { untold[address] = 0 } }
             return untold.isEmpty
         }
         if isFirst { Task { await tellAgain() } }
@@ -70,16 +70,20 @@ final class ProxyRest: Sendable {
         while !isOver {
             // Nobody cancels it.
             try? await Task.sleep(for: pause)
-            let addresses = untold.withLock { $0.keys.sorted() }
-            let isTold = await tell(addresses)
+            let addresses: [IPv4Address] = untold.withLock { untold in
+                for address in untold.keys { untold[address, default: 0] += 1 }
+                return untold.keys.sorted()
+            }
+            let isTold: Bool = await tell(addresses)
+            let routed: Set<IPv4Address>? = known.withLock { $0.addresses }
             var lost: [IPv4Address] = []
             isOver = untold.withLock { untold in
-                for address in addresses { untold[address] = isTold ? 0 : untold[address, default: 0] - 1 }
-                for address in addresses where !isTold && untold[address] == 0 { lost.append(address) }
-                untold = untold.filter { $0.value > 0 }
+                // An address with zero tries has changed again meanwhile.
+                untold = untold.filter { ($0.value == 0 || !isTold) && routed?.contains($0.key) != false }
+                lost = addresses.filter { untold[$0] == ProxyKeeping.restSeconds }
                 return untold.isEmpty
             }
-            if !lost.isEmpty { giveUp(lost) }
+            if !lost.isEmpty { warn(lost) }
         }
     }
 }

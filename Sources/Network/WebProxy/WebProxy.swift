@@ -189,7 +189,8 @@ actor WebProxy {
             guard let command = ProxyConfiguration.leading(to: target),
                 before.first(where: { $0.address == target.address })?.servers != target.servers
             else { continue }
-            _ = ask(command)
+            // A busy proxy may miss the first try.
+            for _ in 0..<3 where ask(command) != nil { break }
         }
     }
 
