@@ -61,6 +61,16 @@ public enum RegistryName {
             || (numbers.count == 4 && numbers[0] == "127" && numbers.allSatisfy { UInt8($0) != nil })
     }
 
+    /// Whether the name itself shows a loopback, link-local or unspecified address. Other names may resolve to one.
+    public static func isLocal(_ host: String) -> Bool {
+        let host = host.lowercased()
+        if host.hasPrefix("[") { return ["[::1]", "[::]", "[fe80:"].contains { host.hasPrefix($0) } }
+        let name = host.prefix { $0 != ":" }
+        if isLoopback(host) || name.hasSuffix(".localhost") { return true }
+        guard let address = IPv4Address(String(name)) else { return false }
+        return address.value >> 24 == 0 || address.value >> 16 == 0xA9FE
+    }
+
     /// A name or address with or without a port: labels of letters, digits and hyphens, or `[` an IPv6 address `]`.
     public static func isValid(_ name: some StringProtocol) -> Bool {
         let text = Substring(name)

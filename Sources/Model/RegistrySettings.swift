@@ -26,6 +26,8 @@ public struct RegistrySettings: Hashable, Sendable {
         /// Nil: to be found out, TLS first.
         public var scheme: Scheme?
         public var isMirror: Bool
+        /// The namespace on whose behalf the node asks; nil for the cluster.
+        public var owner: String?
 
         public init(host: String, scheme: Scheme?, isMirror: Bool = false) {
             self.host = host
@@ -46,9 +48,19 @@ public struct RegistrySettings: Hashable, Sendable {
     }
 
     /// The registry itself.
+    /// - Parameter registry: a host, or a `ScopedName` of one.
     public func source(of registry: String) -> Source {
-        let name = RegistryName.canonical(registry)
-        return Source(host: name, scheme: isChecked(name) ? .https : nil)
+        let scoped = ScopedName(registry)
+        let name = RegistryName.canonical(scoped.name)
+        var source = Source(host: name, scheme: isChecked(name) ? .https : nil)
+        source.owner = scoped.owner
+        return source
+    }
+
+    /// A namespace may not make the node call its own loopback or link-local addresses, except for a registry that the
+    /// administrator has named in these settings.
+    public func avoidsLocalAddresses(_ source: Source) -> Bool {
+        source.owner != nil && !insecure.contains(source.host) && authorities[source.host] == nil
     }
 
     /// Whether a certificate must be one for that host, of an authority that is believed.

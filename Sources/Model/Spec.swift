@@ -22,6 +22,8 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
     public var image: String
     /// Manifest or index digest the reference meant at deploy; stamped by the API, never by a node later on.
     public var imageDigest: String?
+    /// The namespace whose images and registry logins supply the image; nil for the cluster's. Stamped by the API.
+    public var imageOwner: String?
     /// 0...1000; 1 for a global service, whose nodes say how many there are.
     public var replicas: Int
     /// Replaces the image's entrypoint.
@@ -168,6 +170,7 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
     public var taskFields: ServiceSpec {
         var copy = self
         copy.replicas = 0
+        copy.imageOwner = nil
         copy.ports = ports.filter { $0.mode == .host }
         copy.reloadSignal = nil
         copy.endpointMode = .vip
@@ -216,6 +219,7 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
         name = try c.decode(String.self, forKey: .name)
         image = try c.decode(String.self, forKey: .image)
         imageDigest = try c.decodeIfPresent(String.self, forKey: .imageDigest)
+        imageOwner = try c.decodeIfPresent(String.self, forKey: .imageOwner)
         replicas = try c.decodeIfPresent(Int.self, forKey: .replicas) ?? 1
         entrypoint = try c.decodeIfPresent([String].self, forKey: .entrypoint)
         command = try c.decodeIfPresent([String].self, forKey: .command)

@@ -5,6 +5,7 @@ extension ServiceSpec {
     /// Every field that a release added is named here.
     public var level: FeatureLevel {
         if usesPodFields { return .level6 }
+        if imageOwner != nil { return .level6 }
         let fifth: [Bool] = [
             health != nil, attach != nil, noNewPrivileges != nil, secrets != nil, configs != nil, options != nil,
             aliases != nil, dependsOn != nil, networks != nil, confined != nil, update != nil, rollback != nil,

@@ -34,10 +34,10 @@ package enum Authorization {
             Need(role: .operator, reach: .namespace)
         case (.node, .read), (.status, .read), (.cluster, .read), (.identity, .read):
             Need(role: .viewer, reach: .everyone)
-        case (.image, .read), (.network, .read), (.query, .read), (.metrics, .read):
+        case (.image, .read), (.disk, .read), (.network, .read), (.query, .read), (.metrics, .read):
             Need(role: .viewer, reach: .cluster)
         // Whoever deploys has to know for which registries there is a login; a viewer does not.
-        case (.image, .write), (.node, .write), (.login, _): Need(role: .operator, reach: .cluster)
+        case (.image, .write), (.disk, .write), (.node, .write), (.login, _): Need(role: .operator, reach: .cluster)
         case (.operation, .write), (.event, .write), (.why, .write), (.timeline, .write),
             (.status, .write), (.cluster, .write), (.network, .write), (.identity, .write), (.query, .write),
             (.metrics, .write), (.quota, .write), (.membership, _), (.security, _), (.snapshot, _), (.token, _),
@@ -213,6 +213,7 @@ extension Authorization.Kind {
             .snapshot, .token, .job, .cron, .alert, .route, .quota:
             rawValue + "s"
         case .query: "queries"
+        case .disk: "the disks of nodes"
         case .policy: "network policies"
         case .exec: "into containers"
         case .forward: "to ports of containers"

@@ -33,7 +33,9 @@ struct SimulatedImage {
     /// It wants to see a login.
     var isPrivate: Bool { repository.split(separator: "/").dropLast().contains("private") }
 
-    var registry: String { RegistryName.of(image: text) }
+    var registry: String { RegistryName.of(image: ScopedName(text).name) }
+
+    var scopedRegistry: String { ScopedName(owner: ScopedName(text).owner, name: registry).description }
 
     var missing: SimulatedError {
         SimulatedError(.imageNotFound, "there is no image `\(text)`", hint: "check its name and tag")

@@ -135,7 +135,7 @@ package final class SimulatedRuntime: Runtime {
 
     private func enter(_ name: SimulatedImage) async throws {
         let logins = state.withLock { $0.logins }
-        guard name.isPrivate, try await logins(name.registry, nil) == nil else { return }
+        guard name.isPrivate, try await logins(name.scopedRegistry, nil) == nil else { return }
         var error = SimulatedError(
             .registryDenied, "registry \(name.registry) refuses `\(name.text)` to whoever is not logged in",
             hint: "log in: hivemind image login \(name.registry) -u USER")
@@ -152,7 +152,9 @@ package final class SimulatedRuntime: Runtime {
 
     package func useLogins(_ source: @escaping LoginSource) { state.withLock { $0.logins = source } }
 
-    package func importImages(archive path: String, name: String?) async throws -> [ImageSummary] {
+    package func importImages(
+        archive path: String, name: String?, storedAs: @Sendable (String) throws -> String
+    ) async throws -> [ImageSummary] {
         let at = now()
         return try state.withLock { state in
             try state.faults.take(.importImages)
@@ -160,7 +162,7 @@ package final class SimulatedRuntime: Runtime {
                 throw SimulatedError(
                     .imageInvalid, "a simulated runtime does not read archives", hint: "say what it is called: --name")
             }
-            let image = try SimulatedImage(name)
+            let image = try SimulatedImage(try storedAs(name))
             state.imports[image.text] = at
             return [Self.store(image, at, &state)]
         }
@@ -265,7 +267,7 @@ package final class SimulatedRuntime: Runtime {
                     pid: pid, startedAt: existing.startedAt, readiness: Self.readiness(container.service))
             }
             try state.faults.take(.start)
-            let image = try SimulatedImage(container.service.image)
+            let image = try SimulatedImage(container.service.storedImage)
             guard state.images[image.text] != nil else {
                 throw SimulatedError(
                     .imageNotFound, "image `\(image.text)` was not pulled", hint: "pull it before starting")

@@ -20,6 +20,8 @@ public struct RegistryLoginView: Hashable, Codable, Sendable {
     public var registry: String
     public var username: String
     public var version: UInt64
+    /// The namespace that owns the login; nil for one that the cluster shares.
+    public var namespace: String?
 
     public init(registry: String, username: String, version: UInt64) {
         self.registry = registry

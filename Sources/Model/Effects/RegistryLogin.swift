@@ -16,7 +16,7 @@ public struct RegistryLogin: Hashable, Codable, Sendable {
     public var isIdentityToken: Bool { username == Self.tokenUser }
 }
 
-/// Whom a runtime asks for the login of a registry, by its canonical name; nil when there is none.
+/// Whom a runtime asks for the login of a registry, by its canonical name or a `ScopedName` of it; nil when there is none.
 ///
 /// With `refused`, what was given before was not taken: the answer is what holds by now.
 public typealias LoginSource =

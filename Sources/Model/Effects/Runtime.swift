@@ -19,7 +19,10 @@ public protocol Runtime: Sendable {
 
     /// Imports every image of an OCI-layout or docker-archive tar.
     /// - Parameter name: reference for an image the archive does not name; nil refuses such an archive.
-    func importImages(archive path: String, name: String?) async throws -> [ImageSummary]
+    /// - Parameter storedAs: maps each image's full reference to the name to store. If it throws, nothing is stored.
+    func importImages(
+        archive path: String, name: String?, storedAs: @Sendable (String) throws -> String
+    ) async throws -> [ImageSummary]
 
     /// Sorted by name.
     func images() async throws -> [ImageSummary]
@@ -129,6 +132,13 @@ public protocol Runtime: Sendable {
     func info() async -> RuntimeInfo
 }
 
+extension Runtime {
+    /// Imports the images under the names that the archive gives them.
+    public func importImages(archive path: String, name: String?) async throws -> [ImageSummary] {
+        try await importImages(archive: path, name: name) { $0 }
+    }
+}
+
 public struct ResolvedImage: Hashable, Codable, Sendable {
     /// The full form: registry, repository, tag or digest.
     public var reference: String
@@ -157,6 +167,8 @@ public struct ImageSummary: Hashable, Codable, Sendable {
     public var createdAt: Timestamp?
     /// Name of the node that has it; nil from the runtime, and from a node of 0.1.0.
     public var node: String?
+    /// The namespace that owns the image; nil from the runtime, and for an image that the cluster shares.
+    public var namespace: String?
 
     public init(name: String, digest: String, sizeBytes: Int64, createdAt: Timestamp?) {
         self.name = name

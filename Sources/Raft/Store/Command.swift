@@ -12,6 +12,8 @@ public struct Command: Hashable, Sendable {
     /// Stamped by the leader; never goes back along the log.
     public var at: Timestamp
     public var change: Change
+    /// The audit record of the request, stored in the same transaction as the change. Needs feature level 6.
+    public var act: Act?
 
     public init(request: String? = nil, at: Timestamp, change: Change) {
         self.request = request
@@ -122,7 +124,8 @@ public enum Change: Hashable, Sendable {
     /// Below it a program stops at such a command, or takes it for another: nothing proposes it before the state is there.
     public var level: FeatureLevel {
         switch self {
-        case .setNetwork, .putRegistryLogin, .removeRegistryLogin: .level5
+        case .setNetwork, .removeRegistryLogin: .level5
+        case .putRegistryLogin(let body): ScopedName(body.registry).owner == nil ? .level5 : .level6
         case .stopApp, .startApp, .rollBackApp, .guideRollout, .passReleaseCommand, .switchTraffic: .level5
         case .putSecret, .deleteSecret, .reloadTasks: .level5
         case .beginVolumeMove, .stepVolumeMove: .level5

@@ -16,6 +16,8 @@ extension Command {
     private static let times: ClosedRange<Int64> = 0...253_402_300_799_999
     private static let timeOffset = 4
     private static let headBytes = 14
+    /// A command with an audit record. Its body is `record | kind u16 | body of that kind`.
+    private static let auditedKind: UInt16 = 215
 
     /// A command this build does not know. Skipping it would make this replica differ from the others for ever, so
     /// whoever meets it stops applying.
@@ -149,9 +151,18 @@ extension Command {
             let request = reader.text(bytes: Int(length))
         else { throw Unknown(version: version, kind: kind, detail: "envelope") }
         do {
-            let change = try Self.change(kind: kind, &reader)
+            var act: Act?
+            var changeKind = kind
+            if kind == Self.auditedKind {
+                guard let record = reader.act(), let inner = reader.number(UInt16.self) else {
+                    throw Unknown(version: version, kind: kind, detail: "audit record")
+                }
+                (act, changeKind) = (record, inner)
+            }
+            let change = try Self.change(kind: changeKind, &reader)
             guard let change else { throw Unknown(version: version, kind: kind, detail: "kind or body") }
             self.init(request: length == 0 ? nil : request, at: Timestamp(milliseconds: time), change: change)
+            self.act = act
         } catch let error as Unknown {
             throw error
         } catch {
@@ -286,10 +297,14 @@ extension Command {
         var writer = CommandWriter()
         writer.bytes.reserveCapacity(Self.headBytes + requestBytes + bodyBytes)
         writer.put(Self.formatVersion)
-        writer.put(kind)
+        writer.put(act == nil ? kind : Self.auditedKind)
         writer.put(Self.clamped(at))
         writer.put(UInt16(requestBytes))
         if let request { writer.bytes.append(contentsOf: request.utf8) }
+        if let act {
+            writer.put(act: act)
+            writer.put(kind)
+        }
         body(&writer)
         return writer.bytes
     }
@@ -348,6 +363,14 @@ private struct CommandWriter {
         put(text: key.name)
     }
 
+    /// The time of the record is that of the command.
+    mutating func put(act: Act) {
+        for text in [act.actor, act.what, act.kind, act.namespace, act.name, act.app ?? "", act.source ?? ""] {
+            put(text: text)
+        }
+        put(UInt16(clamping: act.times))
+    }
+
     mutating func put(condition: Precondition) {
         switch condition {
         case .none: bytes.append(0)
@@ -389,6 +412,17 @@ private struct CommandReader {
     mutating func key() -> ObjectKey? {
         guard let namespace = text(), let name = text() else { return nil }
         return ObjectKey(namespace: namespace, name: name)
+    }
+
+    mutating func act() -> Act? {
+        guard let actor = text(), let what = text(), let kind = text(), let namespace = text(), let name = text(),
+            let app = text(), let source = text(), let times = number(UInt16.self)
+        else { return nil }
+        var act = Act(
+            at: Timestamp(milliseconds: 0), actor: actor, what: what, kind: kind, namespace: namespace, name: name,
+            app: app.isEmpty ? nil : app, times: Int(times))
+        act.source = source.isEmpty ? nil : source
+        return act
     }
 
     mutating func condition() -> Precondition? {

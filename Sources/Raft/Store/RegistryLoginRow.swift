@@ -4,7 +4,7 @@ internal import Model
 
 /// The login of a registry. Its secret is ciphertext: the voters hold what opens it.
 public struct RegistryLoginRow: Hashable, Codable, Sendable {
-    /// Canonical name.
+    /// Canonical name; from feature level 6 on, a `ScopedName` of it for the login of a namespace.
     public var registry: String
     /// Of `RegistryLogin`.
     public var username: String

@@ -10,7 +10,8 @@ extension StateMachine {
     /// Hashes and sealed keys: what only admins may see by other ways, too.
     static let secretTables = [
         "api_tokens", "join_tokens", "authorities", "certificates", "registry_logins", "secret_versions",
-        "web_certificates", "hub_tokens",
+        "web_certificates", "hub_tokens", "api_token_limits", "notify_targets", "notify_jobs", "notify_alerts",
+        "log_targets", "audit_records", "timeline", "requests",
     ]
 
     /// One SELECT of a person over the state, on a connection of its own that cannot write.

@@ -90,7 +90,8 @@ enum Schema {
 
     /// The tables of the newest level. Add new ones here, with `CREATE TABLE IF NOT EXISTS`: `completion` runs them again.
     private static let unreleased: [(statements: String, tables: [(name: String, key: String)])] = [
-        (VolumeRestoreTables.statements, VolumeRestoreTables.tables)
+        (VolumeRestoreTables.statements, VolumeRestoreTables.tables),
+        (AuditTable.statements, AuditTable.tables),
     ]
 
     private static let level5Features: [(statements: String, tables: [(name: String, key: String)])] = [

@@ -119,6 +119,9 @@ CURLcode hm_easy_set_io(CURL *easy, CURLoption option, hm_curl_io function) {
 CURLcode hm_easy_set_seek(CURL *easy, hm_curl_seek function) {
     return curl.easy_setopt(easy, CURLOPT_SEEKFUNCTION, function);
 }
+CURLcode hm_easy_set_open(CURL *easy, hm_curl_open function) {
+    return curl.easy_setopt(easy, CURLOPT_OPENSOCKETFUNCTION, function);
+}
 CURLcode hm_easy_resume(CURL *easy) { return curl.easy_pause(easy, CURLPAUSE_CONT); }
 CURLcode hm_easy_get_string(CURL *easy, CURLINFO info, char **value) { return curl.easy_getinfo(easy, info, value); }
 CURLcode hm_easy_get_long(CURL *easy, CURLINFO info, long *value) { return curl.easy_getinfo(easy, info, value); }

@@ -252,8 +252,10 @@ public final class ContainerdRuntime: Runtime {
         try await images.pull(image: reference, digest: digest)
     }
 
-    public func importImages(archive path: String, name: String?) async throws -> [ImageSummary] {
-        try await images.importImages(archive: path, name: name)
+    public func importImages(
+        archive path: String, name: String?, storedAs: @Sendable (String) throws -> String
+    ) async throws -> [ImageSummary] {
+        try await images.importImages(archive: path, name: name, storedAs: storedAs)
     }
 
     public func images() async throws -> [ImageSummary] { try await images.images() }

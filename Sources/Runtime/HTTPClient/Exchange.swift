@@ -25,6 +25,7 @@ final class Exchange {
     /// no ranges among the exceptions before 7.86: the transfer is begun anew there.
     private var detour: String?
     private var detours = 0
+    private var hasAvoidedAddress = false
     private static let redirectsMax = 10
 
     init(transfer: Transfer, settings: TransferSettings) {
@@ -65,6 +66,12 @@ final class Exchange {
                 if code == CURLE_OK {
                     deliverHead()
                     return .success(())
+                }
+                if hasAvoidedAddress, code == CURLE_COULDNT_CONNECT {
+                    return .failure(
+                        HTTPError(
+                            code: .badRequest,
+                            message: "\(request.url) leads to a loopback or link-local address, which is not allowed"))
                 }
                 let detail = text.baseAddress.map { String(cString: $0) } ?? ""
                 return .failure(CurlErrors.error(code, detail: detail, request: request, source: source))
@@ -162,6 +169,13 @@ final class Exchange {
         try setHeaders(easy)
         try setBody(easy)
         let me = Unmanaged.passUnretained(self).toOpaque()
+        if settings.avoidsLocalAddresses {
+            _ = hm_easy_set_pointer(easy, CURLOPT_OPENSOCKETDATA, me)
+            _ = hm_easy_set_open(easy) { context, _, address in
+                guard let context, let address else { return -1 }
+                return Unmanaged<Exchange>.fromOpaque(context).takeUnretainedValue().openSocket(address)
+            }
+        }
         _ = hm_easy_set_pointer(easy, CURLOPT_HEADERDATA, me)
         _ = hm_easy_set_pointer(easy, CURLOPT_WRITEDATA, me)
         _ = hm_easy_set_io(easy, CURLOPT_HEADERFUNCTION) { buffer, size, count, context in
@@ -177,6 +191,21 @@ final class Exchange {
             return exchange.body(UnsafeRawBufferPointer(start: buffer, count: size * count))
                 ? size * count : hm_write_pause
         }
+    }
+
+    /// - Returns: -1 for an address that must not be used. The administrator's proxy may be on this machine.
+    private func openSocket(_ wanted: UnsafeMutablePointer<curl_sockaddr>) -> Int32 {
+        // The address is longer than its field in the structure.
+        let start = UnsafeRawPointer(wanted) + MemoryLayout<curl_sockaddr>.size - MemoryLayout<sockaddr>.size
+        let bytes = Array(UnsafeRawBufferPointer(start: start, count: Int(wanted.pointee.addrlen)))
+        guard let target = SocketTarget(sockaddr: bytes),
+            !target.isLocal || proxy.map(SocketTarget.port(ofProxy:)) == target.port
+        else {
+            hasAvoidedAddress = true
+            return -1
+        }
+        return socket(
+            wanted.pointee.family, wanted.pointee.socktype | Int32(SOCK_CLOEXEC.rawValue), wanted.pointee.protocol)
     }
 
     private func believe(_ authorities: String, _ easy: UnsafeMutableRawPointer) throws(HTTPError) {

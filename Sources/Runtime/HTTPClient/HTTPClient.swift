@@ -22,6 +22,14 @@ public struct HTTPClient: Sendable {
         workers = TransferWorkers(settings: settings, workersMax: transfersMax)
     }
 
+    /// A client with the same settings that never connects to a loopback or link-local address, whatever a name resolves
+    /// to and wherever a redirect points. It shares no connection with this client.
+    public func avoidingLocalAddresses() -> HTTPClient {
+        var settings = workers.settings
+        settings.avoidsLocalAddresses = true
+        return HTTPClient(settings)
+    }
+
     /// Opens libcurl beside whatever the caller does next, which saves a short process some 10 ms before its first request.
     ///
     /// The process has to end by `_exit` then: `exit` would take down libraries that may be half set up.

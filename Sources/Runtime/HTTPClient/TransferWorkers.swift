@@ -10,6 +10,7 @@ struct TransferSettings: Sendable {
     var proxies = HTTPProxies.none
     /// As libcurl 7.76 needs it; newer ones take them from memory.
     var keepsAuthoritiesInFile = false
+    var avoidsLocalAddresses = false
 }
 
 /// Threads that carry out transfers, one at a time each. An idle one waits in libcurl's poll, keeping its
@@ -24,7 +25,7 @@ final class TransferWorkers: Sendable {
     private static let pendingMax = 1024
     private static let idleMilliseconds: Int32 = 10_000
 
-    private let settings: TransferSettings
+    let settings: TransferSettings
     private let workersMax: Int
     private let state = Mutex(State())
 

@@ -10,6 +10,8 @@ public enum EndpointAccess: Sendable {
         case policy, quota
         case why
         case image, login
+        /// Disk usage and pruning, which cover all namespaces.
+        case disk
         /// Programs and files in containers, and their ports.
         case exec, forward
         case node, status, cluster, network, identity

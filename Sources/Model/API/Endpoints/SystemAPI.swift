@@ -12,13 +12,13 @@ public enum SystemAPI {
     public static let why = Endpoint<NoBody, WhyView>(
         .get, "/v1/why/{kind}/{id}", access: .read(.why), group: .apps, summary: "Say what is in the way")
     public static let diskUsage = Endpoint<NoBody, NodesList<NodeDiskView>>(
-        .get, "/v1/system/df", access: .read(.image), group: .images, summary: "Show what lies on the disks")
+        .get, "/v1/system/df", access: .read(.disk), group: .images, summary: "Show what lies on the disks")
     public static let prunable = Endpoint<NoBody, NodesList<LeftoverView>>(
-        .get, "/v1/system/prune", access: .read(.image), group: .images, summary: "List what nobody needs",
+        .get, "/v1/system/prune", access: .read(.disk), group: .images, summary: "List what nobody needs",
         query: ["volumes"])
     // Most of the data that a prune removes is images.
     public static let prune = Endpoint<PruneRequest, NodesList<LeftoverView>>(
-        .post, "/v1/system/prune", access: .write(.image), group: .images, summary: "Remove what nobody needs")
+        .post, "/v1/system/prune", access: .write(.disk), group: .images, summary: "Remove what nobody needs")
     public static let status = Endpoint<NoBody, StatusView>(
         .get, "/v1/status", access: .read(.status), group: .cluster, summary: "Show how this node is")
     // The SQL is sent in a body, but it cannot write.

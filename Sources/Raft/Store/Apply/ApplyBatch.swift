@@ -158,6 +158,7 @@ private struct ApplyBatch {
         applier.begin(index: applied, now: logTime)
         let outcome = try outcome(of: command.change)
         if case .done = outcome {
+            if let act = command.act { try applier.audit(carried: act) }
             let events = applier.events.take()
             for event in events { try event.insert(into: db) }
             touched.formUnion(applier.touched)

@@ -5,14 +5,16 @@ internal import Model
 // Logins of registries. Kept from feature level 5 on.
 extension Applier {
     static let registryLoginsMax = 1_000
+    static let namespaceLoginsMax = 50
 
     func putRegistryLogin(_ login: RegistryLoginRow) throws -> Applied.Outcome {
         let level = try StateMachine.level(db)
         guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let isNew = try db.row("SELECT 1 FROM registry_logins WHERE registry = ?", [login.registry]) == nil
         if isNew {
-            let count = try db.row("SELECT count(*) AS n FROM registry_logins")?.integer("n") ?? 0
-            guard count < Self.registryLoginsMax else {
+            let owner = ScopedName(login.registry).owner
+            let count = try StateView(db: db).registryLogins().count { ScopedName($0.registry).owner == owner }
+            guard count < (owner == nil ? Self.registryLoginsMax : Self.namespaceLoginsMax) else {
                 return .refused(
                     Problem(
                         .conflict, "there are \(count) logins of registries already",

@@ -130,6 +130,9 @@ extension Applier {
         for table in Self.tablesOfApps {
             try db.run("UPDATE \(table) SET app = ? WHERE namespace = ? AND app = ?", place)
         }
+        if try StateMachine.level(db) >= .level6 {
+            try db.run("UPDATE audit_records SET app = ? WHERE namespace = ? AND app = ?", place)
+        }
         try db.run("UPDATE apps SET name = ? WHERE namespace = ? AND name = ?", place)
         try db.run(
             "UPDATE apps SET version = ?, updated_at = ? WHERE namespace = ? AND name = ?",

@@ -10,16 +10,20 @@ extension Applier {
         let level = try StateMachine.level(db)
         guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         for (sub, act) in change.acts.enumerated() {
-            try insert(
-                sub: sub, at: act.at, kind: act.kind, namespace: act.namespace, name: act.name,
-                app: try app(of: act), actor: act.actor, what: act.what,
-                detail: nil, times: act.times)
+            if level >= .level6 {
+                try audit(act, sub: sub)
+            } else {
+                try insert(
+                    sub: sub, at: act.at, kind: act.kind, namespace: act.namespace, name: act.name,
+                    app: try app(of: act), actor: act.actor, what: act.what,
+                    detail: nil, times: act.times)
+            }
             for index in act.writes ?? [] { try noteAuthor(act.actor, ofCommand: index) }
         }
         return .done(.changed)
     }
 
-    private func app(of act: Act) throws -> String? {
+    func app(of act: Act) throws -> String? {
         if let app = act.app { return app }
         return switch act.kind {
         // What it was asked for by may be its former name by now.
@@ -82,11 +86,14 @@ extension Applier {
 
     /// Now and then: finding what is too old takes a look at what is not.
     static func trimTimeline(_ db: Database) throws {
-        guard try StateMachine.level(db) >= .level5 else { return }
+        let level = try StateMachine.level(db)
+        guard level >= .level5 else { return }
+        // From level 6 on the timeline gets no more audit records, and keeps those that it has.
         try db.run(
             """
-            DELETE FROM timeline WHERE log_index <= (
-                SELECT log_index FROM timeline ORDER BY log_index DESC, sub DESC LIMIT 1 OFFSET ?)
-            """, [Self.timelineKept])
+            DELETE FROM timeline WHERE (?2 OR actor IS NULL) AND log_index <= (
+                SELECT log_index FROM timeline ORDER BY log_index DESC, sub DESC LIMIT 1 OFFSET ?1)
+            """, [Self.timelineKept, level < .level6])
+        if level >= .level6 { try AuditTable.trim(db) }
     }
 }

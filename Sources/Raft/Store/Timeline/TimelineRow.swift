@@ -50,6 +50,10 @@ public struct Act: Hashable, Codable, Sendable {
     /// Indexes of what it wrote, the last ones: which releases they made is known where they are applied.
     public var writes: [UInt64]?
     public var times: Int
+    /// The credential that made the request. Each source has its own share of the audit log. From feature level 6 on.
+    public var source: String?
+    /// Why the request was refused; nil for one that succeeded. From feature level 6 on.
+    public var refusal: String?
 
     public init(
         at: Timestamp, actor: String, what: String, kind: String, namespace: String, name: String, app: String? = nil,
@@ -68,6 +72,8 @@ public struct Act: Hashable, Codable, Sendable {
 
 extension Act {
     static let writesMax = 20
+    /// The source of the cluster's own actions, such as autoscaling. Every reader of the timeline sees them.
+    public static let clusterSource = "cluster"
 
     /// Counts another one with this.
     public mutating func add(_ other: Act) {
@@ -90,6 +96,8 @@ public struct TimelineFilter: Hashable, Sendable {
     public var until: Timestamp?
     /// Only what somebody did.
     public var actsOnly: Bool
+    /// False leaves out the audit records of users' requests.
+    public var includesAudit = true
     public var limit: Int
 
     public init(
@@ -108,18 +116,22 @@ public struct TimelineFilter: Hashable, Sendable {
 extension StateView {
     /// Newest first. Kept from feature level 5 on.
     public func timeline(_ filter: TimelineFilter) throws -> [TimelineRow] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
-        // Who did something is written down a moment after what came of it.
-        return try db.rows(
+        let level = try StateMachine.level(db)
+        guard level >= .level5 else { return [] }
+        var rows = try db.rows(
             """
             SELECT * FROM timeline WHERE (?1 IS NULL OR namespace = ?1) AND (?2 IS NULL OR app = ?2)
                 AND at >= coalesce(?3, 0) AND at <= coalesce(?4, at) AND (?5 = 0 OR actor IS NOT NULL)
+                AND (?7 OR actor IS NULL)
             ORDER BY log_index DESC, sub DESC LIMIT ?6
             """,
             [
                 filter.namespace, filter.app, filter.since?.milliseconds, filter.until?.milliseconds, filter.actsOnly,
-                filter.limit,
+                filter.limit, filter.includesAudit,
             ]
-        ).map(TimelineRow.init).sorted { $0.at > $1.at }
+        ).map(TimelineRow.init)
+        if level >= .level6 { rows += try auditRecords(filter) }
+        // A record that did not travel with its change is stored a moment after the change's results.
+        return rows.sorted { $0.index > $1.index }.prefix(filter.limit).sorted { $0.at > $1.at }
     }
 }

@@ -13,6 +13,7 @@ const char *hm_curl_load(void);
 
 typedef size_t (*hm_curl_io)(char *buffer, size_t size, size_t count, void *context);
 typedef int (*hm_curl_seek)(void *context, curl_off_t offset, int origin);
+typedef curl_socket_t (*hm_curl_open)(void *context, curlsocktype purpose, struct curl_sockaddr *address);
 
 CURL *hm_easy_init(void);
 void hm_easy_reset(CURL *easy);
@@ -31,6 +32,7 @@ CURLcode hm_easy_set_authorities(CURL *easy, const void *pem, size_t count, int 
 CURLcode hm_easy_set_list(CURL *easy, CURLoption option, struct curl_slist *value);
 CURLcode hm_easy_set_io(CURL *easy, CURLoption option, hm_curl_io function);
 CURLcode hm_easy_set_seek(CURL *easy, hm_curl_seek function);
+CURLcode hm_easy_set_open(CURL *easy, hm_curl_open function);
 /// Goes on after a callback returned `CURL_WRITEFUNC_PAUSE`. Only on the thread that owns the handle.
 CURLcode hm_easy_resume(CURL *easy);
 static const size_t hm_write_pause = CURL_WRITEFUNC_PAUSE;

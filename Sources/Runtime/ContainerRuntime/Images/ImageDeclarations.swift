@@ -21,11 +21,18 @@ struct ImageDeclarations: Hashable, Sendable {
 extension ImageStore {
     /// Throws what `ImageOrigin` throws.
     func declarations(of text: String, digest: String) async throws -> ImageDeclarations {
-        do { return ImageDeclarations(try await unpacked(image: text, digest: digest).config) } catch is ImageError {}
-        if let known = declared.withLock({ $0[digest] }) { return known }
         let reference = try ImageReference(text)
+        let twin = Self.twin(reference, digest)
+        // Content that is here under another owner's name must not answer for a namespace.
+        let key = reference.owner == nil ? digest : twin
+        let isReadable = reference.owner == nil ? true : try await image(named: twin) != nil
+        if isReadable {
+            do { return ImageDeclarations(try await unpacked(image: text, digest: digest).config) } catch is ImageError
+            {}
+        }
+        if let known = declared.withLock({ $0[key] }) { return known }
         let origin = ImageOrigin(
-            reference, await elsewhere(Self.twin(reference, digest)), registry: registry, log: log)
+            reference, await elsewhere(twin), registry: registry, log: log)
         var fetched = try await origin.manifest(digest)
         if let index = try? JSON.decode(ManifestIndex.self, from: Data(fetched.bytes)) {
             // One of another platform says the same of its volumes.
@@ -39,7 +46,7 @@ extension ImageStore {
             try ImageConfig(document: Data(try await origin.config(manifest.config))))
         declared.withLock { known in
             if known.count >= 1000 { known = [:] }
-            known[digest] = declarations
+            known[key] = declarations
         }
         return declarations
     }

@@ -108,7 +108,8 @@ public final class ImageStore: Sendable {
         if let stored = try await image(named: reference.description) { return HeldImage(stored) }
         guard let digest = reference.digest else { return nil }
         // It may have another name, or be about to get its first one: a manifest is stored after all it lists.
-        if let info = try await content.info(digest) {
+        // A namespace gets only what it has under its own name: knowing a digest must not give it another's image.
+        if reference.owner == nil, let info = try await content.info(digest) {
             return HeldImage(digest: digest, storedAt: Timestamp(protobuf: info.createdAt))
         }
         return arrivals.arrival(of: digest).map {
@@ -143,14 +144,16 @@ public final class ImageStore: Sendable {
 
     /// Imports every image of an OCI-layout or docker-archive tar, sorted by name.
     /// - Parameter name: for an image the archive does not name.
-    public func importImages(archive path: String, name: String?) async throws -> [ImageSummary] {
+    public func importImages(
+        archive path: String, name: String?, storedAs: @Sendable (String) throws -> String = { $0 }
+    ) async throws -> [ImageSummary] {
         let platform = platform
         let archive = try await Blocking.run { () -> Result<ImageArchive, ImageError> in
             do throws(ImageError) { return .success(try ImageArchive(path: path, platform: platform)) } catch {
                 return .failure(error)
             }
         }.get()
-        let names = try Self.names(of: archive, given: name)
+        let names = try Self.names(of: archive, given: name).map { try ImageReference(try storedAs($0.description)) }
         for (image, name) in zip(archive.images, names) { try await store(image, from: archive.tar, as: name) }
         let wanted = Set(names.map(\.description))
         return try await images().filter { wanted.contains($0.name) }

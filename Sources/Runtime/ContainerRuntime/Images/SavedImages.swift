@@ -58,7 +58,7 @@ struct SavedImages {
 
     /// A digest is of the index perhaps, which is not in the archive: only a tag is a name for what is.
     private static func tag(_ reference: ImageReference) -> String? {
-        reference.tag.map { "\(reference.name):\($0)" }
+        reference.tag.map { "\(ScopedName(reference.name).name):\($0)" }
     }
 
     private static func named(_ image: StoredImage) -> Descriptor {

@@ -5,6 +5,8 @@ internal import Model
 ///
 /// `nginx` is `docker.io/library/nginx:latest`. With a digest the tag says nothing and is kept for people only.
 public struct ImageReference: Hashable, Sendable, CustomStringConvertible {
+    /// The namespace that owns the image, from a `ScopedName`; nil for the cluster.
+    public let owner: String?
     /// Host and port, `docker.io` or `localhost:5000`.
     public let registry: String
     /// `library/nginx`
@@ -22,7 +24,9 @@ public struct ImageReference: Hashable, Sendable, CustomStringConvertible {
         }
         guard !text.isEmpty else { throw invalid("it is empty") }
         guard text.utf8.count <= 512 else { throw invalid("it is longer than 512 bytes") }
-        var rest = text[...]
+        let scoped = ScopedName(text)
+        owner = scoped.owner
+        var rest = scoped.name[...]
         if let at = rest.firstIndex(of: "@") {
             let digest = String(rest[rest.index(after: at)...])
             guard Digest.isValid(digest) else {
@@ -71,7 +75,10 @@ public struct ImageReference: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// Without tag and digest.
-    public var name: String { "\(registry)/\(repository)" }
+    public var name: String { "\(scopedRegistry)/\(repository)" }
+
+    /// The registry, as the image's owner uses it.
+    var scopedRegistry: String { ScopedName(owner: owner, name: registry).description }
 
     /// What a registry is asked for.
     var manifestKey: String { digest ?? tag ?? "latest" }

@@ -21,7 +21,6 @@ final class RegistryClient: Sendable {
     /// A longer wish of a registry ends the attempts.
     private static let waitSecondsMax = 20
 
-    let http: HTTPClient
     let sources: RegistrySources
     let gate: RegistryGate
 
@@ -29,9 +28,8 @@ final class RegistryClient: Sendable {
     init(
         http: HTTPClient, settings: RegistrySettings = RegistrySettings(), certificates: String = "/etc/docker/certs.d"
     ) {
-        self.http = http
         sources = RegistrySources(http: http, settings: settings, certificates: certificates)
-        gate = RegistryGate(http: http, sources: sources)
+        gate = RegistryGate(sources: sources)
     }
 
     func useLogins(_ source: @escaping LoginSource) { gate.useLogins(source) }
@@ -182,7 +180,7 @@ final class RegistryClient: Sendable {
     func check(_ login: RegistryLogin, for registry: String) async throws(ImageError) {
         let source = sources.settings.source(of: registry)
         let way = try await sources.way(to: source)
-        let http = http
+        let http = sources.client(for: source)
         let (isTaken, answer) = try await gate.takes(login, source, way) {
             (authorization: Secret?) async throws(ImageError) -> HTTPResponse in
             var request = HTTPRequest(
@@ -224,7 +222,7 @@ final class RegistryClient: Sendable {
                 faults.append("mirror \(mirror.host): \(error.reason.message)")
             }
         }
-        let own = sources.settings.source(of: reference.registry)
+        let own = sources.settings.source(of: reference.scopedRegistry)
         var attempt = 1
         while true {
             do throws(ImageError) { return try await work(own) } catch {
@@ -247,7 +245,7 @@ final class RegistryClient: Sendable {
         _ method: String, _ path: String, of reference: ImageReference, at source: Source, bytesMax: Int = 64 << 10
     ) async throws(ImageError) -> HTTPResponse {
         let way = try await sources.way(to: source)
-        let http = http
+        let http = sources.client(for: source)
         let (response, visitor) = try await gate.enter(source, way, reference.repository) {
             (authorization: Secret?) async throws(ImageError) -> HTTPResponse in
             let request = Self.request(method, path, of: reference, way, authorization, bytesMax: bytesMax)
@@ -265,9 +263,9 @@ final class RegistryClient: Sendable {
     private func open(
         _ path: String, of reference: ImageReference, from offset: Int64
     ) async throws(ImageError) -> (HTTPStream, Source) {
-        let http = http
-        return try await ask(for: reference, attempts: 4) {
+        try await ask(for: reference, attempts: 4) {
             (source: Source) async throws(ImageError) -> (HTTPStream, Source) in
+            let http = self.sources.client(for: source)
             let way = try await self.sources.way(to: source)
             let (stream, visitor) = try await self.gate.enter(source, way, reference.repository) {
                 (authorization: Secret?) async throws(ImageError) -> HTTPStream in

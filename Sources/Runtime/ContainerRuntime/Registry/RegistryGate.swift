@@ -28,13 +28,11 @@ final class RegistryGate: Sendable {
     private static let grantsMax = 1000
     private static let basicLife = Duration.seconds(300)
 
-    private let http: HTTPClient
     private let sources: RegistrySources
     private let logins = Mutex<LoginSource>({ _, _ in nil })
     private let grants = Mutex<[String: Grant]>([:])
 
-    init(http: HTTPClient, sources: RegistrySources) {
-        self.http = http
+    init(sources: RegistrySources) {
         self.sources = sources
     }
 
@@ -49,10 +47,10 @@ final class RegistryGate: Sendable {
         _ ask: (_ authorization: Secret?) async throws(ImageError) -> Answer
     ) async throws(ImageError) -> (answer: Answer, visitor: RegistryVisitor) {
         var visitor = RegistryVisitor()
-        var login = await self.login(for: source.host, refused: nil, &visitor)
+        var login = await self.login(for: source, refused: nil, &visitor)
         // As the cluster knows it, refused or not: with another one there is something to try again.
         var current = login
-        let key = "\(source.host)/\(repository)"
+        let key = ScopedName(owner: source.owner, name: "\(source.host)/\(repository)").description
         var known = grants.withLock { $0[key] }
         if let grant = known, grant.expires <= .now || grant.login != login { known = nil }
         var answer = try await ask(known?.authorization)
@@ -68,7 +66,7 @@ final class RegistryGate: Sendable {
         }
         for _ in 0..<3 {
             if let grant = try await grant(
-                challenge, login, way, scope: "repository:\(repository):\(actions)", of: source.host, &visitor)
+                challenge, login, way, scope: "repository:\(repository):\(actions)", of: source, &visitor)
             {
                 let next = try await ask(grant.authorization)
                 let isRefused = next.status == 401 || next.status == 403
@@ -81,7 +79,7 @@ final class RegistryGate: Sendable {
             }
             guard let used = login else { break }
             visitor.refusedUser = used.username
-            current = await self.login(for: source.host, refused: used, &visitor)
+            current = await self.login(for: source, refused: used, &visitor)
             login = current == used ? nil : current
         }
         return (answer, visitor)
@@ -96,7 +94,7 @@ final class RegistryGate: Sendable {
         let open = try await ask(nil)
         guard open.status == 401, let challenge = Self.challenge(in: open.headers) else { return (nil, open) }
         var visitor = RegistryVisitor()
-        guard let grant = try await grant(challenge, login, way, scope: nil, of: source.host, &visitor) else {
+        guard let grant = try await grant(challenge, login, way, scope: nil, of: source, &visitor) else {
             return (false, open)
         }
         let answer = try await ask(grant.authorization)
@@ -114,11 +112,12 @@ final class RegistryGate: Sendable {
     }
 
     private func login(
-        for host: String, refused: RegistryLogin?, _ visitor: inout RegistryVisitor
+        for source: RegistrySettings.Source, refused: RegistryLogin?, _ visitor: inout RegistryVisitor
     ) async -> RegistryLogin? {
         let logins = self.logins.withLock { $0 }
         visitor.missing = nil
-        do { return try await logins(RegistryName.canonical(host), refused) } catch {
+        let registry = ScopedName(owner: source.owner, name: RegistryName.canonical(source.host))
+        do { return try await logins(registry.description, refused) } catch {
             // What is public can be had without it; else this is why not.
             visitor.missing = reason(for: error).message
             return nil
@@ -138,8 +137,9 @@ final class RegistryGate: Sendable {
     /// - Returns: nil when there is nothing to show, or it was not taken.
     private func grant(
         _ challenge: AuthChallenge, _ login: RegistryLogin?, _ way: RegistrySources.Way, scope: String?,
-        of host: String, _ visitor: inout RegistryVisitor
+        of source: RegistrySettings.Source, _ visitor: inout RegistryVisitor
     ) async throws(ImageError) -> Grant? {
+        let host = source.host
         guard let realm = challenge.parameters["realm"], challenge.scheme == "bearer" else {
             guard let login, !login.isIdentityToken else { return nil }
             return Grant(authorization: Self.basic(login), login: login, expires: .now + Self.basicLife)
@@ -155,7 +155,7 @@ final class RegistryGate: Sendable {
         if let service = challenge.parameters["service"] { fields.append(("service", service)) }
         let request = try tokenRequest(realm, fields, login, way, of: host)
         let response: HTTPResponse
-        do throws(HTTPError) { response = try await http.send(request) } catch {
+        do throws(HTTPError) { response = try await sources.client(for: source).send(request) } catch {
             throw ImageError(
                 .registryUnreachable, "cannot get a token for registry \(host) from \(realm): \(error.message)",
                 hint: error.hint, isTransient: error.isTransient)

@@ -73,7 +73,7 @@ extension RegistryClient {
         _ method: String, _ path: String, _ reference: ImageReference, type: String? = nil,
         body: HTTPRequest.Body = .none
     ) async throws(ImageError) -> Told {
-        let way = try await sources.way(to: sources.settings.source(of: reference.registry))
+        let way = try await sources.way(to: sources.settings.source(of: reference.scopedRegistry))
         let place = UploadPlace(url: "\(way.base)/v2/\(reference.repository)/\(path)", isOwnHost: true)
         return try await tell(method, to: place, reference, type: type, body: body)
     }
@@ -82,9 +82,9 @@ extension RegistryClient {
         _ method: String, to place: UploadPlace, _ reference: ImageReference, type: String? = nil,
         body: HTTPRequest.Body = .none
     ) async throws(ImageError) -> Told {
-        let source = sources.settings.source(of: reference.registry)
+        let source = sources.settings.source(of: reference.scopedRegistry)
         let way = try await sources.way(to: source)
-        let http = http
+        let http = sources.client(for: source)
         var request = HTTPRequest(
             method: method, url: place.url, body: body, limits: Self.limits(way, bytesMax: 64 << 10),
             trust: place.isOwnHost ? way.trust : .system)
@@ -128,7 +128,7 @@ extension RegistryClient {
 
     private func check(_ told: Told, _ what: String, _ reference: ImageReference) throws(ImageError) {
         guard !told.answer.isSuccess else { return }
-        let source = sources.settings.source(of: reference.registry)
+        let source = sources.settings.source(of: reference.scopedRegistry)
         throw refusal(told.answer, what, reference, source, told.visitor, isPush: true)
     }
 }

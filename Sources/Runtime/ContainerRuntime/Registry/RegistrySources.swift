@@ -34,15 +34,20 @@ final class RegistrySources: Sendable {
 
     let settings: RegistrySettings
     private let http: HTTPClient
+    private let restricted: HTTPClient
     /// Of Docker: a directory for each `host[:port]` with authorities in it.
     private let certificates: String
     private let state = Mutex(State())
 
     init(http: HTTPClient, settings: RegistrySettings, certificates: String = "/etc/docker/certs.d") {
         self.http = http
+        restricted = http.avoidingLocalAddresses()
         self.settings = settings
         self.certificates = certificates
     }
+
+    /// For every request on behalf of a source, including those for its tokens.
+    func client(for source: Source) -> HTTPClient { settings.avoidsLocalAddresses(source) ? restricted : http }
 
     /// Mirrors that are worth asking now, in their order.
     func mirrors(of registry: String) -> [Source] {
@@ -59,6 +64,14 @@ final class RegistrySources: Sendable {
 
     /// - Throws: `registryUnreachable` when an authority that is to be believed cannot be read.
     func way(to source: Source) async throws(ImageError) -> Way {
+        if let owner = source.owner, settings.avoidsLocalAddresses(source), RegistryName.isLocal(source.host) {
+            throw ImageError(
+                .registryDenied,
+                "namespace `\(owner)` may not use registry \(source.host): it is a loopback or link-local address",
+                hint:
+                    "import the image, or ask an admin to allow the registry: hivemind daemon --insecure-registry \(source.host)"
+            )
+        }
         if let known = state.withLock({ $0.ways[source] }), known.until > .now { return known.way }
         let address = Self.address(of: source.host)
         let trust = try trust(in: source.host)

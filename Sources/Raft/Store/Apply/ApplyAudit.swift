@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import GRDB
+internal import Model
+
+// The audit log. Kept from feature level 6 on.
+extension Applier {
+    /// Repeats of the same request within this time are counted in one record.
+    private static let repeatMilliseconds: Int64 = 1_000
+
+    /// Stores the record that a successful command carries. `times` is 0 for the further commands of one request.
+    func audit(carried act: Act) throws {
+        guard try StateMachine.level(db) >= .level6 else { return }
+        var act = act
+        act.at = now
+        if act.times > 0 { try audit(act, sub: 0) }
+        if !touched.apps.isEmpty { try noteAuthor(act.actor, ofCommand: index) }
+    }
+
+    func audit(_ act: Act, sub: Int) throws {
+        let share = AuditTable.share(of: act)
+        let what = act.refusal == nil ? act.what : "refused"
+        let detail = act.refusal.map { "\(act.what): \($0)" } ?? ""
+        // Runs for every config write, so it avoids the general statement path.
+        var repeated = try HotStatement(
+            db,
+            """
+            UPDATE audit_records SET times = times + ?
+            WHERE (log_index, sub) = (
+                SELECT log_index, sub FROM audit_records WHERE share = ? ORDER BY log_index DESC, sub DESC LIMIT 1)
+                AND at > ? AND kind = ? AND namespace = ? AND name = ? AND actor = ? AND what = ? AND coalesce(detail, '') = ?
+            """)
+        repeated.bind(Int64(act.times))
+        repeated.bind(share)
+        repeated.bind(act.at.milliseconds - Self.repeatMilliseconds)
+        for text in [act.kind, act.namespace, act.name, act.actor, what, detail] { repeated.bind(text) }
+        if try repeated.run() > 0 { return }
+
+        let app = try app(of: act) ?? ""
+        var insert = try HotStatement(
+            db,
+            """
+            INSERT INTO audit_records (log_index, sub, at, times, kind, namespace, name, app, actor, what, detail, share)
+            VALUES (?, ?, ?, ?, ?, ?, ?, nullif(?, ''), ?, ?, nullif(?, ''), ?) ON CONFLICT DO NOTHING
+            """)
+        for number in [version, Int64(sub), act.at.milliseconds, Int64(act.times)] { insert.bind(number) }
+        for text in [act.kind, act.namespace, act.name, app, act.actor, what, detail, share] { insert.bind(text) }
+        _ = try insert.run()
+    }
+}
