@@ -134,7 +134,9 @@ public enum Change: Hashable, Sendable {
         case .restoreVolume, .recordOldCopy: .level6
         case .putWeights, .changeWeights: .level5
         case .putBackupPlace, .putVolumeProof: .level5
-        case .putJob, .startJob, .endJob, .removeJob, .putCron, .setCron, .deleteCron, .fireCron, .recordActs: .level5
+        case .putJob(let body): max(.level5, body.spec.service.level)
+        case .putCron(let body): max(.level5, body.spec.service.level)
+        case .startJob, .endJob, .removeJob, .setCron, .deleteCron, .fireCron, .recordActs: .level5
         case .changeAlerts, .answerAlert, .switchAlertRule, .putNotifyTarget, .removeNotifyTarget: .level5
         case .putWebRoute, .removeWebRoute, .putWebCertificate, .setACME, .putAutoscaler: .level5
         case .setWebFronts, .recordScalingFault: .level5

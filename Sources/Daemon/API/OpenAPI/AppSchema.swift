@@ -244,6 +244,7 @@ package enum AppSchema {
             "Given by the cluster: what the image's name means."),
         Field("replicas", .number(0...Int64(Validation.replicasMax)), "How many run; 1 without it."),
         Field("mode", words(ServiceMode.self), "So many as replicas says, or one on every node."),
+        Field("image_owner", .text(pattern: name, most: 40), "Set by the cluster: the namespace that owns the image."),
         Field("entrypoint", .list(.text()), "In place of the image's."),
         Field("command", .list(.text()), "In place of the image's."),
         Field("environment", .map(.text(most: 128 << 10), most: 1000), "Variables."),
