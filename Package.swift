@@ -117,7 +117,7 @@ let targets: [Target] = [
     module(
         "Model", "Sources/Model", optimized: true,
         exclude: ["API", "BackupFormat", "ByteText", "CCrashReports", "JSONTree", "Programs", "Spelling", "Threads"],
-        uses: ["JSONTree"]),
+        uses: ["ByteText", "JSONTree"]),
     module("APIModel", "Sources/Model/API", optimized: true, uses: ["JSONTree", "Model"]),
     module("BackupFormat", "Sources/Model/BackupFormat", uses: ["Model", "Crypto"]),
 
@@ -135,8 +135,8 @@ let targets: [Target] = [
     module(
         "ContainerRuntime", "Sources/Runtime/ContainerRuntime", optimized: true, imports: .loose,
         uses: [
-            "Archive", "CLinux", "CSeccomp", "CUnpack", "ContainerdAPI", "HTTPClient", "Model", "Programs", "Threads",
-            "Crypto", "GRPCCore", "GRPCNIOTransportHTTP2", "Logging", "NIOCore", "SwiftProtobuf", "Yams",
+            "Archive", "ByteText", "CLinux", "CSeccomp", "CUnpack", "ContainerdAPI", "HTTPClient", "Model", "Programs",
+            "Threads", "Crypto", "GRPCCore", "GRPCNIOTransportHTTP2", "Logging", "NIOCore", "SwiftProtobuf", "Yams",
         ]),
     module(
         "ContainerNetwork", "Sources/Network", optimized: true, exclude: ["CLinux", "CNetlink", "CNftables"],
@@ -150,13 +150,13 @@ let targets: [Target] = [
     module(
         "DaemonSupport", "Sources/Daemon/Support", imports: .loose,
         uses: [
-            "APIModel", "CLinux", "ContainerNetwork", "Model", "Raft", "Store", "Threads", "Logging", "NIOCore",
-            "NIOPosix", "NIOSSL", "NIOTLS", "ServiceLifecycle",
+            "APIModel", "ByteText", "CLinux", "ContainerNetwork", "Model", "Raft", "Store", "Threads", "Logging",
+            "NIOCore", "NIOPosix", "NIOSSL", "NIOTLS", "ServiceLifecycle",
         ]),
     module("SimulatedEffects", "Sources/Daemon/Simulated", imports: .loose, uses: ["Model", "NIOPosix"]),
     module(
         "NodeMetrics", "Sources/Daemon/Metrics", optimized: true, imports: .loose,
-        uses: ["APIModel", "DaemonSupport", "Model"]),
+        uses: ["APIModel", "ByteText", "DaemonSupport", "Model"]),
     module(
         "Replication", "Sources/Daemon/Replication", optimized: true, imports: .loose,
         uses: [
@@ -257,9 +257,9 @@ let targets: [Target] = [
     module(
         "Routes", "Sources/Daemon/Routes", imports: .loose,
         uses: [
-            "APIModel", "Backend", "BackupFormat", "CUnpack", "ClusterMembership", "DaemonSupport", "HTTPAPI",
-            "HTTPClient", "Logs", "Model", "NodeMetrics", "OfflineTools", "Orchestrator", "PageFiles", "Sessions",
-            "Store", "Crypto", "HTTPTypes", "NIOCore", "ServiceLifecycle",
+            "APIModel", "Backend", "BackupFormat", "ByteText", "CUnpack", "ClusterMembership", "DaemonSupport",
+            "HTTPAPI", "HTTPClient", "Logs", "Model", "NodeMetrics", "OfflineTools", "Orchestrator", "PageFiles",
+            "Sessions", "Store", "Crypto", "HTTPTypes", "NIOCore", "ServiceLifecycle",
         ]),
     module(
         "Daemon", "Sources/Daemon/Wiring", imports: .loose,
@@ -276,7 +276,7 @@ let targets: [Target] = [
     module(
         "APIClient", "Sources/CLI/APIClient", optimized: true,
         uses: ["APIModel", "ClientPlatform", "HTTPClient", "Model", "Threads", "Crypto"]),
-    module("Compose", "Sources/CLI/Compose", uses: ["JSONTree", "Spelling", "Yams"]),
+    module("Compose", "Sources/CLI/Compose", uses: ["ByteText", "JSONTree", "Spelling", "Yams"]),
     module(
         "Console", "Sources/CLI/Console", optimized: true,
         uses: [
@@ -284,10 +284,11 @@ let targets: [Target] = [
             "ArgumentParser", "Yams",
         ]),
     module(
-        "Parse", "Sources/CLI/Parse", uses: ["APIClient", "APIModel", "Compose", "Console", "Model", "ArgumentParser"]),
+        "Parse", "Sources/CLI/Parse",
+        uses: ["APIClient", "APIModel", "ByteText", "Compose", "Console", "Model", "ArgumentParser"]),
     module(
         "Projects", "Sources/CLI/Projects",
-        uses: ["APIClient", "APIModel", "Compose", "Console", "JSONTree", "Model", "Parse"]),
+        uses: ["APIClient", "APIModel", "ByteText", "Compose", "Console", "JSONTree", "Model", "Parse"]),
     module(
         "ModelFiles", "Sources/CLI/ModelFiles",
         uses: ["APIClient", "APIModel", "Compose", "Model", "Parse", "Projects", "Spelling"]),
@@ -300,11 +301,12 @@ let targets: [Target] = [
         ]),
     module(
         "Kubernetes", "Sources/CLI/Kubernetes",
-        uses: ["APIClient", "APIModel", "Compose", "Console", "JSONTree", "Model", "Parse", "Projects"]),
+        uses: ["APIClient", "APIModel", "ByteText", "Compose", "Console", "JSONTree", "Model", "Parse", "Projects"]),
     module(
         "CommandSupport", "Sources/CLI/CommandSupport",
         uses: [
-            "APIClient", "APIModel", "Compose", "Console", "JSONTree", "Model", "Parse", "Projects", "ArgumentParser",
+            "APIClient", "APIModel", "ByteText", "Compose", "Console", "JSONTree", "Model", "Parse", "Projects",
+            "ArgumentParser",
         ]),
     module(
         "Transfers", "Sources/CLI/Transfers",
@@ -315,8 +317,8 @@ let targets: [Target] = [
     module(
         "StorageCommands", "Sources/CLI/StorageCommands",
         uses: [
-            "APIClient", "APIModel", "CommandSupport", "Compose", "Console", "Model", "ModelFiles", "Parse", "Programs",
-            "Projects", "Transfers", "ArgumentParser",
+            "APIClient", "APIModel", "ByteText", "CommandSupport", "Compose", "Console", "Model", "ModelFiles", "Parse",
+            "Programs", "Projects", "Transfers", "ArgumentParser",
         ]),
     module(
         "NetworkCommands", "Sources/CLI/NetworkCommands",

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import ByteText
 
 /// Volumes for the paths an image declares as such (`VOLUME`), so that what a database writes there outlives its containers and
 /// releases without anybody having thought of it.
@@ -17,7 +18,7 @@ public enum ImageVolumes {
             var clean = Substring(path)
             while clean.count > 1, clean.hasSuffix("/") { clean.removeLast() }
             let target = String(clean)
-            guard target.hasPrefix("/"), target != "/", !target.contains("//"), !target.contains("/."),
+            guard target.hasPrefix("/"), target != "/", !target.containsBytes("//"), !target.containsBytes("/."),
                 !targets.contains(where: { target == $0 || target.hasPrefix($0 + "/") })
             else { return nil }
             targets.append(target)

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import ByteText
 
 // The rules of each field of a service. They add to the faults and go on, so that one answer tells everything.
 
@@ -212,7 +213,7 @@ extension Validation {
         } else if path.utf8.count > 4000 || path.unicodeScalars.contains(where: isControl) {
             faults.add(field, "\(shown(path)) is longer than 4000 bytes or has control characters")
         } else if clean != "/",
-            clean.dropFirst().split(separator: "/", omittingEmptySubsequences: false)
+            clean.splitBytes(at: "/", omittingEmpty: false).dropFirst()
                 .contains(where: { $0.isEmpty || $0 == "." || $0 == ".." })
         {
             faults.add(field, "\(shown(path)) contains `//`, `.` or `..`")

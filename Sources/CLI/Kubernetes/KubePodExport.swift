@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import ByteText
 internal import JSONTree
 internal import Model
 internal import Projects
@@ -28,7 +29,7 @@ struct KubePodExport: Sendable {
 
     /// `$(NAME)` would be put in, and `$$` is one dollar sign.
     private static func literal(_ text: String) -> JSONValue {
-        .text(text.contains("$(") || text.contains("$$") ? text.replacing("$", with: "$$") : text)
+        .text(text.containsBytes("$(") || text.containsBytes("$$") ? text.replacingBytes("$", with: "$$") : text)
     }
 
     mutating func spec() -> JSONValue {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIClient
+internal import ByteText
 package import Model
 
 /// `type`, `o` and `device` of Docker's volume driver `local`, where they name an export of an NFS server. Pure.
@@ -69,7 +70,7 @@ package struct DriverOptions: Hashable, Sendable {
         let fields = [
             "dst=\(target)", "volume-opt=type=nfs", "volume-opt=device=:\(export.path)", "volume-opt=o=\(words)",
         ]
-        let text = fields.map { $0.contains(",") ? "\"\($0)\"" : $0 }.joined(separator: ",")
-        return "'\(text.replacing("'", with: "'\\''"))'"
+        let text = fields.map { $0.containsBytes(",") ? "\"\($0)\"" : $0 }.joined(separator: ",")
+        return text.singleQuoted
     }
 }

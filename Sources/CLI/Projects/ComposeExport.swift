@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import ByteText
 package import JSONTree
 package import Model
 internal import Parse
@@ -136,7 +137,7 @@ package struct ComposeExport: Sendable {
     }
 
     /// Variables in it are not to be put in anew.
-    private static func literal(_ text: String) -> String { text.replacing("$", with: "$$") }
+    private static func literal(_ text: String) -> String { text.replacingBytes("$", with: "$$") }
 
     private static func map(_ pairs: [String: String]?) -> JSONValue? {
         pairs.flatMap { $0.isEmpty ? nil : .object($0.mapValues { .text(literal($0)) }) }

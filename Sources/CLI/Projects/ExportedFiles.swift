@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import ByteText
 internal import JSONTree
 internal import Model
 
@@ -39,7 +40,7 @@ struct ExportedFiles: Sendable {
         var entry: [String: JSONValue] = [:]
         if let content {
             // Variables in it are not to be put in anew.
-            entry["content"] = .text(content.replacing("$", with: "$$"))
+            entry["content"] = .text(content.replacingBytes("$", with: "$$"))
         } else if kind == .secret {
             let path = "./secrets/\(key)"
             paths.append(path)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
+internal import ByteText
 internal import Compose
 internal import JSONTree
 package import Model
@@ -268,7 +269,7 @@ extension ProjectRoute {
             "sticky": yes(spec.sticky),
             "balance": spec.balance.map { .text($0.rawValue) },
             // Variables in it are not to be put in anew.
-            "headers": spec.headers.map { .object($0.mapValues { .text($0.replacing("$", with: "$$")) }) },
+            "headers": spec.headers.map { .object($0.mapValues { .text($0.replacingBytes("$", with: "$$")) }) },
             "http2": yes(spec.http2),
             "proxy_protocol": yes(spec.proxyProtocol),
             "log_queries": yes(spec.logQueries),

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
+internal import ByteText
 internal import Compose
 internal import JSONTree
 internal import Model
@@ -131,7 +132,7 @@ struct ReleaseMapping: Sendable {
         var entries: [String: JSONValue] = [:]
         if let command = spec.beforeRelease {
             // Variables in it are not to be put in anew.
-            entries["before_release"] = .array(command.command.map { .text($0.replacing("$", with: "$$")) })
+            entries["before_release"] = .array(command.command.map { .text($0.replacingBytes("$", with: "$$")) })
             entries["before_release_timeout"] = command.timeoutMilliseconds.map(time)
         }
         entries["update_mode"] = spec.update?.mode.map { .text($0.rawValue) }
@@ -142,7 +143,7 @@ struct ReleaseMapping: Sendable {
             switch check.probe {
             case .http(let path, let port):
                 let start: String = port.map { "\($0)" } ?? ""
-                entries["health_http"] = JSONValue.text(start + path.replacing("$", with: "$$"))
+                entries["health_http"] = JSONValue.text(start + path.replacingBytes("$", with: "$$"))
             case .tcp(let port):
                 entries["health_tcp"] = port.map { JSONValue.integer(Int64($0)) } ?? JSONValue.bool(true)
             case .command, .disabled: break

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import ByteText
 internal import Model
 
 /// What was measured last, as Prometheus reads it.
@@ -111,7 +112,8 @@ package enum MetricText {
     }
 
     static func escaped(_ value: String) -> String {
-        guard value.contains(where: { "\\\"\n".contains($0) }) else { return value }
-        return value.map { $0 == "\n" ? "\\n" : $0 == "\\" || $0 == "\"" ? "\\\($0)" : "\($0)" }.joined()
+        guard value.utf8.contains(where: { "\\\"\n".utf8.contains($0) }) else { return value }
+        return value.replacingBytes("\\", with: "\\\\").replacingBytes("\"", with: "\\\"").replacingBytes(
+            "\n", with: "\\n")
     }
 }

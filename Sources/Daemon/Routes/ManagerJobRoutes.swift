@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import Backend
+internal import ByteText
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
@@ -168,6 +169,6 @@ struct ManagerInstallRequest: Decodable {
 
     /// Names of files: a bracket in them is no set of characters.
     private static func patterns(_ files: [String]) -> [String]? {
-        files.isEmpty ? nil : files.map { $0.replacing("[", with: "?") }
+        files.isEmpty ? nil : files.map { $0.replacingBytes("[", with: "?") }
     }
 }

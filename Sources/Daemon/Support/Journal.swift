@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import ByteText
 internal import Glibc
 package import Logging
 
@@ -53,7 +54,7 @@ public enum Journal {
 
     /// Each line of a text is an entry of its own there, so each gets the level.
     package static func entries(_ text: String, _ level: Logger.Level) -> String {
-        text.split(separator: "\n").map { "<\(priority(level))>\($0)\n" }.joined()
+        text.splitBytes(at: "\n").map { "<\(priority(level))>\($0)\n" }.joined()
     }
 
     fileprivate static func write(_ text: String, _ level: Logger.Level) {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import ByteText
 
 /// How a bucket is reached, at Amazon or whoever speaks as S3 does.
 public struct BucketAccess: Hashable, Codable, Sendable {
@@ -48,19 +49,19 @@ public struct BucketPlace: Hashable, Sendable, CustomStringConvertible {
 
     /// - Throws: `badRequest`, saying what is wrong with it.
     public init(_ text: String) throws(Problem) {
-        let parts = text.dropFirst(Self.scheme.count).split(separator: "/")
+        let parts = text.dropFirst(Self.scheme.count).splitBytes(at: "/")
         guard text.hasPrefix(Self.scheme), let bucket = parts.first, !text.hasPrefix(Self.scheme + "/") else {
             throw Problem(
                 .badRequest, "\(Validation.shown(text)) names no bucket", hint: "write it as in s3://backups/shop")
         }
         guard bucket.utf8.count <= 255, bucket.utf8.contains(where: BucketAccess.isWord),
             bucket.utf8.allSatisfy({ BucketAccess.isWord($0) || "-._".utf8.contains($0) })
-        else { throw Problem(.badRequest, "\(Validation.shown(String(bucket))) cannot be the name of a bucket") }
+        else { throw Problem(.badRequest, "\(Validation.shown(bucket)) cannot be the name of a bucket") }
         // Some of what lies between would take such a part for a step upwards.
         guard text.utf8.count <= 900, !parts.contains("."), !parts.contains(".."),
             !text.unicodeScalars.contains(where: Validation.isControl)
         else { throw Problem(.badRequest, "\(Validation.shown(text)) cannot be where objects are") }
-        self.bucket = String(bucket)
+        self.bucket = bucket
         prefix = parts.dropFirst().joined(separator: "/")
     }
 
@@ -84,7 +85,7 @@ public struct BucketHost: Hashable, Sendable {
     /// - Parameter endpoint: `https://host:port/path`, with or without `{bucket}` in the host.
     public init(_ endpoint: String) throws(Problem) {
         let scheme = ["https://", "http://"].first { endpoint.lowercased().hasPrefix($0) }
-        let parts = endpoint.dropFirst(scheme?.count ?? 0).split(separator: "/")
+        let parts = endpoint.dropFirst(scheme?.count ?? 0).splitBytes(at: "/")
         let host = parts.first.map { $0.replacing(BucketAccess.bucketMark, with: "bucket", maxReplacements: 1) } ?? ""
         let allowed = { (byte: UInt8) in BucketAccess.isWord(byte) || "-._:[]".utf8.contains(byte) }
         guard let scheme, endpoint.utf8.count <= 512, host.utf8.contains(where: BucketAccess.isWord),
@@ -99,7 +100,7 @@ public struct BucketHost: Hashable, Sendable {
                 hint: "write it as in https://minio.example:9000, without the bucket, or with {bucket} in the host")
         }
         isSecure = scheme == "https://"
-        var authority = String(parts.first ?? "")
+        var authority = parts.first ?? ""
         let usual = isSecure ? ":443" : ":80"
         if authority.hasSuffix(usual) { authority.removeLast(usual.count) }
         self.authority = authority

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import ByteText
 
 /// `restic:` and a repository as restic spells it: `restic:/mnt/backup`, `restic:s3:https://host/bucket`,
 /// `restic:rest:https://host/` or `restic:sftp:user@host:/path`.
@@ -12,7 +13,7 @@ public struct ResticPlace: Hashable, Sendable, CustomStringConvertible {
     public init(_ text: String) throws(Problem) {
         let location = text.dropFirst(Self.scheme.count)
         let kind = ["/", "s3:", "rest:http://", "rest:https://", "sftp:"].first { location.hasPrefix($0) }
-        let parts = location.split(separator: "/")
+        let parts = location.splitBytes(at: "/")
         guard text.hasPrefix(Self.scheme), let kind, !parts.isEmpty, location.count > kind.count else {
             throw Problem(
                 .badRequest, "\(Validation.shown(text)) names no repository of restic",
@@ -20,12 +21,13 @@ public struct ResticPlace: Hashable, Sendable, CustomStringConvertible {
                     + "or restic:sftp:user@host:/path")
         }
         // A host that begins so would be an option of ssh.
-        let host = location.dropFirst(kind.count).drop { $0 == "/" }.prefix { $0 != "/" }
-        let isOption = kind == "sftp:" && host.split { ":@".contains($0) }.contains { $0.hasPrefix("-") }
+        let host: String = location.dropFirst(kind.count).splitBytes(at: "/").first ?? ""
+        let words: [String] = host.splitBytes(at: ":").flatMap { $0.splitBytes(at: "@") }
+        let isOption = kind == "sftp:" && words.contains { $0.hasBytePrefix("-") }
         guard text.utf8.count <= 900, !parts.contains("."), !parts.contains(".."), !isOption,
             !text.unicodeScalars.contains(where: Validation.isControl)
         else { throw Problem(.badRequest, "\(Validation.shown(text)) cannot be where a repository is") }
-        guard ["/", "sftp:"].contains(kind) || !parts.prefix(2).contains(where: { $0.contains("@") }) else {
+        guard ["/", "sftp:"].contains(kind) || !parts.prefix(2).contains(where: { $0.containsBytes("@") }) else {
             throw Problem(
                 .badRequest, "a repository's place is no place for a password",
                 hint: "put RESTIC_REST_USERNAME=… and RESTIC_REST_PASSWORD=… into the secret, beside RESTIC_PASSWORD=…")

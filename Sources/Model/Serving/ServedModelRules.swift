@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import ByteText
 
 extension ServedModelDefinition {
     /// All that it has wrong by itself; what only a cluster knows is not judged here.
@@ -67,7 +68,7 @@ extension ServedModelDefinition {
             }
         }
         if let file {
-            let parts = file.split(separator: "/", omittingEmptySubsequences: false)
+            let parts = file.splitBytes(at: "/", omittingEmpty: false)
             if volumeName == nil {
                 faults.append(
                     ServedModelFault("file", "is one among the weights, and there are none", hint: "leave it out"))

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import ByteText
 
 /// When all files of a volume are written to a file or into a bucket, and where that is.
 public struct VolumeBackupRule: Hashable, Codable, Sendable {
@@ -123,7 +124,7 @@ public struct VolumeBackupOrder: Hashable, Codable, Sendable {
             }
             return try ResticPlace(text).description
         }
-        let parts = text.split(separator: "/")
+        let parts = text.splitBytes(at: "/")
         guard text.hasPrefix("/"), text.utf8.count <= 1_024, !text.utf8.contains(0), !parts.isEmpty,
             !parts.contains(".."), !parts.contains(".")
         else {

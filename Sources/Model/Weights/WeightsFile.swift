@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import ByteText
 
 /// A file of a model, as its hub lists it.
 public struct WeightsFile: Hashable, Codable, Sendable {
@@ -22,13 +23,13 @@ public struct WeightsFile: Hashable, Codable, Sendable {
     }
 
     /// Directories and the name at the end.
-    public var names: [String] { path.split(separator: "/").map(String.init) }
+    public var names: [String] { path.splitBytes(at: "/") }
 
     /// Why a file cannot lie there, nil when it can: whoever runs a hub must not choose other places of the node.
     public static func fault(ofPath path: String) -> String? {
-        let names = path.split(separator: "/", omittingEmptySubsequences: false)
+        let names = path.splitBytes(at: "/", omittingEmpty: false)
         if path.isEmpty || path.utf8.count > pathBytesMax { return "is empty or too long" }
-        if path.hasPrefix("/") { return "begins at the root of the node" }
+        if path.hasBytePrefix("/") { return "begins at the root of the node" }
         if names.contains("..") || names.contains(".") { return "leads out of its directory" }
         if names.contains(where: { $0.isEmpty || $0.utf8.count > 255 }) {
             return "has a name that is empty or too long"
@@ -36,6 +37,6 @@ public struct WeightsFile: Hashable, Codable, Sendable {
         if path.unicodeScalars.contains(where: { $0.value < 32 || $0.value == 127 }) {
             return "has a control character"
         }
-        return names.first.map(String.init) == partsDirectory ? "is where unfinished files lie" : nil
+        return names.first == partsDirectory ? "is where unfinished files lie" : nil
     }
 }

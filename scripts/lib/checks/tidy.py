@@ -93,6 +93,11 @@ FORBIDDEN = [
         "wrap the closure in a struct",
     ),
     Forbidden(
+        is_handwritten,
+        r"""\.replacing\("(['$%]|\\["\\])", with""",
+        "`replacing` compares grapheme clusters and misses a character next to a combining one; use `replacingBytes`",
+    ),
+    Forbidden(
         may_hold_vectors_across_await,
         r"\bSIMD(2|3|4|8|16|32|64)\b",
         "optimised code that keeps a wide SIMD vector across an await overwrites the heap; use InlineArray or a struct",

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIClient
+internal import ByteText
 package import Console
 package import Model
 
@@ -92,6 +93,6 @@ package struct DeployReview: Sendable {
     private static func quoted(_ word: String) -> String {
         let isPlain = word.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_./:=,@%+".contains($0)) }
         if isPlain, !word.isEmpty { return word }
-        return "'" + word.split(separator: "'", omittingEmptySubsequences: false).joined(separator: "'\\''") + "'"
+        return word.singleQuoted
     }
 }

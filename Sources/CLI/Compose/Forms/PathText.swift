@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import ByteText
 
 /// Paths as text: no file is looked at.
 public enum PathText {
@@ -7,32 +8,32 @@ public enum PathText {
     ///   - home: what `~` stands for, if that is known.
     @inline(never) public static func absolute(_ path: String, from directory: String, home: String? = nil) -> String {
         if path == "~" || path.hasPrefix("~/"), let home { return clean(home + path.dropFirst()) }
-        return path.hasPrefix("/") || isWindows(path) ? path : clean(directory + "/" + path)
+        return path.hasBytePrefix("/") || isWindows(path) ? path : clean(directory + "/" + path)
     }
 
     /// Without `.`, `..` and doubled slashes.
     @inline(never) public static func clean(_ path: String) -> String {
-        var parts: [Substring] = []
-        for part in path.split(separator: "/") where part != "." {
+        var parts: [String] = []
+        for part in path.splitBytes(at: "/") where part != "." {
             if part != ".." {
                 parts.append(part)
             } else if !parts.isEmpty, parts.last != ".." {
                 parts.removeLast()
-            } else if !path.hasPrefix("/") {
+            } else if !path.hasBytePrefix("/") {
                 parts.append(part)
             }
         }
         let joined = parts.joined(separator: "/")
-        return path.hasPrefix("/") ? "/" + joined : joined.isEmpty ? "." : joined
+        return path.hasBytePrefix("/") ? "/" + joined : joined.isEmpty ? "." : joined
     }
 
     @inline(never) public static func directory(of path: String) -> String {
-        guard let slash = path.lastIndex(of: "/") else { return "." }
+        guard let slash = path.utf8.lastIndex(of: UInt8(ascii: "/")) else { return "." }
         return slash == path.startIndex ? "/" : String(path[..<slash])
     }
 
     @inline(never) public static func name(of path: String) -> String {
-        path.split(separator: "/").last.map(String.init) ?? ""
+        path.splitBytes(at: "/").last ?? ""
     }
 
     /// Whether the source of a mount is a path, not the name of a volume.

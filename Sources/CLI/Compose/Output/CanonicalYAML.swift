@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import ByteText
 
 extension Project {
     /// The project as one Compose file without variables, in the order of `docker compose config`. Reading it gives the same project.
@@ -67,21 +68,22 @@ private struct YAMLText {
 
     /// Lines as they stand, when there are several and nothing invisible would get lost.
     private static func block(_ text: String, indent: Int) -> String? {
-        let body = text.hasSuffix("\n") ? text.dropLast() : text[...]
-        let lines = body.split(separator: "\n", omittingEmptySubsequences: false)
-        guard lines.count > 1, let first = lines.first, !first.isEmpty, first.first != " ",
+        let body = text.hasByteSuffix("\n") ? text.dropLast() : text[...]
+        let lines = body.splitBytes(at: "\n", omittingEmpty: false)
+        guard lines.count > 1, let first = lines.first, !first.isEmpty, !first.hasBytePrefix(" "),
             lines.last?.isEmpty == false,
             text.unicodeScalars.allSatisfy({ $0 == "\n" || $0.value >= 0x20 && $0.value < 0x7F || $0.value > 0xA0 }),
-            !lines.contains(where: { $0.last == " " }), !text.contains("\u{FEFF}"), !text.contains("\u{2028}"),
-            !text.contains("\u{2029}")
+            !lines.contains(where: { $0.hasByteSuffix(" ") }), !text.containsBytes("\u{FEFF}"),
+            !text.containsBytes("\u{2028}"),
+            !text.containsBytes("\u{2029}")
         else { return nil }
         let margin = String(repeating: " ", count: indent)
-        let written = lines.map { $0.isEmpty ? "" : margin + $0.replacing("$", with: "$$") }
-        return (text.hasSuffix("\n") ? "|\n" : "|-\n") + written.joined(separator: "\n")
+        let written = lines.map { $0.isEmpty ? "" : margin + $0.replacingBytes("$", with: "$$") }
+        return (text.hasByteSuffix("\n") ? "|\n" : "|-\n") + written.joined(separator: "\n")
     }
 
     private static func quoted(_ text: String, dollar: String = "$$") -> String {
-        if isPlain(text) { return text.replacing("$", with: dollar) }
+        if isPlain(text) { return text.replacingBytes("$", with: dollar) }
         var quoted = "\""
         for scalar in text.unicodeScalars {
             switch scalar {
@@ -91,7 +93,9 @@ private struct YAMLText {
             case "\t": quoted += "\\t"
             case "\r": quoted += "\\r"
             case "$": quoted += dollar
-            case _ where scalar.value < 0x20 || (0x7F...0xA0).contains(scalar.value) || scalar.value == 0xFEFF:
+            case _
+            where scalar.value < 0x20 || (0x7F...0xA0).contains(scalar.value)
+                || [0x2028, 0x2029, 0xFEFF].contains(scalar.value):
                 let digits = String(scalar.value, radix: 16)
                 quoted += "\\u" + String(repeating: "0", count: 4 - digits.count) + digits
             default: quoted.unicodeScalars.append(scalar)
@@ -106,8 +110,10 @@ private struct YAMLText {
         let isWord = ["y", "n", "yes", "no", "on", "off", "<<", "="].contains(text.lowercased())
         let isNumber =
             first.value >= 0x30 && first.value <= 0x39 && text.allSatisfy { "0123456789:.-_eE+TZ ".contains($0) }
-        return !isWord && !isNumber && !"-?:,[]{}#&*!|>'\"%@` ~".unicodeScalars.contains(first)
-            && !text.contains(": ") && !text.contains(" #") && !text.hasSuffix(":") && !text.hasSuffix(" ")
+        return !isWord && !isNumber && !text.containsBytes("\u{2028}") && !text.containsBytes("\u{2029}")
+            && !"-?:,[]{}#&*!|>'\"%@` ~".unicodeScalars.contains(first)
+            && !text.containsBytes(": ") && !text.containsBytes(" #") && !text.hasByteSuffix(":")
+            && !text.hasByteSuffix(" ")
             && text.unicodeScalars.allSatisfy {
                 $0.value >= 0x20 && $0.value < 0x7F || $0.value > 0xA0 && $0.value < 0xFEFF
             }

@@ -2,6 +2,7 @@
 internal import APIClient
 internal import APIModel
 internal import ArgumentParser
+internal import ByteText
 internal import CommandSupport
 internal import Console
 internal import Model
@@ -117,6 +118,6 @@ struct ModelServeInit: AsyncParsableCommand {
         let isPlain =
             text.first?.isLetter == true
             && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_./{}".contains($0)) }
-        return isPlain ? text : "'\(text.replacing("'", with: "''"))'"
+        return isPlain ? text : "'\(text.replacingBytes("'", with: "''"))'"
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import ByteText
 internal import FoundationEssentials
 internal import Model
 
@@ -214,10 +215,10 @@ struct OCISpec {
     }
 
     static func normalized(_ path: String) -> String {
-        "/" + path.split(separator: "/").filter { $0 != "." }.joined(separator: "/")
+        "/" + path.splitBytes(at: "/").filter { $0 != "." }.joined(separator: "/")
     }
 
-    private static func depth(_ path: String) -> Int { path.split(separator: "/").count }
+    private static func depth(_ path: String) -> Int { path.splitBytes(at: "/").count }
 
     private static let kernelMounts: [OCIDocument.Mount] = [
         .init(destination: "/proc", type: "proc", source: "proc", options: ["nosuid", "noexec", "nodev"]),

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import ByteText
 internal import Model
 
 /// An image's /etc/passwd and /etc/group, and Docker's rules for finding a user in them. Lines that make no sense are
@@ -19,16 +20,16 @@ struct UserDatabase: Hashable, Sendable {
     var groups: [Group]
 
     init(passwd: String, group: String) {
-        users = passwd.split(separator: "\n").compactMap { line in
-            let fields = line.split(separator: ":", omittingEmptySubsequences: false)
+        users = passwd.splitBytes(at: "\n").compactMap { line in
+            let fields = line.splitBytes(at: ":", omittingEmpty: false)
             guard fields.count >= 4, let uid = UInt32(fields[2]), let gid = UInt32(fields[3]) else { return nil }
-            return User(name: String(fields[0]), uid: uid, gid: gid)
+            return User(name: fields[0], uid: uid, gid: gid)
         }
-        groups = group.split(separator: "\n").compactMap { line in
-            let fields = line.split(separator: ":", omittingEmptySubsequences: false)
+        groups = group.splitBytes(at: "\n").compactMap { line in
+            let fields = line.splitBytes(at: ":", omittingEmpty: false)
             guard fields.count >= 3, let gid = UInt32(fields[2]) else { return nil }
-            let members = fields.count > 3 ? fields[3].split(separator: ",").map(String.init) : []
-            return Group(name: String(fields[0]), gid: gid, members: members)
+            let members = fields.count > 3 ? fields[3].splitBytes(at: ",") : []
+            return Group(name: fields[0], gid: gid, members: members)
         }
     }
 

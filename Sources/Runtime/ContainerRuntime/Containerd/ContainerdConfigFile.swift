@@ -16,7 +16,7 @@ struct ContainerdConfigFile: Hashable, Sendable {
     init(dataDirectory: String) throws(RuntimeError) {
         directory = "\(dataDirectory)/containerd"
         // The first two end a text in this file, the others a directory in the options of an overlay.
-        guard dataDirectory.hasPrefix("/"), !dataDirectory.contains(where: { "\"\\:,".contains($0) || $0.isNewline })
+        guard dataDirectory.hasPrefix("/"), !dataDirectory.utf8.contains(where: { "\"\\:,\r\n".utf8.contains($0) })
         else {
             throw RuntimeError(
                 .runtimeUnavailable,

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Archive
+internal import ByteText
 internal import CUnpack
 internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
 internal import Glibc
@@ -72,10 +73,10 @@ final class TarArchive: Sendable {
             case .file: return entry
             case .directory: throw Self.invalid("has a directory where a file belongs: `\(name)`")
             case .link(let target, let isHard):
-                guard !target.hasPrefix("/") else {
+                guard !target.hasBytePrefix("/") else {
                     throw Self.invalid("has a link out of the archive: `\(name)` -> `\(target)`")
                 }
-                let parent = name.split(separator: "/").dropLast().joined(separator: "/")
+                let parent = name.splitBytes(at: "/").dropLast().joined(separator: "/")
                 name = try Self.normalise(
                     isHard || parent.isEmpty ? target : "\(parent)/\(target)", allowsParent: true)
             }
@@ -224,8 +225,8 @@ final class TarArchive: Sendable {
         _ name: String, allowsParent: Bool = false
     ) throws(ImageError) -> String {
         guard !name.utf8.contains(0) else { throw invalid("has a name with a zero byte") }
-        var parts: [Substring] = []
-        for part in name.split(separator: "/") where part != "." {
+        var parts: [String] = []
+        for part in name.splitBytes(at: "/") where part != "." {
             if part == ".." {
                 guard allowsParent, !parts.isEmpty else {
                     throw invalid("has a name that leads out of it: `\(name)`", hint: "do not trust this archive")

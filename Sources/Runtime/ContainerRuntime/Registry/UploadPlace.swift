@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import ByteText
 
 /// Where a registry wants the bytes of an upload, from its `Location`. Pure.
 struct UploadPlace: Hashable, Sendable {
@@ -34,6 +35,6 @@ struct UploadPlace: Hashable, Sendable {
 
     /// Where the upload is finished.
     func finished(_ digest: String) -> String {
-        "\(url)\(url.contains("?") ? "&" : "?")digest=\(digest.replacing(":", with: "%3A"))"
+        "\(url)\(url.contains("?") ? "&" : "?")digest=\(digest.replacingBytes(":", with: "%3A"))"
     }
 }
