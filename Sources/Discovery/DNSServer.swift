@@ -9,7 +9,7 @@ internal import Synchronization
 ///
 /// Until the first `publish` names of the zone and single labels get SERVFAIL, which clients try again.
 public final class DNSServer: NameService, Sendable {
-    /// Clients beyond this many TCP connections are hung up on.
+    /// Beyond this many TCP connections, the namespace or address with the most loses its oldest.
     static let connectionsMax = 256
     /// Of UDP. Each has a thread, which answers some 50,000 questions in a second.
     private static let socketsMax = 4
@@ -23,6 +23,7 @@ public final class DNSServer: NameService, Sendable {
         var listener: (any Channel)?
         var datagrams: [DatagramServer] = []
         var connections: [ObjectIdentifier: any Channel] = [:]
+        var pool = EvictingPool<ObjectIdentifier>(capacity: DNSServer.connectionsMax)
         var isRunning = false
     }
 
@@ -148,13 +149,20 @@ public final class DNSServer: NameService, Sendable {
 
     private func admit(_ channel: any Channel) -> Bool {
         let id = ObjectIdentifier(channel)
-        let isAdmitted = state.withLock { state in
-            guard state.isRunning, state.connections.count < Self.connectionsMax else { return false }
+        let owner = upstream.group(of: channel.remoteAddress?.ipv4Value)
+        let (isAdmitted, evicted): (Bool, (any Channel)?) = state.withLock { state in
+            guard state.isRunning else { return (false, nil) }
             state.connections[id] = channel
-            return true
+            return (true, state.pool.add(id, of: owner).flatMap { state.connections.removeValue(forKey: $0) })
         }
+        evicted?.close(promise: nil)
         if isAdmitted {
-            channel.closeFuture.whenComplete { _ in self.state.withLock { $0.connections[id] = nil } }
+            channel.closeFuture.whenComplete { _ in
+                self.state.withLock { state in
+                    state.connections[id] = nil
+                    state.pool.remove(id)
+                }
+            }
         }
         return isAdmitted
     }

@@ -12,12 +12,17 @@ final class SharedQuestions: Sendable {
         var limit: Int
     }
 
-    /// Of one list of servers, so that silent ones leave room for the questions of others.
+    /// Of one namespace for one list of servers, so that silent ones leave room for the questions of others.
     static let waitingMax = 256
+
+    private struct Queue: Hashable {
+        var group: String
+        var servers: [SocketAddress]
+    }
 
     private struct State {
         var answers: [Key: EventLoopFuture<[UInt8]?>] = [:]
-        var waiting: [[SocketAddress]: Int] = [:]
+        var waiting: [Queue: Int] = [:]
     }
 
     private enum Turn {
@@ -31,12 +36,12 @@ final class SharedQuestions: Sendable {
     /// - Parameter ask: is called unless the question is on its way; its future ends within a deadline.
     /// - Returns: on `loop`; nil without an answer.
     func answer(
-        _ key: Key, on loop: any EventLoop, ask: () -> EventLoopFuture<[UInt8]?>
+        _ key: Key, for group: String, on loop: any EventLoop, ask: () -> EventLoopFuture<[UInt8]?>
     ) -> EventLoopFuture<[UInt8]?> {
-        let servers = key.question.servers ?? []
+        let queue = Queue(group: group, servers: key.question.servers ?? [])
         let turn: Turn = state.withLock { state in
-            guard state.waiting[servers, default: 0] < Self.waitingMax else { return .tooMany }
-            state.waiting[servers, default: 0] += 1
+            guard state.waiting[queue, default: 0] < Self.waitingMax else { return .tooMany }
+            state.waiting[queue, default: 0] += 1
             if let known = state.answers[key] { return .later(known) }
             let promise = loop.makePromise(of: [UInt8]?.self)
             state.answers[key] = promise.futureResult
@@ -53,8 +58,8 @@ final class SharedQuestions: Sendable {
         }
         answer.whenComplete { _ in
             self.state.withLock { state in
-                let left = state.waiting[servers, default: 1] - 1
-                state.waiting[servers] = left > 0 ? left : nil
+                let left = state.waiting[queue, default: 1] - 1
+                state.waiting[queue] = left > 0 ? left : nil
             }
         }
         return answer

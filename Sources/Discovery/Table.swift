@@ -22,6 +22,9 @@ final class Table: Sendable {
     private let aliases: ByName<ServiceAddresses>
     private let clients: [UInt32: Client]
     private let hasExternals: Bool
+    /// Namespaces that other namespaces reach only by names in the zone. Otherwise the tenant of `shop` could answer for every
+    /// public domain below `.shop`.
+    private let confined: ByName<Bool>
 
     private enum Node: Sendable {
         case service(ServiceAddresses)
@@ -87,6 +90,11 @@ final class Table: Sendable {
             if nodes[namespace] == nil { nodes[namespace] = .parent }
         }
         hasExternals = !table.externals.isEmpty
+        var confined = ByName<Bool>()
+        for namespace in table.tenants ?? [] where Self.mayBeTopLevelDomain(namespace) {
+            if let label = Self.label(namespace) { confined[label] = true }
+        }
+        self.confined = confined
         var clients: [UInt32: Client] = [:]
         for client in table.clients {
             guard let app = Self.label(client.app.name), let namespace = Self.label(client.app.namespace) else {
@@ -130,10 +138,22 @@ final class Table: Sendable {
 
     /// `name` of the asker's namespace, then `name.namespace`.
     private func external(_ name: ArraySlice<UInt8>, _ asker: Client, _ key: inout [UInt8]) -> ExternalRecord? {
-        for suffix in [asker.namespace, []] {
-            if case .external(let found) = node(name, suffix, &key) { return found }
-        }
+        if case .external(let found) = node(name, asker.namespace, &key) { return found }
+        if case .external(let found) = node(endingInNamespace: name, asker, &key) { return found }
         return nil
+    }
+
+    /// Looks up `name.namespace` without the zone.
+    private func node(endingInNamespace name: ArraySlice<UInt8>, _ asker: Client, _ key: inout [UInt8]) -> Node? {
+        guard let first = name.first, let found = node(name, [], &key) else { return nil }
+        key.removeFirst(min(key.count, 1 + Int(first)))
+        return key == asker.namespace || confined[key] == nil ? found : nil
+    }
+
+    /// A top-level domain has letters only, or is the ASCII form of an international name.
+    private static func mayBeTopLevelDomain(_ namespace: String) -> Bool {
+        guard namespace != ObjectKey.defaultNamespace else { return false }
+        return namespace.hasPrefix("xn--") || namespace.allSatisfy(\.isLetter)
     }
 
     /// Wire form without the zone of the app that a container belongs to.
@@ -154,7 +174,9 @@ final class Table: Sendable {
     ) -> ServiceAddresses? {
         if second != name.endIndex, second + 1 + Int(name[second]) != name.endIndex { return nil }
         if case .service(let found) = node(name, asker.namespace, &key) { return found }
-        if second != name.endIndex, case .service(let found) = node(name, [], &key) { return found }
+        if second != name.endIndex, case .service(let found) = node(endingInNamespace: name, asker, &key) {
+            return found
+        }
         return nil
     }
 

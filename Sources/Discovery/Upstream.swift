@@ -43,11 +43,20 @@ final class Upstream: Sendable {
         var checked: NIODeadline?
         /// When each server that gave no answer is tried again beside the others.
         var silent: [SocketAddress: NIODeadline] = [:]
-        var outstanding = 0
+        /// Questions on their way.
+        var outstanding: SharedPool
+        /// Of each container.
+        var namespaces: [UInt32: String] = [:]
         /// Of the containers that have servers of their own.
         var clients: [UInt32: (overUDP: [SocketAddress], overTCP: [SocketAddress])] = [:]
         /// All of those.
         var named: Set<SocketAddress> = []
+
+        /// The host itself, and everything else that is no container, may use the reserve.
+        func poolClient(_ address: UInt32?) -> SharedPool.Client {
+            guard let address, let namespace = namespaces[address] else { return .administrator }
+            return .user(group: namespace, member: String(address))
+        }
 
         /// Those that answer first, each group as it is given.
         func order(_ servers: [SocketAddress]) -> [SocketAddress] {
@@ -64,7 +73,7 @@ final class Upstream: Sendable {
 
     private let path: String
     private let limits: Limits
-    private let state = Mutex(State())
+    private let state: Mutex<State>
     private let cache = Mutex(AnswerCache())
     private let shared = SharedQuestions()
     private let record = Mutex(LookupRecord())
@@ -72,9 +81,16 @@ final class Upstream: Sendable {
     init(path: String, limits: Limits = Limits()) {
         self.path = path
         self.limits = limits
+        state = Mutex(State(outstanding: SharedPool(capacity: limits.outstandingMax)))
     }
 
-    var outstanding: Int { state.withLock { $0.outstanding } }
+    var outstanding: Int { state.withLock { $0.outstanding.count } }
+
+    /// The clients that share a limit with this one: its namespace, or else its address.
+    func group(of client: UInt32?) -> String {
+        guard let client else { return "" }
+        return state.withLock { $0.namespaces[client] } ?? IPv4Address(value: client).description
+    }
 
     /// Without the number of questions, most of which never come here.
     var lookups: NameLookups {
@@ -107,6 +123,7 @@ final class Upstream: Sendable {
         state.withLock { state in
             for server in state.named.subtracting(named) { state.silent[server] = nil }
             state.clients = own
+            state.namespaces = apps.mapValues(\.namespace)
             state.named = named
         }
     }
@@ -156,7 +173,7 @@ final class Upstream: Sendable {
         } else {
             let same = SharedQuestions.Key(
                 question: key, flags: request.flags, overTCP: request.overTCP, limit: request.limit)
-            answer = shared.answer(same, on: loop) { race(request, key, on: loop) }
+            answer = shared.answer(same, for: group(of: request.client), on: loop) { race(request, key, on: loop) }
         }
         return answer.map { bytes in bytes.map { Self.restored($0, request) } }
     }
@@ -166,10 +183,12 @@ final class Upstream: Sendable {
         // Room is left for those who ask the servers of the host.
         let most = key.servers == nil ? limits.outstandingMax : limits.outstandingMax / 2
         let now = NIODeadline.now()
+        let client = state.withLock { $0.poolClient(request.client) }
         let asked: (order: [SocketAddress], probed: [SocketAddress])? = state.withLock { state in
             let servers = key.servers ?? state.configuration.servers
-            guard !servers.isEmpty, state.outstanding < most else { return nil }
-            state.outstanding += 1
+            guard !servers.isEmpty, state.outstanding.count < most, state.outstanding.take(for: client) == nil else {
+                return nil
+            }
             return (state.order(servers), state.due(of: servers, at: now, next: now + limits.probeInterval))
         }
         guard let asked else { return loop.makeSucceededFuture(nil) }
@@ -179,7 +198,7 @@ final class Upstream: Sendable {
         // Nobody waits for these; the answer only shows that there is one.
         for server in asked.probed where server != asked.order.first { _ = exchange(request, server, on: loop) }
         let answer = question.run()
-        answer.whenComplete { _ in self.state.withLock { $0.outstanding -= 1 } }
+        answer.whenComplete { _ in self.state.withLock { $0.outstanding.release(for: client) } }
         return answer.map { received in
             guard let received else { return nil }
             self.cache.withLock {

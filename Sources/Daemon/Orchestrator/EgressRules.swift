@@ -11,6 +11,7 @@ struct EgressRules: Sendable {
     private let policies: [ObjectKey: [EgressPolicyRow]]
     private let closedNamespaces: Set<String>
     private let externals: [ObjectKey: IPAddress]
+    private let administrator: AdministratorEgress
 
     init(_ rules: Reachability.Rules) {
         policies = Dictionary(grouping: rules.egressPolicies) {
@@ -18,6 +19,7 @@ struct EgressRules: Sendable {
         }
         closedNamespaces = rules.egressClosedNamespaces
         externals = rules.externals
+        administrator = rules.administratorEgress
     }
 
     /// Those that say something about a service, by name.
@@ -25,7 +27,10 @@ struct EgressRules: Sendable {
     func policies(for caller: Reachability.Member, as job: ObjectKey?) -> [EgressPolicyRow] {
         if policies.isEmpty { return [] }
         let all = (policies[caller.app] ?? []) + (job.flatMap { policies[$0] } ?? [])
-        return all.filter { ($0.spec.from.service ?? caller.service) == caller.service }
+        let own = all.filter { ($0.spec.from.service ?? caller.service) == caller.service }
+        // Policies add up, so a tenant's policy would widen an administrator's rule. It may be older than that rule.
+        let protected = own.filter { administrator.policies.contains($0.key) }
+        return protected.isEmpty && !administrator.defaults.contains(caller.app.namespace) ? own : protected
     }
 
     func isLimited(_ caller: Reachability.Member, _ policies: [EgressPolicyRow]) -> Bool {

@@ -206,10 +206,14 @@ struct LeaderPlanner {
             picture.ledSince = ledSince
             picture.startFaults = noteStartFaults(in: picture, now: now)
             picture.minHealthyMilliseconds = minHealthyMilliseconds
-            let step = Rollout.next(picture, now: now)
+            var step = Rollout.next(picture, now: now)
             appWakes[key] = step.wakeAt
             var changes = step.changes
             var refusal: Reason?
+            if !step.create.isEmpty {
+                refusal = try state.read { try QuotaGate.trim(&step.create, of: key, $0) }
+                if refusal != nil { appWakes[key] = min(step.wakeAt ?? .distantFuture, now + Self.roomMilliseconds) }
+            }
             if !step.create.isEmpty, !mayAssign {
                 // It is looked at again when the step under way has been applied; until then nothing new is known of
                 // it.
@@ -217,7 +221,7 @@ struct LeaderPlanner {
                 if changes.isEmpty { dirtyApps.insert(key) }
             } else if !step.create.isEmpty {
                 let (tasks, reason) = try assign(step.create, with: &scheduler, &cluster, nodes, now: now)
-                refusal = reason
+                refusal = reason ?? refusal
                 for first in stride(from: 0, to: tasks.count, by: AssignTasks.tasksMax) {
                     let some = tasks[first..<min(tasks.count, first + AssignTasks.tasksMax)]
                     changes.append(.assignTasks(AssignTasks(tasks: Array(some), decidedAt: appliedIndex)))

@@ -37,6 +37,7 @@ public struct Reachability: Sendable {
         public var closedNamespaces: Set<String> = []
         public var egressPolicies: [EgressPolicyRow] = []
         public var egressClosedNamespaces: Set<String> = []
+        public var administratorEgress = AdministratorEgress()
         /// Of external services that are no host names; none while no policy asks.
         public var externals: [ObjectKey: IPAddress] = [:]
         /// Names of jobs by their apps, which have a number behind it; none while no policy asks.
@@ -51,6 +52,7 @@ public struct Reachability: Sendable {
             egressClosedNamespaces = Set(try state.egressClosedNamespaces())
             if !policies.isEmpty || !egressPolicies.isEmpty { jobs = try state.runningJobs() }
             guard !egressPolicies.isEmpty else { return }
+            administratorEgress = try state.administratorEgress()
             for service in try state.externalServices() {
                 if case .address(let address) = service.place.host { externals[service.key] = address }
             }

@@ -12,6 +12,7 @@ struct TableParts: Sendable {
     private var silent: [NodeID: NodeRow.Liveness] = [:]
     private var rules = Reachability.Rules()
     private var externals: [ExternalName] = []
+    private var tenants: [String]?
     private var ranges: AddressRanges?
 
     /// - Parameter node: the one the tables are for.
@@ -22,6 +23,7 @@ struct TableParts: Sendable {
         silent = try Self.silent(state)
         rules = try Reachability.Rules(state)
         externals = try Tables.externals(state)
+        tenants = try Tables.tenants(state)
         ranges = try state.meta().ranges
         parts = [:]
         for app in try state.apps() { parts[app.key] = try part(state, app.key) }
@@ -44,8 +46,9 @@ struct TableParts: Sendable {
         if policies {
             let rules = try Reachability.Rules(state)
             let externals = try Tables.externals(state)
-            isChanged = rules != self.rules || externals != self.externals
-            (self.rules, self.externals) = (rules, externals)
+            let tenants = try Tables.tenants(state)
+            isChanged = rules != self.rules || externals != self.externals || tenants != self.tenants
+            (self.rules, self.externals, self.tenants) = (rules, externals, tenants)
         }
         // They change only while there are no apps.
         if parts.isEmpty {
@@ -69,6 +72,7 @@ struct TableParts: Sendable {
             index: index, services: sorted.flatMap(\.names.services),
             clients: sorted.flatMap(\.names.clients).sorted { $0.address < $1.address })
         names.externals = externals
+        names.tenants = tenants
         names.ranges = ranges
         let balancing = BalancingTable(
             index: index, services: sorted.flatMap(\.balancing.services).sorted { $0.vip < $1.vip },

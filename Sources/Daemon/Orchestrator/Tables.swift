@@ -23,9 +23,15 @@ public enum Tables {
             canaries: try CanaryWeight.all(services, tasks, state))
         tables.balancing.guards = Reachability.guards(members(services, tasks), try Reachability.Rules(state))
         tables.names.externals = try externals(state)
+        tables.names.tenants = try tenants(state)
         tables.names.ranges = try state.meta().ranges
         tables.names.clients = NameForwarding.permitted(tables.names.clients, tables.balancing)
         return tables
+    }
+
+    static func tenants(_ state: StateView) throws -> [String]? {
+        let namespaces = try state.tenantNamespaces()
+        return namespaces.isEmpty ? nil : namespaces
     }
 
     /// Names that lead out of the cluster.

@@ -21,12 +21,31 @@ public struct QuotaView: Hashable, Codable, Sendable {
         public var memoryBytes: Int64?
     }
 
+    /// One kind of stored object.
+    public struct Stored: Hashable, Codable, Sendable {
+        /// The key of its limit in `limits`, such as `configs` or `config_bytes`.
+        public var kind: String
+        public var used: Int64
+        /// The limit that applies, which may be the default; nil when the namespace has none.
+        public var limit: Int64?
+    }
+
     public var namespace: String
     /// Nil for a namespace without a quota.
     public var limits: NamespaceQuota?
     public var used: Used
     /// What has it, by app and service; only for one namespace.
     public var services: [Service]?
+    /// Nil below feature level 6.
+    public var stored: [Stored]?
+
+    /// - Parameter limits: nil when no limits apply, not even the defaults.
+    public mutating func setStored(_ amounts: [StoredKind: Int64], limits: NamespaceQuota?) {
+        let items = StoredKind.allCases.compactMap { kind in
+            amounts[kind].map { Stored(kind: kind.rawValue, used: $0, limit: limits?.limit(of: kind)) }
+        }
+        stored = items.isEmpty ? nil : items
+    }
 
     public init(namespace: String, limits: NamespaceQuota?, use: NamespaceUse, showsServices: Bool) {
         self.namespace = namespace
@@ -38,9 +57,9 @@ public struct QuotaView: Hashable, Codable, Sendable {
         services = use.services.map { service in
             let alone = NamespaceUse(services: [service])
             return Service(
-                app: service.app, service: service.name, tasks: service.tasks,
-                cpuMillis: service.cpuMillis.map { _ in alone.cpuMillis },
-                memoryBytes: service.memoryBytes.map { _ in alone.memoryBytes })
+                app: service.app, service: service.name, tasks: alone.tasks,
+                cpuMillis: service.cpuMillis != nil || alone.cpuMillis > 0 ? alone.cpuMillis : nil,
+                memoryBytes: service.memoryBytes != nil || alone.memoryBytes > 0 ? alone.memoryBytes : nil)
         }
     }
 }

@@ -31,6 +31,8 @@ public struct NameTable: Hashable, Codable, Sendable {
     public var externals: [ExternalName] = []
     /// Addresses of which no other name server knows anything.
     public var ranges: AddressRanges?
+    /// Namespaces in which a bound token chooses the names, sorted; nil for none.
+    public var tenants: [String]?
 
     public init(index: UInt64, services: [NamedService], clients: [NameClient]) {
         self.index = index

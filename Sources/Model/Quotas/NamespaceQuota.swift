@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// How much the apps and jobs of one namespace may have together. What is nil has no limit.
+/// How much the apps and jobs of one namespace may have together. Nil means no limit, or the default of a `StoredKind`.
 public struct NamespaceQuota: Hashable, Codable, Sendable {
     /// That tasks reserve, in thousandths of a core.
     public var cpuMillis: Int?
@@ -10,6 +10,19 @@ public struct NamespaceQuota: Hashable, Codable, Sendable {
     /// That are wanted at the same time.
     public var tasks: Int?
     public var volumes: Int?
+    // One for each `StoredKind`.
+    public var configs: Int64?
+    public var configBytes: Int64?
+    public var secrets: Int64?
+    public var secretBytes: Int64?
+    public var schedules: Int64?
+    public var routes: Int64?
+    public var headerRoutes: Int64?
+    public var policies: Int64?
+    public var externalServices: Int64?
+    public var queuedJobs: Int64?
+    public var models: Int64?
+    public var specBytes: Int64?
 
     public init(
         cpuMillis: Int? = nil, memoryBytes: Int64? = nil, apps: Int? = nil, tasks: Int? = nil, volumes: Int? = nil
@@ -38,14 +51,20 @@ public struct NamespaceQuota: Hashable, Codable, Sendable {
                 faults.add(name, "\(value) is not in 0...\(Self.countMax)")
             }
         }
+        for kind in StoredKind.allCases {
+            let most = kind.isBytes ? 1 << 60 : Int64(Self.countMax)
+            if let value = self[kind], !(0...most).contains(value) {
+                faults.add(kind.rawValue, "\(value) is not in 0...\(most)")
+            }
+        }
         try faults.throwIfAny(of: "the quota")
     }
 }
 
 /// What the apps and jobs of a namespace have of what a quota counts.
 ///
-/// Services count with the replicas they are to have, not with the tasks there are: what a release needs for a moment, and what is
-/// stopped for one, changes nothing.
+/// A service counts with its wanted replicas, also while it is stopped. From feature level 6 on it counts with its previous release
+/// or its running tasks where those need more.
 public struct NamespaceUse: Hashable, Sendable {
     public struct Service: Hashable, Sendable {
         public var app: String
@@ -54,6 +73,13 @@ public struct NamespaceUse: Hashable, Sendable {
         /// Of each task: what it reserves, or else may use at most; nil when it says neither.
         public var cpuMillis: Int?
         public var memoryBytes: Int64?
+        public var previous: PreviousRelease?
+        /// Tasks that have not ended, of all releases.
+        public var running: [Group] = []
+        /// How many of them were told to stop.
+        public var stopping = 0
+        /// Some of them belong to an older release that a rolling update replaces.
+        public var isReplacing = false
 
         public init(app: String, name: String, tasks: Int, cpuMillis: Int? = nil, memoryBytes: Int64? = nil) {
             self.app = app

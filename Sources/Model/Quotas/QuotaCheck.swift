@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// What a quota counts.
-private enum QuotaMeasure: CaseIterable {
+enum QuotaMeasure: CaseIterable {
     case apps, tasks, cpu, memory, volumes
 
     func limit(_ quota: NamespaceQuota) -> Int64? {
@@ -21,6 +21,16 @@ private enum QuotaMeasure: CaseIterable {
         case .cpu: Int64(use.cpuMillis)
         case .memory: use.memoryBytes
         case .volumes: Int64(use.volumes.count)
+        }
+    }
+
+    /// The amount of one task; 0 for measures that do not count tasks.
+    func size(_ group: NamespaceUse.Group) -> Int64 {
+        switch self {
+        case .apps, .volumes: 0
+        case .tasks: 1
+        case .cpu: Int64(group.cpuMillis ?? 0)
+        case .memory: group.memoryBytes ?? 0
         }
     }
 
@@ -72,7 +82,7 @@ private enum QuotaMeasure: CaseIterable {
     }
 
     /// Exact, in the largest unit that has no rest, `1536 MiB`; what has one in all is rounded up to the next KiB.
-    private static func size(_ bytes: Int64, unit: String, separator: String) -> String {
+    static func size(_ bytes: Int64, unit: String, separator: String) -> String {
         var (number, power) = (bytes / 1024 + (bytes % 1024 > 0 ? 1 : 0), 0)
         while number > 0, number % 1024 == 0, power < 3 { (number, power) = (number / 1024, power + 1) }
         return "\(number)\(separator)\(["K", "M", "G", "T"][power])\(unit)"
@@ -80,14 +90,14 @@ private enum QuotaMeasure: CaseIterable {
 }
 
 extension NamespaceUse {
-    public var tasks: Int { services.reduce(0) { $0 + $1.tasks } }
-    public var cpuMillis: Int { services.reduce(0) { $0 + $1.tasks * ($1.cpuMillis ?? 0) } }
-    public var memoryBytes: Int64 {
-        services.reduce(0) { sum, service in
-            let (product, isTooLarge) = (service.memoryBytes ?? 0).multipliedReportingOverflow(by: Int64(service.tasks))
-            let (next, isOver) = sum.addingReportingOverflow(product)
-            return isTooLarge || isOver ? .max : next
-        }
+    public var tasks: Int { Int(counted(.tasks)) }
+    public var cpuMillis: Int { Int(counted(.cpu)) }
+    public var memoryBytes: Int64 { counted(.memory) }
+
+    private func counted(_ measure: QuotaMeasure) -> Int64 { services.map { $0.counted(measure.size) }.saturatedSum }
+
+    fileprivate func planned(_ measure: QuotaMeasure) -> Int64 {
+        services.map { $0.planned(measure.size) }.saturatedSum
     }
 }
 
@@ -102,17 +112,58 @@ extension NamespaceQuota {
                 return unsaidProblem(measure, service, namespace)
             }
             let (old, new) = (measure.amount(before), measure.amount(after))
-            guard new > old, new > limit else { continue }
+            // Tasks that are about to end must not turn into a lasting claim above the limit.
+            let growth = new > old ? new - old : after.planned(measure) - before.planned(measure)
+            guard growth > 0, new > limit else { continue }
             let number = measure.number(old)
             let taken = old == 0 ? "nothing is taken" : "\(number) \(number == "1" ? "is" : "are") taken"
             return Problem(
                 .conflict,
                 "the quota of namespace `\(namespace)` is \(measure.text(limit)): \(taken), and this takes "
-                    + "\(measure.number(new - old)) more",
+                    + "\(measure.number(growth)) more" + Self.explanation(measure, after),
                 hint: "`hivemind quota info \(namespace)` shows what has them; an admin allows more: "
                     + "hivemind quota set \(namespace) \(measure.flag(new))")
         }
         return nil
+    }
+
+    /// Names a service that counts with more than its spec asks for, because the numbers would look wrong otherwise.
+    private static func explanation(_ measure: QuotaMeasure, _ use: NamespaceUse) -> String {
+        for service in use.services {
+            var settled = service
+            (settled.previous, settled.running) = (nil, [])
+            guard
+                service.counted(measure.size) > settled.counted(measure.size)
+                    || measure == .apps && service.stopping > 0 && service.tasks == 0
+            else { continue }
+            return service.planned(measure.size) > settled.planned(measure.size)
+                ? "; the previous release of app `\(service.app)` counts until the rollout has succeeded"
+                : "; tasks of app `\(service.app)` count until they have stopped"
+        }
+        return ""
+    }
+
+    /// Whether it limits tasks, CPU or memory.
+    public var limitsTasks: Bool { tasks != nil || cpuMillis != nil || memoryBytes != nil }
+
+    /// How many tasks of a group may start now.
+    ///
+    /// A service can always reach the number that it was admitted with, and one more while none of its tasks is stopping. Further
+    /// tasks need free quota.
+    /// - Parameter index: of the service in `use`.
+    public func startable(_ group: NamespaceUse.Group, for index: Int, in use: NamespaceUse) -> Int {
+        let service = use.services[index]
+        let admitted = service.planned { _ in 1 } + (service.stopping == 0 ? 1 : 0) - service.occupied { _ in 1 }
+        var free = Int64.max
+        for measure in QuotaMeasure.allCases {
+            guard let limit = measure.limit(self), measure.size(group) > 0 else { continue }
+            let taken = use.services.enumerated().map { other in
+                let occupied = other.element.occupied(measure.size)
+                return other.offset == index ? occupied : max(occupied, other.element.planned(measure.size))
+            }.saturatedSum
+            free = min(free, (limit - taken) / measure.size(group))
+        }
+        return Int(min(Int64(group.tasks), max(0, admitted, free)))
     }
 
     /// A service that gets more tasks which do not say what they need.

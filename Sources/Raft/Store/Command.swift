@@ -104,6 +104,7 @@ public enum Change: Hashable, Sendable {
     case removeNetworkPolicy(NetworkPolicyChange)
     case setNetworkDefault(SetNetworkDefault)
     case changeEgress(EgressChange)
+    case changeTenantEgress(TenantEgressChange)
     case putExternalService(PutExternalService)
     case removeExternalService(ExternalServiceChange)
     case pauseTasks(PauseTasks)
@@ -142,7 +143,9 @@ public enum Change: Hashable, Sendable {
         case .setWebFronts, .recordScalingFault: .level5
         case .putNetworkPolicy, .removeNetworkPolicy, .setNetworkDefault, .changeEgress: .level5
         case .putExternalService, .removeExternalService: .level5
-        case .pauseTasks, .changeService, .putQuota, .removeQuota: .level5
+        case .pauseTasks, .changeService, .removeQuota: .level5
+        case .putQuota(let body): body.limits.level
+        case .changeTenantEgress: .level6
         case .renameApp, .renameVolume, .recordDevices, .recordNodeKey, .putLogTarget, .removeLogTarget: .level5
         case .putApp(let body): body.canary != nil ? .level5 : body.spec.services.map(\.level).max() ?? .first
         // Below it the token would have all rights of its role.

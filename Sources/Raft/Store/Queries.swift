@@ -226,6 +226,27 @@ public struct StateView {
         ).map(config)
     }
 
+    /// One page of `configs(namespace:prefix:)`. It ends with the config that brings it to `bytesMax`.
+    /// - Parameter after: the last config of the previous page.
+    public func configs(
+        namespace: String?, prefix: String, after: ObjectKey?, bytesMax: Int
+    ) throws -> (items: [ConfigView], isLast: Bool) {
+        let cursor = try Row.fetchCursor(
+            db,
+            sql: """
+                SELECT * FROM configs WHERE (namespace, name) > (?1, ?2) AND namespace <= coalesce(?3, char(1114111))
+                    AND substr(name, 1, length(?4)) = ?4 ORDER BY namespace, name
+                """, arguments: [after?.namespace ?? namespace ?? "", after?.name ?? "", namespace, prefix])
+        var items: [ConfigView] = [], bytes = 0
+        while bytes < bytesMax {
+            guard let row = try cursor.next() else { return (items, true) }
+            let item = config(row)
+            items.append(item)
+            bytes += item.data.utf8.count + item.name.utf8.count + 64
+        }
+        return (items, false)
+    }
+
     public func config(_ key: ObjectKey) throws -> ConfigView? {
         try db.row("SELECT * FROM configs WHERE namespace = ? AND name = ?", [key.namespace, key.name]).map(config)
     }

@@ -6,6 +6,7 @@ public import Model
 extension StateMachine {
     public static let queryRowsMax = 10_000
     public static let queryBytesMax = 8 << 20
+    public static let queryMemoryBytesMax = 96 << 20
     public static let querySeconds = 5.0
     /// Hashes and sealed keys: what only admins may see by other ways, too.
     static let secretTables = [
@@ -14,13 +15,38 @@ extension StateMachine {
         "log_targets", "audit_records", "timeline", "requests",
     ]
 
-    /// One SELECT of a person over the state, on a connection of its own that cannot write.
+    /// Runs one SELECT of a user in this process.
     ///
-    /// Rows, bytes and time are bounded; what is over the first two is cut off and said so.
+    /// Rows and bytes are bounded; a longer result is cut off and marked. Time is checked only between SQLite's instructions, and
+    /// memory not at all, so the daemon uses `query(_:withSecrets:at:)` in a child process.
     /// - Parameter withSecrets: whether tables about tokens, logins, certificates and the authority may be asked.
     /// - Throws: `Problem` with SQLite's own words for a statement that is wrong, writes, or runs too long.
     public func query(_ sql: String, withSecrets: Bool = true) async throws -> QueryView {
-        guard let word = Self.firstWord(of: sql) else {
+        let reader: any DatabaseReader = try path.map(Self.openForQuery) ?? database
+        return try await reader.read { try Self.checkedAnswer(sql, withSecrets: withSecrets, $0) }
+    }
+
+    /// The same for the state file at `path`, within `queryMemoryBytesMax`. That limit applies to all of SQLite in this process.
+    public static func query(_ sql: String, withSecrets: Bool, at path: String) throws -> QueryView {
+        sqlite3_hard_heap_limit64(Int64(queryMemoryBytesMax))
+        return try openForQuery(path).read { try checkedAnswer(sql, withSecrets: withSecrets, $0) }
+    }
+
+    public static var queryTimeout: Problem {
+        Problem(.timeout, "the query ran longer than \(Int(querySeconds)) s", hint: "narrow it")
+    }
+
+    private static func openForQuery(_ path: String) throws -> DatabaseQueue {
+        var reading = Configuration()
+        reading.readonly = true
+        reading.busyMode = .timeout(1)
+        // Temporary tables in files would escape the memory limit and fill the disk.
+        reading.prepareDatabase { db in try db.execute(sql: "PRAGMA cache_size = -512; PRAGMA temp_store = MEMORY") }
+        return try DatabaseQueue(path: path, configuration: reading)
+    }
+
+    private static func checkedAnswer(_ sql: String, withSecrets: Bool, _ db: Database) throws -> QueryView {
+        guard let word = firstWord(of: sql) else {
             throw Problem(.badRequest, "the query is empty", hint: "for example: select name, release from apps")
         }
         // SQLite counts ATTACH, PRAGMA and COMMIT as reading, too.
@@ -28,13 +54,13 @@ extension StateMachine {
             throw Problem(.badRequest, "the state cannot be changed by SQL", hint: "use the commands; SELECT only here")
         }
         do {
-            let answer: @Sendable (Database) throws -> QueryView = {
-                try Self.answer(sql, withSecrets: withSecrets, $0)
-            }
-            if let questions { return try await questions.read(answer) }
-            return try await database.read(answer)
+            return try answer(sql, withSecrets: withSecrets, db)
         } catch let error as DatabaseError where error.resultCode == .SQLITE_INTERRUPT {
-            throw Problem(.timeout, "the query ran longer than \(Int(Self.querySeconds)) s", hint: "narrow it")
+            throw queryTimeout
+        } catch let error as DatabaseError where error.resultCode == .SQLITE_NOMEM {
+            throw Problem(
+                .badRequest, "the query needs more than \(queryMemoryBytesMax >> 20) MiB of memory",
+                hint: "select fewer or smaller columns, or sort fewer rows")
         } catch let error as DatabaseError {
             throw Problem(.badRequest, "SQL: \(error.message ?? "\(error)")", hint: "tables: docs/reference/state.md")
         }
@@ -83,15 +109,26 @@ extension StateMachine {
             var truncated = false
             let cursor = try Row.fetchCursor(statement)
             while let row = try cursor.next() {
-                let cells = (0..<row.count).map { cell(row.databaseValue(atIndex: $0)) }
-                bytes += cells.map { if case .text(let text) = $0 { text.utf8.count + 8 } else { 8 } }.reduce(0, +)
+                // Measured before it is copied: one row can be far larger than the whole result may be.
+                bytes += size(ofRow: statement.sqliteStatement)
                 if rows.count == queryRowsMax || bytes > queryBytesMax {
                     truncated = true
                     break
                 }
-                rows.append(cells)
+                rows.append((0..<row.count).map { cell(row.databaseValue(atIndex: $0)) })
             }
             return QueryView(columns: Array(statement.columnNames), rows: rows, truncated: truncated)
+        }
+    }
+
+    /// Of the current row, as `cell` writes it.
+    private static func size(ofRow statement: SQLiteStatement) -> Int {
+        (0..<sqlite3_column_count(statement)).reduce(0) { sum, column in
+            switch sqlite3_column_type(statement, column) {
+            case SQLITE_TEXT: sum + 8 + Int(sqlite3_column_bytes(statement, column))
+            case SQLITE_BLOB: sum + 11 + 2 * Int(sqlite3_column_bytes(statement, column))
+            default: sum + 8
+            }
         }
     }
 

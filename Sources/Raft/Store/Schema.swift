@@ -92,6 +92,9 @@ enum Schema {
     private static let unreleased: [(statements: String, tables: [(name: String, key: String)])] = [
         (VolumeRestoreTables.statements, VolumeRestoreTables.tables),
         (AuditTable.statements, AuditTable.tables),
+        (QuotaLimitTable.statements, QuotaLimitTable.tables),
+        (TenantTable.statements, TenantTable.tables),
+        (TenantEgressTable.statements, TenantEgressTable.tables),
     ]
 
     private static let level5Features: [(statements: String, tables: [(name: String, key: String)])] = [

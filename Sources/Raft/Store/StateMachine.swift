@@ -14,8 +14,6 @@ public final class StateMachine: Sendable {
     public let path: String?
     /// Readers may use it at any time; only `apply` writes.
     let database: any DatabaseWriter
-    /// For SQL of people, so that a slow question holds up nobody but the next one; nil when all is in memory.
-    let questions: DatabaseQueue?
 
     /// A write cannot be taken because the disk or the file is at its end; says which file.
     public struct Failure: Error, Sendable, CustomStringConvertible {
@@ -72,15 +70,9 @@ public final class StateMachine: Sendable {
                 try StateMachine.write(ConfigurationPoint(index: 0, membership: initialMembership), db)
             }
         }
-        if let path {
+        if path != nil {
             // From here on nobody waits: what is in the way is tried again later.
             try database.writeWithoutTransaction { try $0.execute(sql: "PRAGMA busy_timeout = 0") }
-            var reading = Configuration()
-            reading.readonly = true
-            reading.prepareDatabase { db in try db.execute(sql: "PRAGMA cache_size = -512") }
-            questions = try DatabaseQueue(path: path, configuration: reading)
-        } else {
-            questions = nil
         }
     }
 

@@ -128,6 +128,7 @@ final class Applier {
         case .removeNetworkPolicy(let change): try removeNetworkPolicy(change)
         case .setNetworkDefault(let change): try setNetworkDefault(change)
         case .changeEgress(let change): try changeEgress(change)
+        case .changeTenantEgress(let change): try changeTenantEgress(change)
         case .putExternalService(let change): try putExternalService(change)
         case .removeExternalService(let change): try removeExternalService(change)
         case .pauseTasks(let change): try pauseTasks(change)

@@ -179,7 +179,7 @@ private struct ApplyBatch {
     /// A command that fails half way leaves nothing; a refusal is a value, an error stops the node.
     private func outcome(of change: Change) throws -> Applied.Outcome {
         do {
-            guard change.mayUndo else { return try applier.apply(change) }
+            guard try change.mayUndo || applier.hasStorageLimits(for: change) else { return try applier.apply(change) }
             var outcome = Applied.Outcome.done(.unchanged)
             try db.inSavepoint {
                 outcome = try applier.applyWithinQuota(change)

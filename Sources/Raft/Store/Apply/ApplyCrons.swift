@@ -112,6 +112,7 @@ extension Applier {
         if change.isLate { omission = "\(change.at) had passed too long ago when the cluster could start it" }
         let waiting = try waitingJobCount()
         if waiting >= Self.jobsWaitingMax { omission = "\(waiting) jobs waited already at \(change.at)" }
+        if omission == nil { omission = try refusal(ofQueueingIn: key.namespace)?.detail }
         if omission == nil, let last = open.first {
             switch cron.overlap {
             case .skip: omission = "job `\(last.text("id"))` was not over at \(change.at)"

@@ -8,13 +8,20 @@ extension Applier {
     func changeEgress(_ change: EgressChange) throws -> Applied.Outcome {
         let level = try StateMachine.level(db)
         guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
-        return switch change {
-        case .put(let key, let spec): try putEgressPolicy(key, spec)
-        case .setDefault(let namespace, let denies): try setEgressDefault(namespace, denies)
+        let outcome: Applied.Outcome, rule: ObjectKey
+        switch change {
+        case .put(let key, let spec): (outcome, rule) = (try putEgressPolicy(key, spec), key)
+        case .setDefault(let namespace, let denies):
+            (outcome, rule) = (try setEgressDefault(namespace, denies), ObjectKey(namespace: namespace, name: ""))
         }
+        // An administrator who repeats a tenant's rule takes it over.
+        guard case .done = outcome, try markEgressRule(rule.namespace, rule.name, isTenants: false) else {
+            return outcome
+        }
+        return .done(.changed)
     }
 
-    private func putEgressPolicy(_ key: ObjectKey, _ spec: EgressPolicySpec) throws -> Applied.Outcome {
+    func putEgressPolicy(_ key: ObjectKey, _ spec: EgressPolicySpec) throws -> Applied.Outcome {
         if let problem = try refusal(ofRanges: spec.to.map(\.place)) { return .refused(problem) }
         let policies = try StateView(db: db).egressPolicies()
         if let known = policies.first(where: { $0.key == key }) {
@@ -38,7 +45,7 @@ extension Applier {
         return .done(.created)
     }
 
-    private func setEgressDefault(_ namespace: String, _ denies: Bool) throws -> Applied.Outcome {
+    func setEgressDefault(_ namespace: String, _ denies: Bool) throws -> Applied.Outcome {
         let closed = try StateView(db: db).egressClosedNamespaces()
         guard closed.contains(namespace) != denies else { return .done(.unchanged) }
         if denies {

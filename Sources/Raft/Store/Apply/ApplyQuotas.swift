@@ -9,7 +9,8 @@ extension Applier {
 
     func putQuota(_ change: PutQuota) throws -> Applied.Outcome {
         let level = try StateMachine.level(db)
-        guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
+        let needed = change.limits.level
+        guard level >= needed else { return .refused(LevelGap(needed, since: level, []).problem) }
         let view = StateView(db: db)
         let known = try view.quota(of: change.namespace)
         if known?.limits == change.limits { return .done(.unchanged) }
@@ -32,6 +33,7 @@ extension Applier {
                 version,
                 now.milliseconds,
             ])
+        try keepStorageLimits(limits, of: change.namespace)
         // Jobs that wait for room may have it now.
         touched.jobs = true
         return .done(known == nil ? .created : .changed)
@@ -47,16 +49,54 @@ extension Applier {
                     .notFound, "namespace `\(change.namespace)` has no quota",
                     hint: "`hivemind quota ls` shows which have one"))
         }
+        try keepStorageLimits(NamespaceQuota(), of: change.namespace)
         touched.jobs = true
         return .done(.changed)
+    }
+
+    private func keepStorageLimits(_ limits: NamespaceQuota, of namespace: String) throws {
+        guard try StateMachine.level(db) >= .level6 else { return }
+        try db.run("DELETE FROM quota_limits WHERE namespace = ?", [namespace])
+        for kind in StoredKind.allCases {
+            guard let limit = limits[kind] else { continue }
+            try db.run("INSERT INTO quota_limits VALUES (?, ?, ?)", [namespace, kind.rawValue, limit])
+        }
     }
 
     /// Applies a change, unless a namespace would have more by it than it may. Whoever is refused has to take back what was written.
     func applyWithinQuota(_ change: Change) throws -> Applied.Outcome {
         let view = StateView(db: db)
-        guard let namespace = change.growingNamespace, let quota = try view.quota(of: namespace) else {
-            return try apply(change)
+        guard let (namespace, kinds) = change.storedKinds, let limits = try view.storageLimits(of: namespace) else {
+            return try applyWithinTaskQuota(change)
         }
+        let before = try view.stored(kinds, in: namespace)
+        let outcome = try applyWithinTaskQuota(change)
+        guard case .done = outcome,
+            let problem = limits.refusal(in: namespace, before: before, after: try view.stored(kinds, in: namespace))
+        else { return outcome }
+        return .refused(problem)
+    }
+
+    /// Whether a quota can refuse the change because of the objects that it stores.
+    func hasStorageLimits(for change: Change) throws -> Bool {
+        try change.storedKinds.map { try StateView(db: db).hasStorageLimits($0.namespace) } ?? false
+    }
+
+    /// Why a schedule cannot queue another job; nil when it can.
+    func refusal(ofQueueingIn namespace: String) throws -> Problem? {
+        let view = StateView(db: db)
+        guard let limits = try view.storageLimits(of: namespace) else { return nil }
+        let before = try view.stored([.queuedJobs], in: namespace)
+        return limits.refusal(in: namespace, before: before, after: before.mapValues { $0 + 1 })
+    }
+
+    private func applyWithinTaskQuota(_ change: Change) throws -> Applied.Outcome {
+        let view = StateView(db: db)
+        var namespace = change.growingNamespace
+        if namespace == nil, let other = change.overlappingNamespace, try StateMachine.level(db) >= .level6 {
+            namespace = other
+        }
+        guard let namespace, let quota = try view.quota(of: namespace) else { return try apply(change) }
         let before = try view.use(of: namespace)
         let outcome = try apply(change)
         guard case .done = outcome,
@@ -83,6 +123,38 @@ extension Change {
         case .startJob(let change): change.job.namespace
         case .putVolume(let change): change.volume.namespace
         case .putWeights(let change): change.weights.namespace
+        default: nil
+        }
+    }
+
+    /// Changes that can make two releases run side by side: a pause, or a new blue-green release of the same spec.
+    fileprivate var overlappingNamespace: String? {
+        switch self {
+        case .guideRollout(let change) where change.step == .take(.pause): change.app.namespace
+        case .restartApp(let change): change.app.namespace
+        case .changeService(let change) where change.action != .stop: change.app.namespace
+        case .putConfig(let change): change.config.namespace
+        case .putSecret(let change): change.secret.namespace
+        default: nil
+        }
+    }
+
+    /// The kinds of stored objects that a change can add to.
+    fileprivate var storedKinds: (namespace: String, kinds: [StoredKind])? {
+        switch self {
+        case .putApp(let change):
+            (change.spec.key.namespace, [.configs, .configBytes, .secrets, .secretBytes, .specBytes])
+        case .putConfig(let change): (change.config.namespace, [.configs, .configBytes])
+        case .putSecret(let change): (change.secret.namespace, [.secrets, .secretBytes])
+        case .putCron(let change): (change.cron.namespace, [.schedules, .specBytes])
+        case .putVolumeBackup(let change): (change.volume.namespace, [.schedules])
+        case .putWebRoute(let change): (change.namespace, [.routes, .headerRoutes, .specBytes])
+        case .putNetworkPolicy(let change): (change.policy.namespace, [.policies, .specBytes])
+        case .changeEgress(.put(let key, _)), .changeTenantEgress(.put(let key, _)):
+            (key.namespace, [.policies, .specBytes])
+        case .putExternalService(let change): (change.service.namespace, [.externalServices])
+        case .putJob(let change): (change.namespace, [.queuedJobs, .specBytes])
+        case .putWeights(let change): (change.weights.namespace, [.models])
         default: nil
         }
     }

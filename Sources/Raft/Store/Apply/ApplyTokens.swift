@@ -38,6 +38,7 @@ extension Applier {
             let lacks = without.map(\.rawValue).joined(separator: " ")
             try db.run("INSERT INTO api_token_limits VALUES (?, ?)", [token.id, lacks])
         }
+        if token.namespace != nil { try updateTenants() }
         return .done(.created)
     }
 
@@ -47,6 +48,7 @@ extension Applier {
         }
         try db.run("DELETE FROM api_tokens WHERE id = ?", [change.id])
         try forgetTokenLimits()
+        try updateTenants()
         return .done(.changed)
     }
 

@@ -8,7 +8,7 @@ public struct QuotaRow: Hashable, Sendable {
     public var version: UInt64
     public var createdAt: Timestamp
 
-    init(row: Row) {
+    init(row: Row, _ db: Database) throws {
         namespace = row.text("namespace")
         limits = NamespaceQuota(
             cpuMillis: row.optionalInteger("cpu_millis"), memoryBytes: row["memory_bytes"],
@@ -16,6 +16,13 @@ public struct QuotaRow: Hashable, Sendable {
             volumes: row.optionalInteger("volumes"))
         version = row.index("version")
         createdAt = row.time("created_at")
+        guard try StateMachine.level(db) >= .level6 else { return }
+        for limit in try db.rows("SELECT kind, maximum FROM quota_limits WHERE namespace = ?", [namespace]) {
+            guard let kind = StoredKind(rawValue: limit.text("kind")) else {
+                throw CorruptRow("quota_limits", namespace)
+            }
+            limits[kind] = Int64(limit.integer("maximum"))
+        }
     }
 }
 
@@ -52,24 +59,37 @@ enum QuotaTable {
     static let tables = [("quotas", "namespace")]
 }
 
+enum QuotaLimitTable {
+    static let statements = """
+        CREATE TABLE IF NOT EXISTS quota_limits (
+            namespace TEXT NOT NULL,
+            kind TEXT NOT NULL,
+            maximum INTEGER NOT NULL,
+            PRIMARY KEY (namespace, kind)
+        ) STRICT, WITHOUT ROWID;
+        """
+
+    static let tables = [("quota_limits", "namespace, kind")]
+}
+
 // Kept from feature level 5 on.
 extension StateView {
     /// By namespace.
     public func quotas() throws -> [QuotaRow] {
         guard try StateMachine.level(db) >= .level5 else { return [] }
-        return try db.rows("SELECT * FROM quotas ORDER BY namespace").map(QuotaRow.init)
+        return try db.rows("SELECT * FROM quotas ORDER BY namespace").map { try QuotaRow(row: $0, db) }
     }
 
     public func quota(of namespace: String) throws -> QuotaRow? {
         guard try StateMachine.level(db) >= .level5 else { return nil }
-        return try db.row("SELECT * FROM quotas WHERE namespace = ?", [namespace]).map(QuotaRow.init)
+        return try db.row("SELECT * FROM quotas WHERE namespace = ?", [namespace]).map { try QuotaRow(row: $0, db) }
     }
 
     /// What a quota of this namespace counts, whether there is one or not. A global service counts for every node of the cluster.
     public func use(of namespace: String) throws -> NamespaceUse {
         guard try StateMachine.level(db) >= .level5 else { return NamespaceUse() }
         let nodes = try db.row("SELECT count(*) AS n FROM nodes")?.integer("n") ?? 0
-        // Specs are many and large: they are only decoded where each replica has volumes of its own.
+        // Specs are many and large: they are only decoded where each replica has volumes of its own, and for pods.
         let rows = try db.rows(
             """
             SELECT s.app, s.name, s.replicas, coalesce(json_extract(g.spec, '$.mode') = 'global', 0) AS is_global,
@@ -78,7 +98,7 @@ extension StateView {
                 coalesce(nullif(json_extract(g.spec, '$.resources.reserved_memory_bytes'), 0),
                     json_extract(g.spec, '$.resources.memory_bytes')) AS memory_bytes,
                 json_extract(j.spec, '$.parallel') AS parallel,
-                CASE WHEN instr(g.spec, ?1) > 0 THEN g.spec END AS spec
+                CASE WHEN instr(g.spec, ?1) > 0 OR json_type(g.spec, '$.pod') IS NOT NULL THEN g.spec END AS spec
             FROM services s JOIN apps a ON a.namespace = s.namespace AND a.name = s.app
                 JOIN specs g ON g.namespace = s.namespace AND g.app = s.app AND g.service = s.name
                     AND g.generation = s.generation
@@ -95,7 +115,13 @@ extension StateView {
                     tasks: row.flag("is_global") ? nodes : min(replicas, row.optionalInteger("parallel") ?? .max),
                     cpuMillis: row.optionalInteger("cpu_millis"), memoryBytes: row["memory_bytes"]))
             if let text = row.optionalText("spec") {
-                use.volumes.formUnion(try decodeSpec(text).volumes(of: ReplicaVolumes.numbers(of: replicas)))
+                let spec = try decodeSpec(text), last = use.services.count - 1
+                if spec.hasReplicaVolumes || spec.pod == nil {
+                    use.volumes.formUnion(spec.volumes(of: ReplicaVolumes.numbers(of: replicas)))
+                }
+                guard spec.pod != nil else { continue }
+                let size = NamespaceUse.Group(tasks: 1, of: spec)
+                (use.services[last].cpuMillis, use.services[last].memoryBytes) = (size.cpuMillis, size.memoryBytes)
             }
         }
         use.volumes.formUnion(
@@ -107,6 +133,7 @@ extension StateView {
                 SELECT count(*) AS n FROM apps a WHERE namespace = ? AND deleting = 0
                     AND NOT EXISTS (SELECT 1 FROM jobs j WHERE j.namespace = a.namespace AND j.id = a.name)
                 """, [namespace])?.integer("n") ?? 0
-        return use
+        guard try StateMachine.level(db) >= .level6 else { return use }
+        return try addingRunningTasks(to: use, in: namespace, nodes: nodes)
     }
 }

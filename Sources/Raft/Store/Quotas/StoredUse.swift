@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import GRDB
+public import Model
+
+extension StateView {
+    /// The limits on a namespace's stored objects. Nil when there are none: below feature level 6, and for a namespace that has
+    /// neither a quota nor a tenant.
+    public func storageLimits(of namespace: String) throws -> NamespaceQuota? {
+        guard try hasStorageLimits(namespace) else { return nil }
+        return try quota(of: namespace)?.limits ?? NamespaceQuota()
+    }
+
+    /// Runs for every write of a config.
+    func hasStorageLimits(_ namespace: String) throws -> Bool {
+        guard try StateMachine.level(db) >= .level6 else { return false }
+        var statement = try HotStatement(
+            db,
+            """
+            SELECT 1 WHERE EXISTS (SELECT 1 FROM quotas WHERE namespace = ?1)
+                OR EXISTS (SELECT 1 FROM tenant_namespaces WHERE namespace = ?1)
+            """)
+        statement.bind(namespace)
+        return try statement.firstRow(integers: 1) != nil
+    }
+
+    /// How much a namespace stores of each kind. Empty below feature level 6.
+    public func stored(_ kinds: [StoredKind] = StoredKind.allCases, in namespace: String) throws -> [StoredKind: Int64]
+    {
+        guard try StateMachine.level(db) >= .level6 else { return [:] }
+        var amounts: [StoredKind: Int64] = [:]
+        for kind in kinds {
+            let sql = "SELECT " + kind.queries.map { "(\($0))" }.joined(separator: " + ") + " AS n"
+            amounts[kind] = Int64(try db.row(sql, [namespace])?.integer("n") ?? 0)
+        }
+        return amounts
+    }
+}
+
+extension StoredKind {
+    /// Each returns one number for the namespace `?1`; the amount is their sum.
+    fileprivate var queries: [String] {
+        func count(_ table: String, _ condition: String = "1") -> String {
+            "SELECT count(*) FROM \(table) WHERE namespace = ?1 AND \(condition)"
+        }
+        func bytes(_ column: String, _ table: String, _ condition: String = "1") -> String {
+            "SELECT coalesce(sum(length(CAST(\(column) AS BLOB))), 0) FROM \(table) o "
+                + "WHERE namespace = ?1 AND \(condition)"
+        }
+        switch self {
+        case .configs: return [count("configs")]
+        case .configBytes:
+            let isOld = "version NOT IN (SELECT version FROM configs c WHERE c.namespace = ?1 AND c.name = o.name)"
+            return [bytes("data", "configs"), bytes("data", "config_versions", isOld)]
+        case .secrets: return ["SELECT count(DISTINCT name) FROM secret_versions WHERE namespace = ?1"]
+        case .secretBytes: return [bytes("sealed_data", "secret_versions")]
+        case .schedules: return [count("crons"), count("volume_backups"), count("further_volume_backups")]
+        case .routes: return [count("web_routes")]
+        case .headerRoutes: return [count("web_routes", "instr(path, '#') > 0")]
+        case .policies: return [count("network_policies"), count("egress_policies")]
+        case .externalServices: return [count("external_services")]
+        case .queuedJobs: return [count("jobs", "state = 'queued'")]
+        case .models: return [count("weights")]
+        case .specBytes:
+            return ["specs", "crons", "web_routes", "network_policies", "egress_policies"].map { bytes("spec", $0) }
+                + [bytes("spec", "jobs", "state = 'queued'")]
+        }
+    }
+}

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import GRDB
+internal import Model
+
+/// A namespace has a tenant when a token that is bound to it may write there.
+enum TenantTable {
+    /// Finds the tenants of an upgraded cluster, and adds nothing when it runs again.
+    static let statements = """
+        CREATE TABLE IF NOT EXISTS tenant_namespaces (
+            namespace TEXT PRIMARY KEY
+        ) STRICT, WITHOUT ROWID;
+        INSERT OR IGNORE INTO tenant_namespaces \(ofTokens);
+        """
+
+    static let tables = [("tenant_namespaces", "namespace")]
+
+    static let ofTokens = "SELECT DISTINCT namespace FROM api_tokens WHERE namespace IS NOT NULL AND role <> 'viewer'"
+}
+
+extension StateView {
+    /// Sorted. Below feature level 6 only the tokens that exist count.
+    public func tenantNamespaces() throws -> [String] {
+        let sql =
+            try StateMachine.level(db) >= .level6 ? "SELECT namespace FROM tenant_namespaces" : TenantTable.ofTokens
+        return try db.rows(sql + " ORDER BY namespace").map { $0.text("namespace") }
+    }
+}
+
+extension Applier {
+    /// Call after tokens changed. A namespace keeps its tenant after the last token is gone while it still has workloads or names,
+    /// because the tenant chose them.
+    func updateTenants() throws {
+        // DNS treats the names of tenants differently.
+        touched.policies = true
+        guard try StateMachine.level(db) >= .level6 else { return }
+        try db.run(
+            """
+            DELETE FROM tenant_namespaces WHERE namespace NOT IN (
+                SELECT namespace FROM apps UNION SELECT namespace FROM external_services
+                UNION SELECT namespace FROM crons UNION SELECT namespace FROM jobs WHERE state = 'queued')
+            """)
+        try db.run("INSERT OR IGNORE INTO tenant_namespaces \(TenantTable.ofTokens)")
+    }
+}
