@@ -191,6 +191,7 @@ import Testing
                     ("GET", "/openai/v1/models", "", 200), ("GET", "/openai/v1/models/none", "", 404),
                     ("POST", "/openai/v1/chat/completions", #"{"model":"none"}"#, 404),
                     ("POST", "/openai/v1/completions", "", 400),
+                    ("POST", "/openai/v1/responses", #"{"input":"a"}"#, 400),
                     ("POST", "/openai/v1/embeddings", #"{"input":"a"}"#, 400),
                 ])
             }

@@ -83,6 +83,42 @@ import Testing
         #expect(chat("vllm") { ($0.weights, $0.gpus) = ("a", 0) }.faults.map(\.key) == ["resources"])
     }
 
+    @Test(arguments: ["vllm", "llama.cpp", "tgi", "ollama"], ["amd.com/gpu=0", "amd.com/gpu=all", "/dev/kfd"])
+    func `an AMD GPU selects the ROCm image`(runtime: String, device: String) throws {
+        #expect(try chat(runtime) { ($0.fetch, $0.devices) = ("a/b", [device]) }.service().image.contains("rocm"))
+    }
+
+    @Test(arguments: [(4000, "4"), (2500, "2"), (250, "1")])
+    func `a CPU limit sets the thread count`(millis: Int, threads: String) throws {
+        var model = chat("llama.cpp") { ($0.fetch, $0.cpuMillis) = ("a/b", millis) }
+        #expect(try model.service().command?.suffix(2) == ["--threads", threads])
+        model.runtime = "ollama"
+        #expect(try model.service().environment == ["HIVEMIND_MODEL_THREADS": threads])
+    }
+
+    @Test func `a model is split over all of its GPUs`() throws {
+        var model = chat("vllm") { ($0.fetch, $0.gpus) = ("a/b", 2) }
+        #expect(try model.service().command?.suffix(2) == ["--tensor-parallel-size", "2"])
+        (model.runtime, model.gpus, model.devices) = ("tgi", nil, ["amd.com/gpu=0", "amd.com/gpu=1"])
+        #expect(try model.service().command?.suffix(2) == ["--num-shard", "2"])
+        (model.gpus, model.devices) = (1, [])
+        #expect(try model.service().command?.contains("--num-shard") == false)
+    }
+
+    @Test func `a definition's own thread count or GPU split is kept`() throws {
+        var model = chat("llama.cpp") { ($0.fetch, $0.cpuMillis, $0.arguments) = ("a/b", 4000, ["-t", "3"]) }
+        #expect(try model.service().command?.contains("--threads") == false)
+        (model.arguments, model.environment) = ([], ["LLAMA_ARG_THREADS": "3"])
+        #expect(try model.service().command?.contains("--threads") == false)
+        (model.runtime, model.gpus, model.arguments) = ("vllm", 2, ["--pipeline_parallel_size=2"])
+        #expect(try model.service().command?.contains("--tensor-parallel-size") == false)
+    }
+
+    @Test func `vLLM does not depend on the entrypoint of its image`() throws {
+        let model = chat("vllm") { ($0.fetch, $0.image) = ("a/b", "vllm/vllm-openai:v0.9.2") }
+        #expect(try model.service().entrypoint == ["vllm", "serve"] && model.service().command?.first == "a/b")
+    }
+
     @Test func `more or fewer replicas are no new version`() throws {
         var model = chat("vllm") { $0.weights = "qwen" }
         let before = try model.service()

@@ -226,6 +226,26 @@ import Testing
         #expect(try Self.next("a.example.com", row, acme, now: start + 599_000) == nil)
     }
 
+    @Test func `a certificate is renewed when its authority suggests it, but not too late`() throws {
+        let routes = try Self.ground([("a.example.com", WebRouteSpec(app: "shop"))]).state.read { try $0.webRoutes() }
+        let start = Timestamp(milliseconds: 1_800_000_000_000)
+        let account = WebCertificateRow(name: "account", source: .account, triedAt: Timestamp(milliseconds: 0))
+        var row = WebCertificateRow(
+            name: "a.example.com", source: .acme, sealed: "AA==", startsAt: start, endsAt: start + 90 * Self.day,
+            triedAt: start)
+        func next(day: Int64, level: FeatureLevel = .level6) -> CertificatePlan.Step? {
+            CertificatePlan.next(routes, [account, row], acme, level: level, now: start + day * Self.day)
+        }
+        let ask = CertificatePlan.Step.ask(domain: row.name, acme)
+        #expect(next(day: 0) == .checkRenewal(domain: row.name, acme) && next(day: 0, level: .level5) == nil)
+        (row.renewAt, row.renewalCheckAt) = (start + 2 * Self.day, start + 90 * Self.day)
+        #expect(next(day: 1) == nil && next(day: 2) == ask)
+        #expect(CertificatePlan.firstRenewalCheck(replacing: row, now: start + Self.day) == nil)
+        #expect(CertificatePlan.firstRenewalCheck(replacing: row, now: start + 2 * Self.day) != nil)
+        row.renewAt = start + 89 * Self.day
+        #expect(next(day: 65) == nil && next(day: 68) == ask)
+    }
+
     @Test func `an authority that refuses the account is asked for no domain, and none before it wants to be`() throws {
         let now = Timestamp(milliseconds: 1_800_000_000_000)
         let ask = CertificatePlan.Step.ask(domain: "a.example.com", acme)

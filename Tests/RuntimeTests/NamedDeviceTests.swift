@@ -26,10 +26,11 @@ struct NamedDeviceTests {
               env: [CARD=1]
         """
 
-    private func edits(_ names: [String], in directory: String) throws -> NamedDevices.Edits {
+    private func edits(_ names: [String], in directory: String, uid: UInt32 = 0) throws -> NamedDevices.Edits {
         var service = ServiceSpec(name: "web", image: "web:1")
         service.options = ContainerOptions(devices: names.map { DeviceSpec(source: $0) })
-        return try NamedDevices.edits(for: service, in: ["/nowhere", directory])
+        let user = OCIDocument.User(uid: uid, gid: uid, additionalGids: [uid])
+        return try NamedDevices.edits(for: service, user: user, in: ["/nowhere", directory])
     }
 
     @Test func `a name brings devices, mounts, variables and hooks`() throws {
@@ -54,5 +55,50 @@ struct NamedDeviceTests {
             NamedDevices.Catalogue([directory.path]).names == [
                 "example.com/card=0", "example.com/card=1", "example.com/toy=all",
             ])
+    }
+
+    private static let details = """
+        cdiVersion: 0.7.0
+        kind: example.com/card
+        containerEdits:
+          additionalGids: [0, 44]
+        devices:
+          - name: render
+            containerEdits:
+              additionalGids: [44, 109]
+              deviceNodes:
+                - {path: /dev/plain, hostPath: /dev/null, permissions: ""}
+                - {path: /dev/owned, hostPath: /dev/zero, uid: 0, gid: 109, fileMode: 8624}
+                - {path: /dev/described, hostPath: /nowhere, type: c, major: 226, minor: 128}
+              mounts:
+                - {hostPath: /usr/lib/card, containerPath: /run/card/lib, options: [ro]}
+                - {hostPath: tmpfs, containerPath: /run/card, type: tmpfs}
+          - name: gone
+            containerEdits:
+              deviceNodes: [{path: /dev/no-such-card}]
+        """
+
+    @Test func `a container without root gets the groups and the ownership that it needs to open a device`() throws {
+        let directory = try TemporaryDirectory("cdi")
+        defer { directory.remove() }
+        try directory.write(Self.details, to: "card.yaml")
+        let found = try edits(["example.com/card=render"], in: directory.path, uid: 1000)
+        #expect(found.groups == [44, 109])
+        #expect(
+            found.devices.map(\.node.uid) == [1000, 0, 1000] && found.devices.map(\.node.gid) == [1000, 109, 1000])
+        #expect(found.devices.map(\.node.fileMode) == [0o666, 0o660, 0o666])
+        #expect(found.devices.map(\.permissions) == ["rwm", "rwm", "rwm"])
+        #expect(found.devices.last?.node.major == 226 && found.devices.last?.node.minor == 128)
+        #expect(found.mounts.map(\.type) == ["tmpfs", "bind"])
+        #expect(found.mounts.map(\.options) == [[], ["ro", "rbind"]])
+    }
+
+    @Test func `a missing device file is an error`() throws {
+        let directory = try TemporaryDirectory("cdi")
+        defer { directory.remove() }
+        try directory.write(Self.details, to: "card.yaml")
+        let error = #expect(throws: RuntimeError.self) { try edits(["example.com/card=gone"], in: directory.path) }
+        #expect(
+            error?.reason.code == .mountSourceMissing && error?.reason.message.contains("/dev/no-such-card") == true)
     }
 }

@@ -228,7 +228,7 @@ import Testing
         try fixture.apply(.setACME(SetACME(settings: settings)))
         let (acme, rows) = try fixture.state.read { (try $0.acme(), try $0.webCertificates()) }
         #expect(acme == settings)
-        #expect(rows.map(\.name) == ["a.example"] && rows.first?.faults == 0)
+        #expect(rows.map(\.name) == ["a.example", "account"] && rows.first?.faults == 0)
         // Of one that was tried out browsers may believe nothing.
         row = WebCertificateRow(
             name: "a.example", source: .acme, sealed: "AA==", endsAt: fixture.now + 86_400_000, triedAt: fixture.now,
@@ -242,5 +242,44 @@ import Testing
         }
         try fixture.apply(.setACME(SetACME(settings: nil)))
         #expect(try fixture.state.read { try $0.acme() } == nil)
+    }
+
+    @Test func `the ACME account is kept until the authority or the external account changes`() throws {
+        let fixture = try Self.fixture()
+        var settings = ACMESettings(email: "a@example.com")
+        var account = WebCertificateRow(name: "account", source: .account, triedAt: fixture.now)
+        try fixture.apply(.setACME(SetACME(settings: settings)))
+        func isKept(_ new: ACMESettings?) throws -> Bool {
+            try fixture.apply(.putWebCertificate(account))
+            try fixture.apply(.setACME(SetACME(settings: new)))
+            return try !fixture.state.read { try $0.webCertificates() }.isEmpty
+        }
+        (settings.email, settings.dnsHook, settings.dnsWaitMilliseconds) = ("b@example.com", "https://dns.example", 1)
+        #expect(try isKept(settings))
+        #expect(try isKept(nil))
+        #expect(try isKept(settings))
+        (settings.eabKeyId, settings.eabSecret) = ("one", "eab")
+        #expect(try !isKept(settings))
+        #expect(try isKept(settings))
+        (settings.eabKeyId, settings.eabSecret) = (nil, nil)
+        #expect(try isKept(settings), "the credentials are needed only once")
+        settings.directory = "https://other.example/directory"
+        #expect(try !isKept(settings))
+        account.fault = "the account is deactivated"
+        #expect(try isKept(settings))
+        #expect(try !isKept(nil))
+    }
+
+    @Test func `an unfinished order and the renewal times are stored with their certificate`() throws {
+        let fixture = try Self.fixture()
+        try fixture.apply(Self.route("a.example", "web"))
+        let plain = WebCertificateRow(name: "a.example", source: .local, sealed: "AA==", triedAt: fixture.now)
+        var row = plain
+        (row.sealedOrder, row.renewAt, row.renewalCheckAt) = ("AQ==", fixture.now + 2, fixture.now + 1)
+        #expect(Change.putWebCertificate(plain).level == .level5 && Change.putWebCertificate(row).level == .level6)
+        for stored in [row, plain] {
+            try fixture.apply(.putWebCertificate(stored))
+            #expect(try fixture.state.read { try $0.webCertificates() } == [stored])
+        }
     }
 }

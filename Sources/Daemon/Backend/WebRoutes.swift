@@ -158,7 +158,11 @@ extension NodeBackend {
 
     /// - Parameter settings: nil: nobody is asked for certificates any more.
     package func setACME(_ settings: ACMESettings?) async throws -> UInt64 {
-        try await write(.setACME(SetACME(settings: settings))).index
+        // Only a new name is checked: the secret may be deleted once the account exists.
+        if let name = settings?.eabSecret, try await state.read({ try $0.acme()?.eabSecret }) != name {
+            _ = try await secret(ObjectKey(name: name))
+        }
+        return try await write(.setACME(SetACME(settings: settings))).index
     }
 
     // MARK: - Trying

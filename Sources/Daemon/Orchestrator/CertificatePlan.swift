@@ -17,11 +17,13 @@ public struct CertificatePlan: Hashable, Sendable {
         case withdraw(WebCertificateRow, ACMESettings)
         /// By the public one.
         case ask(domain: String, ACMESettings)
+        /// Fetch the renewal window that the authority suggests (RFC 9773).
+        case checkRenewal(domain: String, ACMESettings)
 
         /// It takes as long as others take.
         public var isPublic: Bool {
             switch self {
-            case .account, .withdraw, .ask: true
+            case .account, .withdraw, .ask, .checkRenewal: true
             case .sign, .examine, .forget: false
             }
         }
@@ -44,7 +46,7 @@ public struct CertificatePlan: Hashable, Sendable {
     /// - Returns: the one that is most urgent; nil when all is well.
     public static func next(
         _ routes: [WebRouteRow], _ certificates: [WebCertificateRow], _ acme: ACMESettings?,
-        given: [GivenCertificate] = [], now: Timestamp
+        given: [GivenCertificate] = [], level: FeatureLevel = .level5, now: Timestamp
     ) -> Step? {
         let known = Dictionary(certificates.map { ($0.name, $0) }, uniquingKeysWith: { $1 })
         let domains = Set(
@@ -71,6 +73,11 @@ public struct CertificatePlan: Hashable, Sendable {
             // What it refuses the account, it refuses for every domain.
             let isOpen = mayTry(account, now: now) && now - account.triedAt >= accountMilliseconds
             return isOpen ? .ask(domain: domain, acme) : nil
+        }
+        guard level >= .level6 else { return nil }
+        for domain in domains {
+            guard let row = known[domain], row.source == .acme, row.renewalCheckAt ?? now <= now else { continue }
+            return .checkRenewal(domain: domain, acme)
         }
         return nil
     }
@@ -112,7 +119,18 @@ public struct CertificatePlan: Hashable, Sendable {
         // Of what was left at the last try, not of its life: authorities date the beginning back.
         let half: Int64 = (end - row.triedAt) / 2
         let rest: Int64 = min(renewalMilliseconds, max(renewalMillisecondsMin, half))
-        return isEnding(row, end, now: now) && now - row.triedAt >= rest
+        guard let renewAt = row.renewAt else { return isEnding(row, end, now: now) && now - row.triedAt >= rest }
+        // A suggestion that comes too late must leave time for failed attempts.
+        return now >= renewAt || (end - now < life(of: row, end) / 4 && now - row.triedAt >= rest)
+    }
+
+    /// When to fetch the renewal window of a new certificate; nil means now.
+    ///
+    /// After a renewal that the authority requested, the check waits. Otherwise an authority that always answers "renew now"
+    /// would cause one order after the other.
+    public static func firstRenewalCheck(replacing old: WebCertificateRow?, now: Timestamp) -> Timestamp? {
+        guard let renewAt = old?.renewAt, renewAt <= now else { return nil }
+        return now + renewalMilliseconds
     }
 
     private static func mayTry(_ row: WebCertificateRow, now: Timestamp) -> Bool {

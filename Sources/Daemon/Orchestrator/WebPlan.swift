@@ -34,7 +34,8 @@ public struct WebPlan: Hashable, Sendable {
         guard !rows.isEmpty, try state.node(node)?.labels[label] != "no" else { return .empty }
         let made = Dictionary(try state.webCertificates().map { ($0.name, $0) }, uniquingKeysWith: { $1 })
         var plan = WebPlan(
-            routes: [], certificates: [:], accountThumbprint: made[account]?.open, fronts: try state.webFronts())
+            routes: [], certificates: [:], accountThumbprint: try state.acme() == nil ? nil : made[account]?.open,
+            fronts: try state.webFronts())
         var services: [ObjectKey: [ServiceRow]] = [:]
         let sleepers = try state.autoscalers().filter { $0.rule.min == 0 }
         for row in rows {

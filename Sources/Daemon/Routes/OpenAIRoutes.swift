@@ -27,7 +27,7 @@ package enum OpenAIRoutes {
                 JSONReply(untyped: try await retrieve(request, backend))
             },
             proxy(OpenAIAPI.chatCompletions, backend, calls), proxy(OpenAIAPI.completions, backend, calls),
-            proxy(OpenAIAPI.embeddings, backend, calls),
+            proxy(OpenAIAPI.embeddings, backend, calls), proxy(OpenAIAPI.responses, backend, calls),
         ]
     }
 

@@ -17,6 +17,20 @@ struct ACMEClient: Sendable {
         var isOfAccount = false
         /// The authority wants to hear nothing for so long.
         var retrySeconds: Int?
+        /// The same request may succeed in a moment.
+        var isTransient = false
+        var status: Int?
+        /// The last part of the ACME error type, such as `orderNotReady`.
+        var type: String?
+    }
+
+    /// An order that is about to be finalized, or was. With it, a later attempt can still download the certificate.
+    struct PendingOrder: Codable, Sendable {
+        var directory: String
+        var url: String
+        /// The certificate's private key, PEM.
+        var key: String
+        var createdAt: Timestamp
     }
 
     struct Issued: Sendable {
@@ -27,7 +41,9 @@ struct ACMEClient: Sendable {
     }
 
     /// The authority looks for the proof within a minute, or not at all.
-    private static let patience = Duration.seconds(90)
+    private static let patienceSeconds = 90
+    /// An order that has been stuck for this long is replaced by a new one.
+    private static let pendingMillisecondsMax: Int64 = 86_400_000
     /// Between two looks at how far it is.
     private static let pollSecondsMax = 10
 
@@ -36,28 +52,105 @@ struct ACMEClient: Sendable {
     let http: HTTPClient
     /// Nil: it is shown over http.
     var names: DNSHook?
+    /// The HMAC key for `settings.eabKeyId`. It is read only to create the account.
+    var bindingKey: @Sendable () async throws -> SymmetricKey = {
+        throw Fault(message: "there is no key for external account binding", isOfAccount: true)
+    }
+    /// Stores an order before it is finalized.
+    var save: @Sendable (PendingOrder) async throws -> Void = { _ in }
+    var pause: @Sendable (Duration) async throws -> Void = { try await Task.sleep(for: $0) }
 
     /// What the proxies answer with, behind the token they are asked for.
-    static func thumbprint(of key: P256.Signing.PrivateKey) -> String {
-        base64URL(SHA256.hash(data: Data(webKey(key).utf8)))
+    static func thumbprint(of key: P256.Signing.PrivateKey) throws -> String {
+        base64URL(SHA256.hash(data: try JSON.encodeExact(ACMESession.WebKey(key))))
     }
 
+    /// - Parameters:
+    ///   - pending: left by an earlier attempt. It is finished if possible, because authorities limit duplicate certificates.
+    ///   - replaces: the `ACMERenewal.identifier` of the current certificate.
     /// - Throws: `Fault` with the authority's own words.
-    func certificate(of domain: String) async throws -> Issued {
-        var talk = try await Talk(self)
-        var account = Account()
-        account.contact = settings.email.map { ["mailto:\($0)"] }
-        _ = try await talk.post(talk.directory.newAccount, account)
+    func certificate(of domain: String, pending: PendingOrder? = nil, replaces: String? = nil) async throws -> Issued {
+        var session = try await ACMESession(self)
+        if let pending, let issued = try await resume(pending, of: domain, &session) { return issued }
 
-        let order = try await talk.post(
-            talk.directory.newOrder, OrderRequest(identifiers: [OrderRequest.Identifier(value: domain)]))
-        guard let place = order.headers["Location"] else { throw Fault(message: "the order has no address") }
-        let opened = try Self.decode(Order.self, order)
-        for address in opened.authorizations { try await prove(address, &talk) }
+        let answer = try await newOrder(of: domain, replaces: replaces, &session)
+        guard let url = answer.headers["Location"] else { throw Fault(message: "the order has no address") }
+        for address in try Self.decode(Order.self, answer).authorizations { try await prove(address, &session) }
+        let order = PendingOrder(
+            directory: settings.directory, url: url, key: P256.Signing.PrivateKey().pemRepresentation,
+            createdAt: Clock.now())
+        try await save(order)
+        return try await finish(order, of: domain, &session)
+    }
 
-        let own = Certificate.PrivateKey(P256.Signing.PrivateKey())
+    private func newOrder(of domain: String, replaces: String?, _ session: inout ACMESession) async throws
+        -> HTTPResponse
+    {
+        var request = OrderRequest(identifiers: [OrderRequest.Identifier(value: domain)])
+        if let replaces, session.directory.renewalInfo != nil {
+            request.replaces = replaces
+            do { return try await session.post(session.directory.newOrder, request) } catch let fault as Fault
+                where !fault.isTransient || fault.status == 404
+            {
+                // Another order may have replaced the certificate already, or it belongs to another account.
+                request.replaces = nil
+            }
+        }
+        return try await session.post(session.directory.newOrder, request)
+    }
+
+    /// - Returns: nil if the order is of no use any more.
+    private func resume(_ order: PendingOrder, of domain: String, _ session: inout ACMESession) async throws -> Issued?
+    {
+        guard order.directory == settings.directory, Clock.now() - order.createdAt < Self.pendingMillisecondsMax else {
+            return nil
+        }
+        var exists = false
+        do {
+            let status = try Self.decode(Order.self, try await session.read(order.url)).status
+            guard ["ready", "processing", "valid"].contains(status) else { return nil }
+            exists = true
+            return try await finish(order, of: domain, &session)
+        } catch let fault as Fault where !fault.isTransient || (fault.status == 404 && !exists) {
+            return nil
+        }
+    }
+
+    /// Waits until the order is ready, finalizes it and downloads the certificate.
+    private func finish(_ pending: PendingOrder, of domain: String, _ session: inout ACMESession) async throws -> Issued
+    {
+        let request = Finalization(csr: try Self.signingRequest(for: domain, key: pending.key))
+        var isFinalized = false
+        var lastFault: Fault?
+        var waited = 0
+        var answer = try await session.read(pending.url)
+        while true {
+            let order = try Self.decode(Order.self, answer)
+            if order.status == "invalid" { throw Fault(message: Self.complaint(answer.body)) }
+            if order.status == "valid", let url = order.certificate {
+                let chain = String(decoding: try await session.read(url).body, as: UTF8.self)
+                return try Self.issued(chain + "\n" + pending.key, for: domain)
+            }
+            var wish: Int? = Self.retrySeconds(answer)
+            if order.status == "ready", !isFinalized {
+                do {
+                    // Not repeated blindly: it may have taken effect although its answer was lost. The order's status tells.
+                    answer = try await session.post(order.finalize, request, retries: 0)
+                    (isFinalized, lastFault) = (true, nil)
+                    continue
+                } catch let fault as Fault where fault.isWorthRetrying || fault.type == "orderNotReady" {
+                    (lastFault, wish) = (fault, max(fault.retrySeconds ?? 0, waited))
+                }
+            }
+            guard try await pauseBetweenPolls(wish, waited: &waited) else { throw lastFault ?? Self.undecided }
+            answer = try await session.read(pending.url)
+        }
+    }
+
+    private static func signingRequest(for domain: String, key: String) throws -> String {
         let request = try CertificateSigningRequest(
-            version: .v1, subject: DistinguishedName {}, privateKey: own,
+            version: .v1, subject: DistinguishedName {},
+            privateKey: Certificate.PrivateKey(try P256.Signing.PrivateKey(pemRepresentation: key)),
             attributes: try CertificateSigningRequest.Attributes([
                 .init(
                     ExtensionRequest(
@@ -65,11 +158,7 @@ struct ACMEClient: Sendable {
             ]), signatureAlgorithm: .ecdsaWithSHA256)
         var serializer = DER.Serializer()
         try serializer.serialize(request)
-        _ = try await talk.post(opened.finalize, Finalization(csr: Self.base64URL(serializer.serializedBytes)))
-        let done = try await wait(place, &talk, Order.self, \.status, until: "valid")
-        guard let address = done.certificate else { throw Fault(message: "the order has no certificate") }
-        let chain = String(decoding: try await talk.post(address, nil as Empty?).body, as: UTF8.self)
-        return try Self.issued(chain + "\n" + (try own.serializeAsPEM().pemString), for: domain)
+        return base64URL(serializer.serializedBytes)
     }
 
     static func issued(_ text: String, for domain: String) throws(Fault) -> Issued {
@@ -81,31 +170,29 @@ struct ACMEClient: Sendable {
             text: text, start: pair.certificate.notValidBefore.timestamp, end: pair.certificate.notValidAfter.timestamp)
     }
 
-    private func prove(_ address: String, _ talk: inout Talk) async throws {
-        let authorization = try Self.decode(Authorization.self, try await talk.post(address, nil as Empty?))
+    private func prove(_ address: String, _ session: inout ACMESession) async throws {
+        let authorization = try Self.decode(Authorization.self, try await session.read(address))
         if authorization.status == "valid" { return }
-        if let names { return try await prove(address, &talk, authorization, names) }
+        if let names { return try await prove(address, &session, authorization, names) }
         guard let challenge = authorization.challenges.first(where: { $0.type == "http-01" }) else {
             throw Fault(message: "the authority takes no proof over http for this domain")
         }
-        _ = try await talk.post(challenge.url, Empty())
-        _ = try await wait(address, &talk, Authorization.self, \.status, until: "valid")
+        try await validate(challenge, of: address, &session)
     }
 
     private func prove(
-        _ address: String, _ talk: inout Talk, _ authorization: Authorization, _ names: DNSHook
+        _ address: String, _ session: inout ACMESession, _ authorization: Authorization, _ names: DNSHook
     ) async throws {
         guard let challenge = authorization.challenges.first(where: { $0.type == "dns-01" }),
             let token = challenge.token
         else { throw Fault(message: "the authority takes no proof by name servers for this domain") }
         let name = DNSHook.name(of: authorization.identifier.value)
-        let value = Self.proof(token: token, thumbprint: Self.thumbprint(of: key))
+        let value = Self.proof(token: token, thumbprint: try Self.thumbprint(of: key))
         try await names.note(value)
         try await names.call(.present, name, value)
         do {
             try await Task.sleep(for: names.pause)
-            _ = try await talk.post(challenge.url, Empty())
-            _ = try await wait(address, &talk, Authorization.self, \.status, until: "valid")
+            try await validate(challenge, of: address, &session)
         } catch {
             await names.withdraw(name, value)
             throw error
@@ -118,34 +205,56 @@ struct ACMEClient: Sendable {
         base64URL(SHA256.hash(data: Data("\(token).\(thumbprint)".utf8)))
     }
 
-    private func wait<Value: Decodable>(
-        _ address: String, _ talk: inout Talk, _ type: Value.Type, _ status: (Value) -> String, until wanted: String
-    ) async throws -> Value {
-        let end = ContinuousClock.now + Self.patience
-        while ContinuousClock.now < end {
-            let answer = try await talk.post(address, nil as Empty?)
-            let value = try Self.decode(type, answer)
-            if status(value) == wanted { return value }
-            if status(value) == "invalid" { throw Fault(message: Self.complaint(answer.body)) }
-            try await Task.sleep(for: .seconds(min(max(Self.retrySeconds(answer) ?? 1, 1), Self.pollSecondsMax)))
+    /// Starts a challenge and waits until its authorization is valid.
+    private func validate(_ challenge: Authorization.Challenge, of address: String, _ session: inout ACMESession)
+        async throws
+    {
+        do { _ = try await session.post(challenge.url, Empty()) } catch let fault as Fault where !fault.isTransient {
+            // A challenge can be started only once, and an earlier request whose answer was lost may have done it.
+            let current = try Self.decode(Authorization.self, try await session.read(address))
+            let isStarted = current.challenges.contains { $0.url == challenge.url && $0.status == "processing" }
+            guard isStarted || current.status != "pending" else { throw fault }
         }
-        throw Fault(message: "the authority did not decide within \(Self.patience)")
+        var waited = 0
+        while true {
+            let answer = try await session.read(address)
+            let status = try Self.decode(Authorization.self, answer).status
+            if status == "valid" { return }
+            if status == "invalid" { throw Fault(message: Self.complaint(answer.body)) }
+            guard status == "pending" || status == "processing" else {
+                throw Fault(message: "the domain's authorization is \(Validation.shown(status))")
+            }
+            guard try await pauseBetweenPolls(Self.retrySeconds(answer), waited: &waited) else { throw Self.undecided }
+        }
+    }
+
+    // MARK: - Waiting and retrying
+
+    private static let undecided = Fault(
+        message: "the authority did not decide within \(patienceSeconds) seconds", isTransient: true)
+
+    /// - Returns: false when the time is up.
+    private func pauseBetweenPolls(_ wish: Int?, waited: inout Int) async throws -> Bool {
+        guard waited < Self.patienceSeconds else { return false }
+        let seconds = min(max(wish ?? 1, 1), Self.pollSecondsMax)
+        waited += seconds
+        try await pause(.seconds(seconds))
+        return true
+    }
+
+    /// Repeats a request after transient faults, with growing pauses.
+    func retrying<Value>(_ retries: Int, _ request: () async throws -> Value) async throws -> Value {
+        for attempt in 0..<retries {
+            do { return try await request() } catch let fault as Fault where fault.isWorthRetrying {
+                try await pause(.seconds(max(1 << attempt, fault.retrySeconds ?? 0)))
+            }
+        }
+        return try await request()
     }
 
     // MARK: - What is said
 
-    fileprivate struct Directory: Decodable {
-        var newNonce: String
-        var newAccount: String
-        var newOrder: String
-    }
-
     private struct Empty: Encodable {}
-
-    private struct Account: Encodable {
-        var termsOfServiceAgreed = true
-        var contact: [String]?
-    }
 
     private struct OrderRequest: Encodable {
         struct Identifier: Encodable {
@@ -153,6 +262,7 @@ struct ACMEClient: Sendable {
             var value: String
         }
         var identifiers: [Identifier]
+        var replaces: String?
     }
 
     private struct Order: Decodable {
@@ -167,6 +277,7 @@ struct ACMEClient: Sendable {
             var type: String
             var url: String
             var token: String?
+            var status: String?
         }
         struct Identifier: Decodable { var value: String }
         var identifier: Identifier
@@ -176,14 +287,14 @@ struct ACMEClient: Sendable {
 
     private struct Finalization: Encodable { var csr: String }
 
-    private static func decode<Value: Decodable>(_ type: Value.Type, _ response: HTTPResponse) throws -> Value {
+    static func decode<Value: Decodable>(_ type: Value.Type, _ response: HTTPResponse) throws -> Value {
         do { return try JSON.decodeExact(type, from: Data(response.body)) } catch {
             throw Fault(message: "what the authority says cannot be read")
         }
     }
 
     /// The innermost words: an order says only that a proof failed, the proof says why.
-    fileprivate static func complaint(_ body: [UInt8]) -> String {
+    private static func complaint(_ body: [UInt8]) -> String {
         struct Words: Decodable {
             struct Challenge: Decodable { var error: Inner? }
             struct Inner: Decodable { var detail: String? }
@@ -196,7 +307,7 @@ struct ACMEClient: Sendable {
         return said.map { String($0.prefix(400)) } ?? "it gives no reason"
     }
 
-    fileprivate static func retrySeconds(_ answer: HTTPResponse) -> Int? {
+    static func retrySeconds(_ answer: HTTPResponse) -> Int? {
         answer.headers["Retry-After"].flatMap { RetryAfter.seconds($0, now: Clock.now()) }
     }
 
@@ -214,87 +325,46 @@ struct ACMEClient: Sendable {
         fault.isOfAccount =
             isRegistration || answer.status == 503 || ofAccount.contains(word) || (isOrder && word == "unauthorized")
         fault.retrySeconds = retrySeconds(answer)
+        (fault.status, fault.type) = (answer.status, String(word))
+        // Let's Encrypt reads from replicas that lag: they answer 404 for a new order, authorization or certificate.
+        let mayLag = (answer.status == 404 || word == "accountDoesNotExist") && !isRegistration
+        fault.isTransient = mayLag || [408, 429].contains(answer.status) || answer.status >= 500
         return fault
     }
 
     // MARK: - How it is said
 
-    /// One conversation: every word is signed, and carries a number that the authority gave.
-    private struct Talk {
-        let client: ACMEClient
-        let directory: Directory
-        private var nonce: String?
-        /// Address of the account, known from the first word on.
-        private var account: String?
-
-        init(_ client: ACMEClient) async throws {
-            self.client = client
-            let answer = try await client.send(HTTPRequest(url: client.settings.directory))
-            guard answer.isSuccess, let directory = try? JSON.decodeExact(Directory.self, from: Data(answer.body))
-            else {
-                throw Fault(
-                    message: "there is no authority at \(client.settings.directory) (status \(answer.status))",
-                    isOfAccount: true, retrySeconds: ACMEClient.retrySeconds(answer))
-            }
-            self.directory = directory
+    func directory() async throws -> ACMESession.Directory {
+        let answer = try await send(HTTPRequest(url: settings.directory))
+        guard answer.isSuccess, let directory = try? Self.decode(ACMESession.Directory.self, answer) else {
+            throw Fault(
+                message: "there is no authority at \(settings.directory) (status \(answer.status))", isOfAccount: true,
+                retrySeconds: Self.retrySeconds(answer), isTransient: answer.status >= 500)
         }
-
-        /// - Parameter payload: nil to read.
-        mutating func post(_ url: String, _ payload: (some Encodable)?) async throws -> HTTPResponse {
-            for attempt in 1... {
-                let body = try await sign(url, payload)
-                let answer = try await client.send(
-                    HTTPRequest(
-                        method: "POST", url: url, headers: ["Content-Type": "application/jose+json"], body: .bytes(body)
-                    ))
-                nonce = answer.headers["Replay-Nonce"]
-                if url == directory.newAccount { account = answer.headers["Location"] }
-                if answer.isSuccess { return answer }
-                let isStale = String(decoding: answer.body, as: UTF8.self).contains("acme:error:badNonce")
-                guard isStale, attempt < 5 else {
-                    throw ACMEClient.refusal(
-                        answer, isRegistration: url == directory.newAccount, isOrder: url == directory.newOrder)
-                }
-            }
-            throw CancellationError()
-        }
-
-        private mutating func sign(_ url: String, _ payload: (some Encodable)?) async throws -> [UInt8] {
-            if nonce == nil {
-                nonce = try await client.send(HTTPRequest(method: "HEAD", url: directory.newNonce)).headers[
-                    "Replay-Nonce"]
-            }
-            guard let number = nonce else {
-                throw Fault(message: "the authority gives no numbers to sign", isOfAccount: true)
-            }
-            nonce = nil
-            let who = account.map { "\"kid\":\"\($0)\"" } ?? "\"jwk\":\(ACMEClient.webKey(client.key))"
-            let head = "{\"alg\":\"ES256\",\(who),\"nonce\":\"\(number)\",\"url\":\"\(url)\"}"
-            let protected = ACMEClient.base64URL(Array(head.utf8))
-            let content = try payload.map { ACMEClient.base64URL(try JSON.encodeExact($0)) } ?? ""
-            let signature = try client.key.signature(for: Data("\(protected).\(content)".utf8))
-            return Array(
-                #"{"protected":"\#(protected)","payload":"\#(content)","signature":"\#(ACMEClient.base64URL(signature.rawRepresentation))"}"#
-                    .utf8)
-        }
+        return directory
     }
 
-    fileprivate func send(_ request: HTTPRequest) async throws -> HTTPResponse {
+    func send(_ request: HTTPRequest) async throws -> HTTPResponse {
         var request = request
         request.limits = HTTPLimits(total: .seconds(30), bodyBytesMax: 1 << 20)
         if let authority = settings.authority { request.trust = .authorities(authority) }
         do throws(HTTPError) { return try await http.send(request) } catch {
-            throw Fault(message: "the authority cannot be reached: \(error.message)", isOfAccount: true)
+            // A connection can also break during the TLS handshake.
+            throw Fault(
+                message: "the authority cannot be reached: \(error.message)", isOfAccount: true,
+                isTransient: error.isTransient || error.code == .tls)
         }
     }
 
-    /// In the one order and form that its thumbprint is made of (RFC 7638).
-    fileprivate static func webKey(_ key: P256.Signing.PrivateKey) -> String {
-        let point = Array(key.publicKey.rawRepresentation)
-        return #"{"crv":"P-256","kty":"EC","x":"\#(base64URL(point[..<32]))","y":"\#(base64URL(point[32...]))"}"#
-    }
-
-    fileprivate static func base64URL(_ bytes: some Sequence<UInt8>) -> String {
+    static func base64URL(_ bytes: some Sequence<UInt8>) -> String {
         Data(bytes).base64EncodedString().replacing("+", with: "-").replacing("/", with: "_").replacing("=", with: "")
+    }
+}
+
+extension ACMEClient.Fault {
+    /// Within the same attempt. A rate limit that names no end lasts for hours.
+    var isWorthRetrying: Bool {
+        guard let retrySeconds else { return isTransient && status != 429 }
+        return isTransient && retrySeconds <= ACMESession.waitSecondsMax
     }
 }

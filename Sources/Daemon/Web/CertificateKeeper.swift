@@ -25,7 +25,7 @@ package struct CertificateKeeper: Service {
     package let state: StateMachine
     package let seal: ClusterSeal
     package let log: Logger
-    private let http = HTTPClient(transfersMax: 2)
+    private let http = HTTPClient(transfersMax: 2, proxies: .environment())
 
     package init(core: CoreOwner, state: StateMachine, seal: ClusterSeal, log: Logger) {
         self.core = core
@@ -65,7 +65,8 @@ package struct CertificateKeeper: Service {
             let (routes, known) = (try view.webRoutes(), try view.webCertificates())
             guard !routes.isEmpty || !known.isEmpty else { return (CertificatePlan.Step?.none, known) }
             let given = try view.givenCertificates()
-            return (CertificatePlan.next(routes, known, try view.acme(), given: given, now: now), known)
+            let level = try view.meta().level
+            return (CertificatePlan.next(routes, known, try view.acme(), given: given, level: level, now: now), known)
         }
         if let step, step.isPublic != isPublic { return false }
         switch step {
@@ -75,21 +76,23 @@ package struct CertificateKeeper: Service {
             try await put(
                 WebCertificateRow(
                     name: WebCertificateRow.Source.account.rawValue, source: .account,
-                    open: ACMEClient.thumbprint(of: key), triedAt: now), key.pemRepresentation)
+                    open: try ACMEClient.thumbprint(of: key), triedAt: now), key.pemRepresentation)
         case .sign(let domain):
             let (text, end) = try await authority(known, now: now).issue(domain, now: Date(now))
             let old = known.first { $0.name == domain }
-            try await put(
-                WebCertificateRow(
-                    name: domain, source: .local, open: old?.open, startsAt: now, endsAt: end.timestamp,
-                    fault: old?.fault, faults: old?.faults ?? 0, triedAt: old?.triedAt ?? Timestamp(milliseconds: 0),
-                    retryAt: old?.retryAt), text)
+            var row = WebCertificateRow(
+                name: domain, source: .local, open: old?.open, startsAt: now, endsAt: end.timestamp,
+                fault: old?.fault, faults: old?.faults ?? 0, triedAt: old?.triedAt ?? Timestamp(milliseconds: 0),
+                retryAt: old?.retryAt)
+            row.sealedOrder = old?.sealedOrder
+            try await put(row, text)
         case .examine(let given): try await examine(given, known, now: now)
         case .forget(var row):
             row.open = nil
             try await core.propose(.putWebCertificate(row), deadline: .seconds(10))
         case .withdraw(let row, let settings): try await withdraw(row, settings)
         case .ask(let domain, let settings): try await ask(domain, settings, known, now: now)
+        case .checkRenewal(let domain, let settings): try await checkRenewal(domain, settings)
         }
         return true
     }
@@ -148,12 +151,12 @@ package struct CertificateKeeper: Service {
             let key = try P256.Signing.PrivateKey(pemRepresentation: try open(account))
             var client = ACMEClient(settings: settings, key: key, http: http)
             client.names = try await nameHook(settings)
-            client.names?.note = { [core] proof in
-                var row = old
-                row.open = proof
-                try await core.propose(.putWebCertificate(row), deadline: .seconds(10))
-            }
-            new = try await client.certificate(of: domain)
+            client.names?.note = { proof in try await update(old) { $0.open = proof } }
+            client.bindingKey = { try await bindingKey(settings) }
+            client.save = { try await save($0, for: old) }
+            // Only an authority that suggested a renewal time knows the old certificate.
+            let replaces: String? = old.renewAt == nil ? nil : renewalIdentifier(old)
+            new = try await client.certificate(of: domain, pending: pendingOrder(old), replaces: replaces)
         } catch {
             // Whoever leads next asks.
             guard !Task.isCancelled else { throw error }
@@ -171,14 +174,56 @@ package struct CertificateKeeper: Service {
         try await settle(account, fault: nil)
     }
 
+    /// Below feature level 6 the state has no place for it, and the order lasts only as long as its attempt.
+    private func save(_ order: ACMEClient.PendingOrder, for row: WebCertificateRow) async throws {
+        guard try await state.read({ try $0.meta().level }) >= .level6 else { return }
+        let sealed = try await seal.seal(Secret(String(decoding: try JSON.encodeExact(order), as: UTF8.self)))
+        try await update(row) { $0.sealedOrder = sealed }
+    }
+
+    /// Nil also for one that cannot be read: a new order replaces it.
+    private func pendingOrder(_ row: WebCertificateRow) -> ACMEClient.PendingOrder? {
+        guard let sealed = row.sealedOrder, let text = try? seal.files.clusterKey()?.open(sealed) else { return nil }
+        return try? JSON.decodeExact(ACMEClient.PendingOrder.self, from: Data(text.utf8))
+    }
+
+    private func renewalIdentifier(_ row: WebCertificateRow) -> String? {
+        (try? KeyPair(try open(row))).flatMap { ACMERenewal.identifier(of: $0.certificate) }
+    }
+
+    private func checkRenewal(_ domain: String, _ settings: ACMESettings) async throws {
+        guard let old = try await row(of: domain) else { return }
+        // The request is not signed, so any key will do.
+        let client = ACMEClient(settings: settings, key: P256.Signing.PrivateKey(), http: http)
+        var (time, seconds) = (old.renewAt, ACMERenewal.checkSecondsAfterError)
+        do {
+            let renewal = try await ACMERenewal.fetch(renewalIdentifier(old), with: client)
+            (time, seconds) = (renewal.time(keeping: old.renewAt), renewal.checkSeconds)
+        } catch let fault as ACMEClient.Fault {
+            try Task.checkCancellation()
+            log.warning(
+                "cannot fetch the renewal window of a certificate",
+                metadata: ["domain": "\(domain)", "reason": "\(fault.message)"])
+        }
+        try await update(old) { ($0.renewAt, $0.renewalCheckAt) = (time, Clock.now() + Int64(seconds) * 1000) }
+    }
+
+    /// Changes the row as it is now. `old` is used if the domain has lost its route and its row meanwhile.
+    private func update(_ old: WebCertificateRow, _ change: (inout WebCertificateRow) -> Void) async throws {
+        var row = try await row(of: old.name) ?? old
+        change(&row)
+        try await core.propose(.putWebCertificate(row), deadline: .seconds(10))
+    }
+
     /// Authorities give few: what one gave is not asked for again because it cannot be written down at once.
     private func keep(_ new: ACMEClient.Issued, of domain: String, now: Timestamp) async throws {
         while true {
             do {
                 let current = try await row(of: domain)
-                let made = WebCertificateRow(
+                var made = WebCertificateRow(
                     name: domain, source: .acme, open: current?.open, startsAt: new.start, endsAt: new.end, triedAt: now
                 )
+                made.renewalCheckAt = CertificatePlan.firstRenewalCheck(replacing: current, now: Clock.now())
                 return try await put(made, new.text)
             } catch {
                 guard !Task.isCancelled, core.consensus.status.isReady else { throw error }
@@ -224,15 +269,32 @@ package struct CertificateKeeper: Service {
         guard let address = settings.dnsHook else { return nil }
         var hook = DNSHook(address: address, http: http)
         if let wait = settings.dnsWaitMilliseconds { hook.pause = .milliseconds(wait) }
-        guard let name = settings.dnsSecret else { return hook }
+        if let name = settings.dnsSecret { hook.login = try await secret(name, for: "the hook of the name server") }
+        return hook
+    }
+
+    /// - Throws: `ACMEClient.Fault`.
+    private func bindingKey(_ settings: ACMESettings) async throws -> SymmetricKey {
+        let name = settings.eabSecret ?? ""
+        do {
+            let text = try await secret(name, for: "external account binding")
+            if let key = ACMESession.bindingKey(text.bytes) { return key }
+            throw ACMEClient.Fault(message: "secret `\(name)` does not hold an HMAC key in base64url")
+        } catch var fault as ACMEClient.Fault {
+            fault.isOfAccount = true
+            throw fault
+        }
+    }
+
+    /// - Throws: `ACMEClient.Fault`.
+    private func secret(_ name: String, for purpose: String) async throws -> SecretBytes {
         let key = ObjectKey(name: name)
         guard let row = try await state.read({ try $0.secrets(namespace: key.namespace, name: name).first }) else {
-            throw ACMEClient.Fault(message: "there is no secret `\(name)` for the hook of the name server")
+            throw ACMEClient.Fault(message: "there is no secret `\(name)` for \(purpose)")
         }
-        do { hook.login = try await WebCertificates(seal: seal).open(.secret(key, row.version)) } catch {
+        do { return try await WebCertificates(seal: seal).open(.secret(key, row.version)) } catch {
             throw ACMEClient.Fault(message: "secret `\(name)` cannot be opened now: \(failureText(error))")
         }
-        return hook
     }
 
     /// The one there is, else a new one.

@@ -16,9 +16,19 @@ extension ServedModelDefinition {
         }
         let source = volumeName != nil ? profile.ofWeights : fetch != nil ? profile.ofFetch : nil
         let words = (source ?? []) + profile.arguments + (context == nil ? [] : profile.ofContext)
-        let command = words.map(filled) + arguments
-
+        var command = words.map(filled)
         var variables: [String: String] = [:]
+        // Rounded down: a thread without a whole CPU slows down all the others.
+        let threads: Int? = cpuMillis.map { max(1, $0 / 1000) }
+        for (setting, count) in [(profile.threads, threads), (profile.gpus, gpuCount > 1 ? gpuCount : nil)] {
+            guard let setting, let count, !overrides(setting) else { continue }
+            if let option = setting.option {
+                command += [option, "\(count)"]
+            } else if let variable = setting.variable {
+                variables[variable] = "\(count)"
+            }
+        }
+        command += arguments
         if let variable = profile.contextVariable, let context { variables[variable] = "\(context)" }
         variables.merge(environment) { $1 }
         // Also where it is the app's name: that may change while the runtime goes by the one it was started with.
@@ -50,6 +60,20 @@ extension ServedModelDefinition {
                 timeoutMilliseconds: 10_000, retries: 6, startPeriodMilliseconds: loadMilliseconds),
             secrets: files.isEmpty ? nil : files, options: options.isEmpty ? nil : options,
             update: order.map { UpdateRules(order: $0) })
+    }
+
+    /// Zero where only the node knows the number, as with `nvidia.com/gpu=all`.
+    private var gpuCount: Int {
+        if let gpus { return gpus }
+        let named = Set(devices.filter { $0.hasPrefix("nvidia.com/gpu=") || $0.hasPrefix("amd.com/gpu=") })
+        return named.contains { $0.hasSuffix("=all") } ? 0 : named.count
+    }
+
+    private func overrides(_ setting: ServedModelRuntime.Count) -> Bool {
+        // vLLM and llama.cpp also accept underscores in options.
+        let options: [String] = arguments.map { String($0.prefix { $0 != "=" }.map { $0 == "_" ? "-" : $0 }) }
+        let names: [String] = [setting.option, setting.variable].compactMap { $0 } + setting.overrides
+        return names.contains { options.contains($0) || environment[$0] != nil || secrets[$0] != nil }
     }
 }
 

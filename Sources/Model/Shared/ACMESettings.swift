@@ -17,6 +17,10 @@ public struct ACMESettings: Hashable, Codable, Sendable {
     public var dnsSecret: String?
     /// Between what the hook did and the question of the authority. Default 10 s.
     public var dnsWaitMilliseconds: Int64?
+    /// Key ID for external account binding (RFC 8555, 7.3.4).
+    public var eabKeyId: String?
+    /// The secret, in the default namespace, that holds the HMAC key for `eabKeyId` in base64url.
+    public var eabSecret: String?
 
     public init(email: String? = nil, directory: String = Self.letsEncrypt, authority: String? = nil) {
         self.email = email
@@ -37,6 +41,7 @@ extension ACMESettings {
         if let email, !email.contains("@") || email.contains(where: \.isWhitespace) {
             throw Problem(.badRequest, "email \(Validation.shown(email)) is no address")
         }
+        try validateBinding()
         guard let dnsHook else {
             guard dnsSecret == nil, dnsWaitMilliseconds == nil else {
                 throw Problem(.badRequest, "dns_secret and dns_wait_milliseconds are for a dns_hook, which is missing")
@@ -58,5 +63,18 @@ extension ACMESettings {
         if let dnsWaitMilliseconds, !(0...600_000).contains(dnsWaitMilliseconds) {
             throw Problem(.badRequest, "dns_wait_milliseconds \(dnsWaitMilliseconds) is not within 10 minutes")
         }
+    }
+
+    private func validateBinding() throws(Problem) {
+        guard eabKeyId != nil || eabSecret != nil else { return }
+        guard let eabKeyId, let eabSecret else {
+            throw Problem(
+                .badRequest, "external account binding needs both eab_key_id and eab_secret",
+                hint: "give both: hivemind route authority --eab-kid ID --eab-secret SECRET")
+        }
+        guard (1...1024).contains(eabKeyId.utf8.count), eabKeyId.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f }) else {
+            throw Problem(.badRequest, "eab_key_id must be 1 to 1024 printable ASCII characters")
+        }
+        guard !eabSecret.isEmpty else { throw Problem(.badRequest, "eab_secret must be the name of a secret") }
     }
 }

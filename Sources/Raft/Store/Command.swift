@@ -139,7 +139,9 @@ public enum Change: Hashable, Sendable {
         case .putCron(let body): max(.level5, body.spec.service.level)
         case .startJob, .endJob, .removeJob, .setCron, .deleteCron, .fireCron, .recordActs: .level5
         case .changeAlerts, .answerAlert, .switchAlertRule, .putNotifyTarget, .removeNotifyTarget: .level5
-        case .putWebRoute, .removeWebRoute, .putWebCertificate, .setACME, .putAutoscaler: .level5
+        case .putWebRoute, .removeWebRoute, .putAutoscaler: .level5
+        case .putWebCertificate(let body): body.level
+        case .setACME(let body): body.settings?.eabKeyId == nil ? .level5 : .level6
         case .setWebFronts, .recordScalingFault: .level5
         case .putNetworkPolicy, .removeNetworkPolicy, .setNetworkDefault, .changeEgress: .level5
         case .putExternalService, .removeExternalService: .level5

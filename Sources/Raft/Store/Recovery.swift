@@ -64,6 +64,7 @@ extension StateMachine {
                         try db.run("DELETE FROM \(table)")
                     }
                 }
+                if try StateMachine.level(db) >= .level6 { try db.run("DELETE FROM web_certificate_renewals") }
                 try db.run(
                     "INSERT INTO authorities VALUES (?, ?, ?, ?, ?)",
                     [

@@ -95,6 +95,7 @@ enum Schema {
         (QuotaLimitTable.statements, QuotaLimitTable.tables),
         (TenantTable.statements, TenantTable.tables),
         (TenantEgressTable.statements, TenantEgressTable.tables),
+        (WebRenewalTable.statements, WebRenewalTable.tables),
     ]
 
     private static let level5Features: [(statements: String, tables: [(name: String, key: String)])] = [

@@ -184,7 +184,8 @@ extension ContainerdRuntime {
             if !user.additionalGids.contains(gid) { user.additionalGids.append(gid) }
         }
         try memory.write(container, for: user)
-        let edits = try NamedDevices.edits(for: service, in: configuration.deviceDirectories)
+        let edits = try NamedDevices.edits(for: service, user: user, in: configuration.deviceDirectories)
+        user.additionalGids += edits.groups.filter { !user.additionalGids.contains($0) }
         let document = try OCISpec(
             container: container, image: image.config, user: user, host: host,
             filesDirectory: files.directory(container.id), memoryDirectory: memory.directory(container.id),

@@ -19,8 +19,11 @@ struct RouteAuthority: AsyncParsableCommand {
             httpreq does it. All other domains have certificates of the cluster's own
             authority, which browsers believe when they are given the output of --pem.
 
+            Some authorities require external account binding. Store their HMAC key in a
+            secret, and pass --eab-kid and --eab-secret.
+
             What is not named stays as it is; another authority begins without the --ca
-            of the one before, and another hook without its secret.
+            and the binding of the one before, and another hook without its secret.
 
             Examples:
               hivemind route authority --email ops@example.com
@@ -41,6 +44,12 @@ struct RouteAuthority: AsyncParsableCommand {
     var dnsSecret: String?
     @Option(help: ArgumentHelp("Until all name servers have a change (default 10s).", valueName: "time"))
     var dnsWait: String?
+    @Option(help: ArgumentHelp("Key ID for external account binding.", valueName: "id"))
+    var eabKid: String?
+    @Option(help: ArgumentHelp("Secret that holds its HMAC key, in base64url.", valueName: "secret"))
+    var eabSecret: String?
+    @Flag(help: "Remove the external account binding settings. The account stays.")
+    var noEab = false
     @Flag(help: "Prove domains over http again, without the hook.")
     var noDnsHook = false
     @Flag(help: "Ask no public authority any more; certificates that are there stay.")
@@ -72,15 +81,17 @@ struct RouteAuthority: AsyncParsableCommand {
         }
         try output.show(json: answer.body, names: []) { _ in
             let asked = view.acme.map { "\($0.directory)\($0.email.map { " for \($0)" } ?? "")" }
+            let binding: String = view.acme?.eabKeyId.map { "external account: \($0)\n" } ?? ""
             return "public authority: \(asked ?? "none is asked")\n"
                 + (view.acme?.dnsHook.map { "domains are proved by: \($0)\n" } ?? "")
-                + "own authority: \(view.localAuthority == nil ? "has signed nothing yet" : "see --pem")\n"
+                + binding + "own authority: \(view.localAuthority == nil ? "has signed nothing yet" : "see --pem")\n"
         }
         if view.acme == nil { output.next("route authority --email YOU") } else { output.next("route ls") }
     }
 
     private var isChange: Bool {
-        noDnsHook || [email, directory, ca, dnsHook, dnsSecret, dnsWait].contains { $0 != nil }
+        noDnsHook || noEab
+            || [email, directory, ca, dnsHook, dnsSecret, dnsWait, eabKid, eabSecret].contains { $0 != nil }
     }
 
     /// - Parameters:
@@ -97,7 +108,9 @@ struct RouteAuthority: AsyncParsableCommand {
         settings.email = email ?? settings.email
         if let directory, directory != settings.directory {
             (settings.directory, settings.authority) = (directory, nil)
+            (settings.eabKeyId, settings.eabSecret) = (nil, nil)
         }
+        try changeBinding(&settings)
         settings.authority = authority ?? settings.authority
         // Nobody is shown a password that is for somebody else.
         if let dnsHook, dnsHook != settings.dnsHook { (settings.dnsHook, settings.dnsSecret) = (dnsHook, nil) }
@@ -110,5 +123,18 @@ struct RouteAuthority: AsyncParsableCommand {
             settings.dnsWaitMilliseconds = Int64(try DurationParser.milliseconds(dnsWait, flag: "--dns-wait"))
         }
         return settings
+    }
+
+    private func changeBinding(_ settings: inout ACMESettings) throws {
+        guard !noEab || (eabKid == nil && eabSecret == nil) else {
+            throw CLIError.usage("--no-eab cannot be combined with --eab-kid or --eab-secret", hint: "give one")
+        }
+        settings.eabKeyId = noEab ? nil : eabKid ?? settings.eabKeyId
+        settings.eabSecret = noEab ? nil : eabSecret ?? settings.eabSecret
+        guard (settings.eabKeyId == nil) == (settings.eabSecret == nil) else {
+            throw CLIError.usage(
+                "external account binding needs both --eab-kid and --eab-secret",
+                hint: "store the HMAC key first: hivemind secret set NAME")
+        }
     }
 }

@@ -9,6 +9,9 @@ public enum OpenAIAPI {
     public static let completions = Endpoint<RawBody, RawBody>(
         .post, "/openai/v1/completions", access: .read(.app), group: .models, summary: "Have a model go on with a text",
         bodyType: "application/json", replyType: "application/json")
+    public static let responses = Endpoint<RawBody, RawBody>(
+        .post, "/openai/v1/responses", access: .read(.app), group: .models, summary: "Create a model response",
+        bodyType: "application/json", replyType: "application/json")
     public static let embeddings = Endpoint<RawBody, RawBody>(
         .post, "/openai/v1/embeddings", access: .read(.app), group: .models,
         summary: "Have a model make vectors of texts", bodyType: "application/json", replyType: "application/json")

@@ -158,6 +158,7 @@ extension Applier {
                 WHERE json_extract(spec, '$.certificate') IS NOT NULL)
             """)
         try db.run("DELETE FROM web_certificate_times WHERE name NOT IN (SELECT name FROM web_certificates)")
+        try deleteOrphanedRenewals()
     }
 
     func putWebCertificate(_ row: WebCertificateRow) throws -> Applied.Outcome {
@@ -172,6 +173,7 @@ extension Applier {
             try db.run("DELETE FROM web_certificates WHERE name = ?", [row.name])
             let isChange = db.changesCount > 0
             try db.run("DELETE FROM web_certificate_times WHERE name = ?", [row.name])
+            try deleteOrphanedRenewals()
             return .done(isChange ? .changed : .unchanged)
         }
         try noteCertificate(row)
@@ -188,6 +190,7 @@ extension Applier {
         try db.run(
             "INSERT OR REPLACE INTO web_certificate_times VALUES (?, ?, ?)",
             [row.name, row.startsAt?.milliseconds, row.retryAt?.milliseconds])
+        try putRenewal(of: row)
         if isResting || row.source == .given { try forgetCertificates() }
         return .done(.changed)
     }
@@ -210,13 +213,13 @@ extension Applier {
         let level = try StateMachine.level(db)
         guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         // Another authority does not know the account, and has refused nothing. What the one before gave serves until it has.
-        let before = try StateView(db: db).acme()?.directory
-        let isOther = before != nil && change.settings != nil && before != change.settings?.directory
-        try db.run("DELETE FROM web_certificates WHERE source = 'account'")
+        let before = try StateView(db: db).acme()
+        let isOther = before != nil && change.settings != nil && before?.directory != change.settings?.directory
         try db.run(
             "UPDATE web_certificates SET faults = 0, tried_at = 0 WHERE fault IS NOT NULL OR (? AND source = 'acme')",
             [isOther])
         try db.run("UPDATE web_certificate_times SET retry_at = NULL")
+        try updateACMEAccount(from: before, to: change.settings)
         guard let settings = change.settings else {
             try db.run("DELETE FROM settings WHERE name = ?", [WebTables.acme])
             try forgetCertificates()

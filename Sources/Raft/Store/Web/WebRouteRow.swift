@@ -55,6 +55,12 @@ public struct WebCertificateRow: Hashable, Codable, Sendable {
     public var triedAt: Timestamp
     /// The authority wants to hear nothing of it before.
     public var retryAt: Timestamp?
+    /// The URL and private key of an unfinished ACME order, encrypted. Needs feature level 6, as the next two do.
+    public var sealedOrder: String?
+    /// A time within the renewal window that the authority suggests (RFC 9773).
+    public var renewAt: Timestamp?
+    /// When to fetch that window again; nil means now.
+    public var renewalCheckAt: Timestamp?
 
     public init(
         name: String, source: Source, sealed: String? = nil, open: String? = nil, startsAt: Timestamp? = nil,
@@ -81,6 +87,10 @@ public struct WebCertificateRow: Hashable, Codable, Sendable {
             startsAt: row.optionalTime("starts_at"), endsAt: row.optionalTime("ends_at"),
             fault: row.optionalText("fault"), faults: row.integer("faults"), triedAt: row.time("tried_at"),
             retryAt: row.optionalTime("retry_at"))
+        guard row.hasColumn("sealed_order") else { return }
+        sealedOrder = row.optionalText("sealed_order")
+        renewAt = row.optionalTime("renew_at")
+        renewalCheckAt = row.optionalTime("check_at")
     }
 }
 
@@ -195,10 +205,14 @@ extension StateView {
     }
 
     public func webCertificates() throws -> [WebCertificateRow] {
-        guard try StateMachine.level(db) >= .level5 else { return [] }
+        let level = try StateMachine.level(db)
+        guard level >= .level5 else { return [] }
+        let columns = level >= .level6 ? ", r.sealed_order, r.renew_at, r.check_at" : ""
+        let renewals = level >= .level6 ? "LEFT JOIN web_certificate_renewals r ON r.name = c.name" : ""
         return try db.rows(
             """
-            SELECT c.*, t.starts_at, t.retry_at FROM web_certificates c LEFT JOIN web_certificate_times t ON t.name = c.name
+            SELECT c.*, t.starts_at, t.retry_at\(columns) FROM web_certificates c
+            LEFT JOIN web_certificate_times t ON t.name = c.name \(renewals)
             ORDER BY c.name
             """
         ).map(WebCertificateRow.init)

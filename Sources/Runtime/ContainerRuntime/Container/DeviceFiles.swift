@@ -11,6 +11,8 @@ enum DeviceFiles {
         var permissions: String
     }
 
+    /// As `permissions`: the file exists in the container, but gets no cgroup rule.
+    static let noAccess = "none"
     private static let countMax = 10_000
     /// Each container has its own.
     private static let own: Set<String> = ["pts", "shm", "fd", "mqueue", "console", "ptmx", "hugepages"]

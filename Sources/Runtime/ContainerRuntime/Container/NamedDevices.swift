@@ -12,6 +12,8 @@ enum NamedDevices {
         var environment: [String] = []
         var mounts: [OCIDocument.Mount] = []
         var hooks: [String: [OCIDocument.Hook]]?
+        /// Supplementary groups that may open the device files.
+        var groups: [UInt32] = []
     }
 
     /// One file. What is not read here changes nothing for us.
@@ -25,15 +27,23 @@ enum NamedDevices {
             var deviceNodes: [Node]?
             var mounts: [Mount]?
             var hooks: [Hook]?
+            var additionalGids: [UInt32]?
         }
         struct Node: Decodable {
             var path: String
             var hostPath: String?
             var permissions: String?
+            var type: String?
+            var major: Int64?
+            var minor: Int64?
+            var fileMode: UInt32?
+            var uid: UInt32?
+            var gid: UInt32?
         }
         struct Mount: Decodable {
             var hostPath: String
             var containerPath: String
+            var type: String?
             var options: [String]?
         }
         struct Hook: Decodable {
@@ -52,8 +62,11 @@ enum NamedDevices {
 
     private static let fileBytesMax = 4 << 20
 
-    /// - Throws: `mountSourceMissing` for a name that no file of this node has.
-    static func edits(for service: ServiceSpec, in directories: [String]) throws(RuntimeError) -> Edits {
+    /// - Parameter user: owns the device files for which the specification names no owner.
+    /// - Throws: `mountSourceMissing` for a name that no file of this node has, and for a missing device file.
+    static func edits(for service: ServiceSpec, user: OCIDocument.User, in directories: [String]) throws(RuntimeError)
+        -> Edits
+    {
         let names = (service.options?.devices ?? []).filter(\.isNamed).map(\.source)
         guard !names.isEmpty else { return Edits() }
         let catalogue = Catalogue(directories)
@@ -70,13 +83,17 @@ enum NamedDevices {
                         : "it has \(known.prefix(10).joined(separator: ", "))")
             }
             if begun.insert(number).inserted, let common = catalogue.files[number].containerEdits {
-                add(common, to: &edits)
+                try add(common, of: name, for: user, to: &edits)
             }
-            for device in devices { if let changes = device.containerEdits { add(changes, to: &edits) } }
+            for device in devices {
+                if let changes = device.containerEdits { try add(changes, of: name, for: user, to: &edits) }
+            }
         }
         // Parts of one card share files.
         var paths: Set<String> = []
         edits.devices.removeAll { !paths.insert($0.node.path).inserted }
+        // A mount would hide an earlier one below it.
+        edits.mounts.sort { depth($0.destination) < depth($1.destination) }
         return edits
     }
 
@@ -131,16 +148,59 @@ enum NamedDevices {
         }
     }
 
-    private static func add(_ changes: File.Changes, to edits: inout Edits) {
-        edits.environment += changes.env ?? []
-        for node in changes.deviceNodes ?? [] {
-            DeviceFiles.collect(
-                node.hostPath ?? node.path, as: node.path, node.permissions ?? "rwm", into: &edits.devices)
+    private static func depth(_ path: String) -> Int { path.utf8.split(separator: UInt8(ascii: "/")).count }
+
+    private static func devices(
+        _ node: File.Node, of name: String, for user: OCIDocument.User
+    ) throws(RuntimeError) -> [DeviceFiles.Device] {
+        let source = node.hostPath.flatMap { $0.isEmpty ? nil : $0 } ?? node.path
+        let permissions = node.permissions.flatMap { $0.isEmpty ? nil : $0 } ?? "rwm"
+        var found: [DeviceFiles.Device] = []
+        DeviceFiles.collect(source, as: node.path, permissions, into: &found)
+        // A node that the specification describes completely needs no file on the host. Where there is one, its numbers are
+        // used: drivers can get another major number at each boot.
+        if found.isEmpty, let type = node.type, type == "p" || (!type.isEmpty && node.major ?? 0 != 0) {
+            let described = OCIDocument.DeviceNode(
+                path: node.path, type: type == "u" ? "c" : type, major: node.major ?? 0, minor: node.minor ?? 0,
+                fileMode: 0o666, uid: 0, gid: 0)
+            found = [DeviceFiles.Device(node: described, permissions: type == "p" ? DeviceFiles.noAccess : permissions)]
         }
-        edits.mounts += (changes.mounts ?? []).map {
-            OCIDocument.Mount(
-                destination: $0.containerPath, type: "bind", source: $0.hostPath,
-                options: $0.options ?? ["rbind", "rprivate", "ro"])
+        guard !found.isEmpty else {
+            throw RuntimeError(
+                .mountSourceMissing,
+                "device `\(name)` needs the device file `\(source)`, which this node does not have",
+                hint:
+                    "load its driver, or generate the CDI specification again: nvidia-ctk cdi generate --output=/etc/cdi/nvidia.yaml"
+            )
+        }
+        for index in found.indices {
+            if let mode = node.fileMode { found[index].node.fileMode = mode & 0o777 }
+            if let uid = node.uid ?? (user.uid > 0 ? user.uid : nil) { found[index].node.uid = uid }
+            if let gid = node.gid ?? (user.gid > 0 ? user.gid : nil) { found[index].node.gid = gid }
+        }
+        return found
+    }
+
+    private static func entry(for mount: File.Mount) -> OCIDocument.Mount {
+        let type = mount.type.flatMap { $0.isEmpty ? nil : $0 } ?? "bind"
+        var options = mount.options ?? (type == "bind" ? ["rbind", "rprivate", "ro"] : [])
+        // runc recognises a bind mount by its options, not by its type.
+        if type == "bind", !options.contains("bind"), !options.contains("rbind") { options.append("rbind") }
+        return OCIDocument.Mount(destination: mount.containerPath, type: type, source: mount.hostPath, options: options)
+    }
+
+    private static func add(
+        _ changes: File.Changes, of name: String, for user: OCIDocument.User, to edits: inout Edits
+    ) throws(RuntimeError) {
+        edits.environment += changes.env ?? []
+        for node in changes.deviceNodes ?? [] { edits.devices += try devices(node, of: name, for: user) }
+        for mount in changes.mounts ?? [] {
+            edits.mounts.removeAll { $0.destination == mount.containerPath }
+            edits.mounts.append(entry(for: mount))
+        }
+        // The specification says that group 0 is ignored.
+        for gid in changes.additionalGids ?? [] where gid != 0 && !edits.groups.contains(gid) {
+            edits.groups.append(gid)
         }
         for hook in changes.hooks ?? [] {
             edits.hooks = (edits.hooks ?? [:]).merging([

@@ -37,7 +37,7 @@ extension OCISpec {
     /// Rules for what may be used, after those that hold for everybody.
     func deviceRules() -> [OCIDocument.Resources.Device] {
         if isPrivileged { return [.init(allow: true, access: "rwm")] }
-        return devices.map { device in
+        return devices.filter { $0.permissions != DeviceFiles.noAccess }.map { device in
             .init(
                 allow: true, type: device.node.type, major: device.node.major, minor: device.node.minor,
                 access: device.permissions)
