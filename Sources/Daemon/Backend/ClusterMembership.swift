@@ -175,7 +175,11 @@ extension NodeBackend {
     ) async throws -> (findings: [JoinFinding], nodes: [String]) {
         var findings: [JoinFinding] = []
         let (apps, volumes, configs) = try await state.read {
-            (try $0.apps().count, try $0.volumes().count, try $0.configs(namespace: nil, prefix: "").count)
+            // Old copies stay on the disk, and are listed again in the new cluster.
+            let copies = try $0.oldCopies().count
+            return (
+                try $0.apps().count, try $0.volumes().count - copies, try $0.configs(namespace: nil, prefix: "").count
+            )
         }
         if apps > 0 || volumes > 0 || configs > 0 {
             findings.append(

@@ -39,7 +39,7 @@ extension NodeBackend {
                 let needs = try await state.read {
                     Needs(
                         try $0.keptSpecs(having: Needs.words(forVolume: key.name)),
-                        models: try $0.weightsVolumes().map(\.key))
+                        models: try $0.weightsVolumes().map(\.key) + $0.oldCopies().map(\.volume))
                 }
                 guard !needs.contains(volume: key) else { continue }
                 removed.index = try await deleteVolume(key)

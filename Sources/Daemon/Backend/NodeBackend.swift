@@ -130,7 +130,13 @@ package final class NodeBackend: Sendable {
                 throw Problem(.timeout, "this node has not applied entry \(index) yet", hint: "try again")
             }
             return index
-        case .leader, .linearizable: return try await core.readBarrier()
+        case .leader, .linearizable:
+            guard !membership.isRemoved() else {
+                throw Problem(
+                    .noLeader, "this node was removed from its cluster, so no leader can confirm what is current",
+                    hint: "run `hivemind cluster leave`; `hivemind volume ls` then lists its volumes as old copies")
+            }
+            return try await core.readBarrier()
         }
     }
 
@@ -138,7 +144,7 @@ package final class NodeBackend: Sendable {
     func catchUp() async throws {
         // The read's own error advises to read an old state, which is of no use to a write.
         do { _ = try await readBarrier(.linearizable) } catch let problem as Problem where problem.code == .noLeader {
-            throw CoreOwner.noLeader
+            throw membership.isRemoved() ? problem : CoreOwner.noLeader
         }
     }
 

@@ -49,8 +49,8 @@ extension NodeBackend {
     package func openVolume(_ key: ObjectKey, _ purpose: FilePurpose) async throws -> (
         any ContainerSession, node: String
     ) {
-        if purpose == .write { try await state.read { try $0.checkUnused(key) } }
         let node = try await volumeHome(key)
+        if purpose == .write { try await state.read { try $0.checkUnused(key) } }
         if node.id == identity.id {
             do { return (try await nodeVolumes.openVolume(key, purpose), node.name) } catch {
                 throw problem(for: error)
@@ -66,6 +66,7 @@ extension NodeBackend {
         guard let volume, !volume.deleting else {
             throw Problem(.notFound, "no volume `\(key)`", hint: "`hivemind volume ls` shows what there is")
         }
+        try await state.read { try Self.refuseLost(key, in: $0) }
         // One that no task has used yet is here when there is no other node.
         guard let home = volume.node ?? (nodes.count == 1 ? identity.id : nil) else {
             throw Problem(

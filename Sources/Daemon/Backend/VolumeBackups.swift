@@ -13,46 +13,61 @@ internal import VolumeData
 /// does the work.
 extension NodeBackend {
     /// A bucket is tried more than once, and a repository is opened by a key that takes time.
-    private static let checkLimit = Duration.seconds(50)
+    static let checkLimit = Duration.seconds(50)
 
-    /// - Parameter looks: into directories and buckets; else only the state is asked.
-    package func volumeBackups(_ key: ObjectKey, looks: Bool) async throws -> VolumeBackupsView {
-        let (row, volume, places, nodes) = try await state.read { view in
+    /// Also of a volume that was deleted.
+    /// - Parameters:
+    ///   - looks: into directories and buckets; else only the state is asked.
+    ///   - place: the target of the schedule that the view's `rule` describes; nil for the first schedule.
+    package func volumeBackups(_ key: ObjectKey, looks: Bool, to place: String? = nil) async throws -> VolumeBackupsView
+    {
+        let (rows, volume, places, nodes) = try await state.read { view in
             (
-                try view.volumeBackup(of: key), try view.volume(key),
+                try view.volumeBackups(of: key), try view.volume(key),
                 try view.backupPlaces(namespace: key.namespace, volume: key.name), try view.nodes()
             )
         }
-        guard let volume else { throw Self.noVolume(key) }
-        guard row != nil || !places.isEmpty else {
+        guard !rows.isEmpty || !places.isEmpty else {
+            guard volume != nil else { throw Self.noVolume(key) }
             throw Problem(
                 .notFound, "no backups of volume `\(key)` are made",
                 hint: "hivemind volume backup \(key.name) --schedule \"0 3 * * *\" --to /mnt/backup")
         }
         // Those of a rule stand by themselves where only the state is asked.
         let known = VolumeBackupPlan.present(
-            (row?.files ?? []) + (looks || row == nil ? places.flatMap(\.files) : []), seen: [:], on: "")
+            rows.flatMap(\.files) + (looks || rows.isEmpty ? places.flatMap(\.files) : []), seen: [:], on: "")
+        let row = rows.first { $0.rule.directory == place } ?? rows.first
         var view = VolumeBackupsView(
             volume: key.name, namespace: key.namespace, rule: row?.rule, nextAt: row?.nextAt,
             runningSince: row?.runningSince, lastAt: row?.lastAt, reason: row?.reason, files: known)
-        guard looks else { return view }
-        var seen: [SeenBackups] = []
-        var faults: [Reason] = []
-        if let home = nodes.first(where: { $0.id == volume.node }) {
-            do {
-                seen =
-                    try await calls.ask(VolumeCall.backups(.look(key)), ofAny: home, deadline: Self.checkLimit).backups
-                    ?? []
-            } catch {
-                faults.append(
-                    Reason(.volumeFailed, "node `\(home.name)` does not look for them: \(failureText(error))"))
-            }
-            let found = Dictionary(
-                seen.filter { $0.fault == nil }.map { ($0.place, $0.files) }, uniquingKeysWith: { first, _ in first })
-            view.files = VolumeBackupPlan.present(known, seen: found, on: home.name)
+        view.schedules = rows.map {
+            BackupScheduleView(
+                rule: $0.rule, nextAt: $0.nextAt, runningSince: $0.runningSince, lastAt: $0.lastAt, reason: $0.reason)
         }
-        view.faults = faults + seen.compactMap(\.fault)
+        guard looks else { return view }
+        view.faults = []
+        // Without a node of its own, a voter looks: it can open the credentials itself.
+        let voters = nodes.filter { $0.role == .voter && $0.liveness == .ready }
+        let home = nodes.first { $0.id == volume?.node && $0.liveness != .down }
+        guard let node = home ?? voters.first(where: { $0.id == identity.id }) ?? voters.first else { return view }
+        do {
+            let seen = try await seenBackups(.look(key), on: node)
+            view.files = VolumeBackupPlan.present(known, seen: Self.byPlace(seen), on: node.name)
+            view.faults = seen.compactMap(\.fault)
+        } catch {
+            view.faults = [Reason(.volumeFailed, "node `\(node.name)` does not look for them: \(failureText(error))")]
+        }
         return view
+    }
+
+    func seenBackups(_ call: VolumeBackupCall, on node: NodeRow) async throws -> [SeenBackups] {
+        try await calls.ask(VolumeCall.backups(call), ofAny: node, deadline: Self.checkLimit).backups ?? []
+    }
+
+    /// Leaves out the places that could not be listed.
+    static func byPlace(_ seen: [SeenBackups]) -> [String: [VolumeBackupFile]] {
+        Dictionary(
+            seen.filter { $0.fault == nil }.map { ($0.place, $0.files) }, uniquingKeysWith: { first, _ in first })
     }
 
     /// - Parameter isFirstNow: one is made at once, beside those of the rule.
@@ -88,27 +103,42 @@ extension NodeBackend {
         }
         // It is there now; one that goes later is missed, and not made anew.
         rule.creates = nil
+        let (before, hasSeveral) = try await state.read {
+            (try $0.volumeBackups(of: key).map(\.rule), try $0.meta().level >= .level6)
+        }
         let (index, effect) = try await write(
             .putVolumeBackup(
                 PutVolumeBackup(
-                    volume: key, rule: rule, zoneRule: zone.description, nextAt: isFirstNow ? Clock.now() : next)))
-        return Written(value: try await volumeBackups(key, looks: false), created: effect == .created, index: index)
+                    volume: key, rule: rule, zoneRule: zone.description, nextAt: isFirstNow ? Clock.now() : next,
+                    place: hasSeveral ? rule.directory : nil)))
+        var view = try await volumeBackups(key, looks: false, to: rule.directory)
+        view.replaced = before.first { !hasSeveral || $0.directory == rule.directory }
+        return Written(value: view, created: effect == .created, index: index)
     }
 
     /// The files stay.
-    package func endVolumeBackups(_ key: ObjectKey) async throws -> UInt64 {
-        try await write(.putVolumeBackup(PutVolumeBackup(volume: key, rule: nil))).index
+    /// - Parameters:
+    ///   - place: the target whose schedule ends; nil for all.
+    ///   - forgets: the cluster also forgets the target, with its endpoint and its list of backups.
+    package func endVolumeBackups(_ key: ObjectKey, to place: String?, forgets: Bool) async throws -> UInt64 {
+        var change = PutVolumeBackup(volume: key, rule: nil, place: place, forgets: forgets ? true : nil)
+        let isOnly = try await state.read { view in
+            try view.meta().level < .level6 && view.volumeBackup(of: key)?.rule.directory == place
+        }
+        if isOnly { change.place = nil }
+        return try await write(.putVolumeBackup(change)).index
     }
 
     // MARK: - One at once
 
     /// A session that makes one now. It says how many bytes there are so far, at last what was made.
     package func backUpVolume(
-        _ key: ObjectKey, _ order: VolumeBackupOrder
+        _ key: ObjectKey, _ asked: VolumeBackupOrder
     ) async throws -> (any ContainerSession, node: String) {
         try await catchUp()
         let node = try await backupHome(of: key)
-        var order = VolumeBackupPlan.order(order, among: try await state.read { try $0.volumeBackup(of: key)?.rule })
+        let rule = try await state.read { try $0.volumeBackup(of: key, to: asked.directory)?.rule }
+        var order = VolumeBackupPlan.order(asked, among: rule)
         let use = try await bucketUse(of: order.directory, order.bucket, for: key)
         order.bucket = use.access
         let session = try await open(.make(key, order), of: key, on: node, use)
@@ -121,28 +151,8 @@ extension NodeBackend {
         return (noted, node.name)
     }
 
-    /// The same for a backup that becomes the files of the volume, or is tried: then it says what came of that.
-    package func restoreVolume(
-        _ key: ObjectKey, _ request: VolumeRestoreRequest
-    ) async throws -> (any ContainerSession, node: String) {
-        try await catchUp()
-        let node = try await backupHome(of: key)
-        let isTest = request.test == true
-        if !isTest { try await state.read { try $0.checkUnused(key) } }
-        let (source, use) = try await backupSource(of: request, for: key, node)
-        let session = try await open(
-            isTest ? .prove(key, source) : .restore(key, source), of: key, on: node, use)
-        let noted = NotedSession(session) { [self] line in
-            guard let line else { return await note(use.undo, of: key) }
-            guard isTest, let proof = try? JSON.decode(VolumeProof.self, from: Data(line)) else { return }
-            if proof.reason != nil { await note(use.undo, of: key) }
-            await note(.putVolumeProof(PutVolumeProof(volume: key, proof: proof)), of: key)
-        }
-        return (noted, node.name)
-    }
-
     /// What is there is found again without it.
-    private func note(_ change: Change?, of key: ObjectKey) async {
+    func note(_ change: Change?, of key: ObjectKey) async {
         guard let change else { return }
         do { try await write(change) } catch {
             log.warning(
@@ -151,36 +161,7 @@ extension NodeBackend {
         }
     }
 
-    private func backupSource(
-        of request: VolumeRestoreRequest, for key: ObjectKey, _ home: NodeRow
-    ) async throws -> (BackupSource, BucketUse) {
-        let (nodes, rules, places) = try await state.read { view in
-            (
-                try view.nodes(), try view.volumeBackups().filter { $0.volume.namespace == key.namespace },
-                try view.backupPlaces(namespace: key.namespace)
-            )
-        }
-        let file: VolumeBackupFile
-        if request.from == VolumeRestoreRequest.latest {
-            guard let newest = try await volumeBackups(key, looks: true).files.first else {
-                throw Problem(
-                    .notFound, "there is no backup of volume `\(key)`",
-                    hint: "make one: hivemind volume backup \(key.name) --to /mnt/backup")
-            }
-            file = newest
-        } else {
-            // Of another volume, perhaps: then what was written is known as well.
-            let known = rules.flatMap(\.files) + places.flatMap(\.files)
-            file =
-                known.first { $0.path == request.from }
-                ?? VolumeBackupFile(at: Timestamp(milliseconds: 0), path: request.from, node: "", bytes: 0)
-        }
-        let use = try await bucketUse(of: file.place, request.bucket, for: key)
-        let owner = file.isRemote ? nil : nodes.first { $0.name == file.node && $0.id != home.id }
-        return (BackupSource(file: file, bucket: use.access, node: owner?.id), use)
-    }
-
-    private func open(
+    func open(
         _ call: VolumeBackupCall, of key: ObjectKey, on node: NodeRow, _ use: BucketUse
     ) async throws -> any ContainerSession {
         do { return try await open(call, on: node) } catch {
@@ -207,15 +188,16 @@ extension NodeBackend {
 
     // MARK: - Places
 
-    private static func noVolume(_ key: ObjectKey) -> Problem {
+    static func noVolume(_ key: ObjectKey) -> Problem {
         Problem(.notFound, "no volume `\(key)`", hint: "`hivemind volume ls` shows what there is")
     }
 
-    private func backupHome(of key: ObjectKey) async throws -> NodeRow {
+    func backupHome(of key: ObjectKey) async throws -> NodeRow {
         // A node of 0.1.0 does not know what it is asked.
         try await core.require(.level5)
         let (volume, nodes) = try await state.read { (try $0.volume(key), try $0.nodes()) }
         guard let volume, !volume.deleting else { throw Self.noVolume(key) }
+        try await state.read { try Self.refuseLost(key, in: $0) }
         guard let node = nodes.first(where: { $0.id == volume.node }) else {
             throw Problem(
                 .conflict, "volume `\(key)` is on no node yet: no task has used it", hint: "start its app first")
@@ -223,7 +205,7 @@ extension NodeBackend {
         return node
     }
 
-    private struct BucketUse: Sendable {
+    struct BucketUse: Sendable {
         /// Nil for a directory, which needs none.
         var access: BucketAccess?
         /// Leads the state back to what it knew of the place, should it not be of use.
@@ -232,7 +214,7 @@ extension NodeBackend {
 
     /// What opens a bucket or repository: what is said, or what was said of that place before, for any volume of the namespace. The
     /// state has it then: so the node with the volume is given the keys.
-    private func bucketUse(
+    func bucketUse(
         of place: String, _ given: BucketAccess?, for key: ObjectKey
     ) async throws -> BucketUse {
         guard VolumeBackupOrder.isSealed(place) else { return BucketUse() }
@@ -240,9 +222,8 @@ extension NodeBackend {
         let content = isBucket ? "the keys of the bucket" : "the password of the repository"
         let source = isBucket ? " <~/.aws/credentials" : ""
         let known = try await state.read { try $0.backupPlaces(namespace: key.namespace) }
-            .filter { $0.bucket != nil && ($0.place == place || place.hasPrefix("\($0.place)/")) }
         let own = known.first { $0.volume == key && $0.place == place }
-        guard let access = given ?? own?.bucket ?? known.max(by: { $0.place.count < $1.place.count })?.bucket else {
+        guard let access = VolumeRecovery.access(to: place, given: given, for: key, known: known) else {
             throw Problem(
                 .badRequest, "nobody has said what opens `\(place)`",
                 hint: "add --credentials NAME, a secret with \(content): hivemind secret set NAME\(source)")

@@ -13,6 +13,7 @@ extension NodeBackend {
         _ key: ObjectKey, _ request: VolumeCloneRequest
     ) async throws -> (any ContainerSession, node: String) {
         try await catchUp()
+        try await state.read { try Self.refuseLost(key, in: $0) }
         let new = ObjectKey(namespace: key.namespace, name: request.name)
         var wanted: NodeRow?
         if let name = request.to { wanted = try await nodeRow(name) }

@@ -17,6 +17,7 @@ extension NodeBackend {
             guard let volume = try view.volume(key), !volume.deleting else {
                 throw Problem(.notFound, "no volume `\(key)`", hint: "`hivemind volume ls` shows what there is")
             }
+            try Self.refuseLost(key, in: view)
             guard let home = try volume.node.flatMap({ try view.node($0) }) else {
                 throw Problem(
                     .conflict, "volume `\(key)` is on no node yet: the first task that uses it decides",

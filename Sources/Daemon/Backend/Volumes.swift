@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import DaemonSupport
 internal import Logging
 package import Model
+internal import Orchestrator
 internal import Store
 internal import VolumeData
 
@@ -57,15 +59,30 @@ extension NodeBackend {
             }
             for fact in found { facts[fact.key] = fact }
         }
-        return rows.map { row in
-            let home = row.node ?? unbound
-            return VolumeView(
-                name: row.key.name, namespace: row.key.namespace, driver: row.driver,
-                node: home.map { nodes[$0]?.name ?? $0.raw } ?? "", path: facts[row.key]?.path ?? "", sizeBytes: 0,
-                usedBytes: facts[row.key]?.usedBytes,
-                usedBy: row.users.filter { !over.contains(ObjectKey(namespace: row.key.namespace, name: $0)) },
-                createdAt: row.createdAt)
+        let (found, now) = (facts, Clock.now())
+        return try await state.read { state in
+            let copies = try state.oldCopies(), backedUp = try state.volumesWithBackups()
+            return try rows.map { row in
+                let home = row.node ?? unbound, loss = try state.loss(of: row)
+                var view = VolumeView(
+                    name: row.key.name, namespace: row.key.namespace, driver: row.driver,
+                    node: loss?.nodeName ?? home.map { nodes[$0]?.name ?? $0.raw } ?? "",
+                    path: found[row.key]?.path ?? "", sizeBytes: 0, usedBytes: found[row.key]?.usedBytes,
+                    usedBy: row.users.filter { !over.contains(ObjectKey(namespace: row.key.namespace, name: $0)) },
+                    createdAt: row.createdAt)
+                view.oldCopyOf = copies.first { $0.volume == row.key }?.directory.name
+                view.lost = try loss.map { try VolumeRecovery.reason($0, in: state, now: now) }
+                if backedUp.contains(row.key) { view.lastBackupAt = try state.knownBackups(of: row.key).first?.at }
+                return view
+            }
         }
+    }
+
+    /// - Throws: `conflict` with the way to restore the volume, if its node is down or was removed.
+    static func refuseLost(_ key: ObjectKey, in state: StateView) throws {
+        guard let loss = try state.volume(key).flatMap(state.loss) else { return }
+        let reason = try VolumeRecovery.reason(loss, in: state, now: Clock.now())
+        throw Problem(.conflict, reason.message, hint: reason.hint)
     }
 
     /// They are kept for their output, and use nothing any more.
@@ -81,7 +98,21 @@ extension NodeBackend {
     }
 
     package func deleteVolume(_ key: ObjectKey) async throws -> UInt64 {
-        let index = try await write(.deleteVolume(VolumeChange(volume: key))).index
+        let loss = try await state.read { try $0.volume(key).flatMap($0.loss) }
+        let index: UInt64
+        do { index = try await write(.deleteVolume(VolumeChange(volume: key))).index } catch let problem as Problem
+            where problem.code == .volumeInUse && loss != nil
+        {
+            throw Problem(
+                .volumeInUse, "\(problem.detail), and its node is gone",
+                hint: "to get the app running again: \(VolumeRecovery.command("restore", key, "--from latest")), "
+                    + "or --empty to start without data")
+        }
+        if let loss, !loss.isNodeRemoved {
+            throw Problem(
+                .timeout, "volume `\(key)` will be deleted when node `\(loss.nodeName)` is up again",
+                hint: "if the node is gone for good: hivemind node remove \(loss.nodeName)")
+        }
         // The name is free again once the data is gone.
         let deadline = ContinuousClock.now + .seconds(30)
         while ContinuousClock.now < deadline {

@@ -45,6 +45,7 @@ extension NodeBackend {
             let scheduler = Scheduler(try ClusterPicture(state), now: now)
             let incidents = try state.incidents()
             var items: [WhyView.Item] = try WhyApp.stopped(picture, state)
+            items += try Self.lostVolumes(state) { $0.key.namespace == key.namespace && $0.users.contains(key.name) }
             for service in picture.services where !service.removed {
                 let wanted = picture.tasks.filter { $0.service == service.name && $0.goal == .run }
                 for task in wanted {
@@ -160,6 +161,14 @@ extension NodeBackend {
         return WhyApp.lastWords(said)
     }
 
+    private static func lostVolumes(_ state: StateView, where isAsked: (VolumeRow) -> Bool) throws -> [WhyView.Item] {
+        try state.lostVolumes().filter { isAsked($0.volume) }.map { lost in
+            WhyView.Item(
+                about: "volume \(lost.volume.key.name)",
+                reason: try VolumeRecovery.reason(lost, in: state, now: Clock.now()))
+        }
+    }
+
     private static func item(_ task: TaskID, _ incident: TaskIncident) -> WhyView.Item {
         WhyView.Item(about: "task \(task) at \(incident.at)", reason: incident.reason)
     }
@@ -192,6 +201,10 @@ extension NodeBackend {
             Self.item($0, on: node.name)
         }
         items.append(WhyView.Item(about: "node \(node.name)", reason: Self.trouble(of: node)))
+        if let row {
+            let mounted = row.ownSpec.volumes(of: [Int]()).map { ObjectKey(namespace: row.app.namespace, name: $0) }
+            items += try await state.read { try Self.lostVolumes($0) { mounted.contains($0.key) } }
+        }
         items += (await obstacles(of: [node.id])[node.id] ?? []).map {
             WhyView.Item(about: "traffic on node \(node.name)", reason: $0)
         }
@@ -215,6 +228,7 @@ extension NodeBackend {
             WhyView.Item(about: "traffic on node \(node.name)", reason: $0)
         }
         items += gone.map { Self.item($0, on: node.name) }
+        items += try await state.read { try Self.lostVolumes($0) { $0.node == node.id } }
         items += try await namesAndClocks(of: [node.id], app: nil)
         guard node.availability == .drained else {
             return WhyView(kind: "node", name: node.name, answer: answer, items: items)

@@ -99,7 +99,8 @@ package struct NodeDisk: Sendable {
         let (name, needs, rows, isAlone) = try await state.read {
             (
                 try $0.node(own)?.name ?? own.raw,
-                Needs(try $0.keptSpecs(), models: try $0.weightsVolumes().map(\.key)),
+                // An old copy may hold the only recent data: it is deleted by name, never by a prune.
+                Needs(try $0.keptSpecs(), models: try $0.weightsVolumes().map(\.key) + $0.oldCopies().map(\.volume)),
                 try $0.volumes(), try $0.nodes().count < 2
             )
         }

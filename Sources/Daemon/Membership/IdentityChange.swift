@@ -75,6 +75,7 @@ package struct IdentityChange: Codable, Hashable {
                 try remove("\(dataDirectory)/\(name)")
             }
             try remove(KnownIncarnations.path(dataDirectory))
+            try setVolumesAside(in: "\(dataDirectory)/volumes")
         }
         if change.kind == .leave {
             try remove(identity)
@@ -92,6 +93,27 @@ package struct IdentityChange: Codable, Hashable {
         }
         try remove(directory + "/turn.json")
         try remove(directory)
+    }
+
+    /// The new state knows none of the volumes on this disk. As old copies they are listed again, and no volume of the same name
+    /// starts with their data.
+    private static func setVolumesAside(in root: String) throws {
+        func entries(_ path: String) throws -> [String] {
+            guard access("\(path)/.", F_OK) == 0 else { return [] }
+            return try FileManager.default.contentsOfDirectory(atPath: path).filter {
+                (try? Validation.name($0, kind: "volume")) != nil
+            }
+        }
+        for namespace in try entries(root) {
+            let folder = "\(root)/\(namespace)"
+            for name in try entries(folder) where OldCopyName.origin(of: name) == nil {
+                let copy = OldCopyName.make(for: name, at: Clock.now()) { access("\(folder)/\($0)", F_OK) == 0 }
+                guard rename("\(folder)/\(name)", "\(folder)/\(copy)") == 0 else {
+                    throw DaemonError("cannot rename `\(folder)/\(name)`: \(String(cString: strerror(errno)))")
+                }
+            }
+            if access("\(folder)/.", F_OK) == 0 { try NodeDirectory.syncDirectory(folder) }
+        }
     }
 
     private static func remove(_ path: String) throws {

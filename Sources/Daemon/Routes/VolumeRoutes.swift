@@ -77,7 +77,10 @@ package enum VolumeRoutes {
                 return try .json(written.value, written.created ? .created : .ok, index: written.index)
             },
             Route(VolumeAPI.deleteBackupRule, dryRun: .supported) { request in
-                APIReply(.noContent, index: try await backend.endVolumeBackups(try request.key("volume")))
+                let key = try request.key("volume")
+                let place = try request.query["to"].map { try VolumeBackupOrder.place($0, nil) }
+                let index = try await backend.endVolumeBackups(key, to: place, forgets: try request.flag("forget"))
+                return APIReply(.noContent, index: index)
             },
             Route(VolumeAPI.backUp) { request in
                 let key = try request.key("volume")
@@ -93,7 +96,7 @@ package enum VolumeRoutes {
                 // Which one is the latest is known to the cluster, and a backup of that very volume. Who is asked for it may not be.
                 try Authorization.judge(
                     request.caller,
-                    backupsIn: wanted.from == VolumeRestoreRequest.latest ? BucketPlace.scheme : wanted.from,
+                    backupsIn: wanted.namesPlace ? wanted.from : BucketPlace.scheme,
                     wanted.bucket)
                 let (session, node) = try await backend.restoreVolume(key, wanted)
                 let id = try await backend.sessions.add(session, of: request.caller)

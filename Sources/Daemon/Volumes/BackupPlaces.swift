@@ -44,10 +44,11 @@ package struct BackupPlaces: Sendable {
     }
 
     /// Newest first.
-    package func files(of volume: ObjectKey, in place: String, _ bucket: BucketAccess?) async throws
-        -> [VolumeBackupFile]
-    {
-        let start = VolumeBackupPlan.nameStart(volume)
+    /// - Parameter anyName: also the backups of the other volumes of the namespace.
+    package func files(
+        of volume: ObjectKey, in place: String, _ bucket: BucketAccess?, anyName: Bool = false
+    ) async throws -> [VolumeBackupFile] {
+        let start = anyName ? "\(volume.namespace)." : VolumeBackupPlan.nameStart(volume)
         let found: [(name: String, bytes: Int64)]
         if let repository = try await repository(place, bucket, volume) {
             found = try await repository.snapshots().map { ($0.name, $0.bytes) }
@@ -57,10 +58,22 @@ package struct BackupPlaces: Sendable {
             found = try await VolumeFile.list(start, in: place)
         }
         return found.compactMap { file in
-            VolumeBackupPlan.time(ofFile: file.name, volume).map {
-                VolumeBackupFile(at: $0, path: "\(place)/\(file.name)", node: "", bytes: file.bytes)
-            }
+            guard file.name.hasPrefix(start), let owner = VolumeBackupPlan.volume(ofFile: file.name),
+                let at = VolumeBackupPlan.time(ofFile: file.name, owner)
+            else { return nil }
+            return VolumeBackupFile(at: at, path: "\(place)/\(file.name)", node: "", bytes: file.bytes)
         }.sorted { $0.at > $1.at }
+    }
+
+    /// Whether a path names a file or object, and not a directory, prefix or repository. False if that cannot be told: listing
+    /// the path then reports the fault.
+    package func isFile(_ path: String, of volume: ObjectKey, _ bucket: BucketAccess?) async -> Bool {
+        guard VolumeBackupOrder.isSealed(path) else { return await VolumeFile.isFile(path) }
+        guard let place = try? BucketPlace(path), !place.prefix.isEmpty,
+            let client = try? await client(VolumeBackupFile.place(of: path), bucket, volume)
+        else { return false }
+        // Some servers answer for a prefix as for an empty object.
+        return ((try? await client.size(of: Self.name(path), tries: 1)) ?? 0) > 0
     }
 
     /// No error for those that are gone already.
@@ -144,9 +157,9 @@ package struct BackupPlaces: Sendable {
 
     private func known(_ place: String, _ access: BucketAccess?, _ volume: ObjectKey) async throws -> BucketAccess {
         let known = try await seal.state.read { view in
-            let row = try view.volumeBackup(of: volume)
+            let row = try view.volumeBackup(of: volume, to: place)
             let places = try view.backupPlaces(namespace: volume.namespace, volume: volume.name)
-            return row?.rule.directory == place ? row?.rule.bucket : places.first { $0.place == place }?.bucket
+            return row?.rule.bucket ?? places.first { $0.place == place }?.bucket
         }
         guard let access = access ?? known else {
             throw Problem(

@@ -12,9 +12,13 @@ package struct NodeVolumes: Sendable {
     package let calls: NodeCalls
     package let runtime: any Runtime
     package let volumes: any VolumeDriver
+    package let restorer: VolumeRestorer
     package let log: Logger
 
-    package init(calls: NodeCalls, runtime: any Runtime, volumes: any VolumeDriver, log: Logger) {
+    package init(
+        calls: NodeCalls, runtime: any Runtime, volumes: any VolumeDriver, restorer: VolumeRestorer, log: Logger
+    ) {
+        self.restorer = restorer
         self.calls = calls
         self.runtime = runtime
         self.volumes = volumes

@@ -69,6 +69,8 @@ package struct VolumeBackupMaker: Service {
     }
 
     private func due() async throws -> [VolumeBackupRow] {
+        // The volume may have been restored elsewhere meanwhile. A backup of the old copy would then become the latest one.
+        guard core.isConfirmed.withLock({ $0 }) else { return [] }
         let now = Clock.now()
         return try await state.read { view in
             let rows = try view.volumeBackups()
@@ -85,7 +87,7 @@ package struct VolumeBackupMaker: Service {
         let (at, _) = JobQueue.times(row.rule.schedule, zone: row.zoneRule, due: due, now: Clock.now())
         var end = RecordVolumeBackup.End(at: at, next: nil, files: row.files, reason: nil)
         // Only so that people see it: without a leader it is made all the same.
-        do { try await propose(RecordVolumeBackup(volume: row.volume, due: due, end: nil)) } catch {
+        do { try await propose(nil, of: row, due: due) } catch {
             log.debug("nobody hears that a backup begins", metadata: ["why": "\(failureText(error))"])
         }
         do {
@@ -107,18 +109,23 @@ package struct VolumeBackupMaker: Service {
             log.warning(
                 "a backup failed", metadata: ["volume": "\(row.volume)", "why": "\(end.reason?.message ?? "")"])
         }
-        await record(end, of: row.volume, due: due)
+        await record(end, of: row, due: due)
     }
 
     /// Until the cluster knows of it: else it would be made again. The next time is that of the schedule as it is by then.
-    private func record(_ end: RecordVolumeBackup.End, of volume: ObjectKey, due: Timestamp) async {
+    private func record(_ end: RecordVolumeBackup.End, of made: VolumeBackupRow, due: Timestamp) async {
         while !Task.isCancelled {
             do {
-                guard let row = try await state.read({ try $0.volumeBackup(of: volume) }) else { return }
+                let row = try await state.read { view in
+                    // Below level 6 a volume has one schedule, whose target may have changed.
+                    try view.volumeBackup(
+                        of: made.volume, to: try view.meta().level >= .level6 ? made.rule.directory : nil)
+                }
+                guard let row else { return }
                 var end = end
                 end.next = JobQueue.times(row.rule.schedule, zone: row.zoneRule, due: due, now: Clock.now()).next
                 end.schedule = row.schedule
-                return try await propose(RecordVolumeBackup(volume: volume, due: due, end: end))
+                return try await propose(end, of: row, due: due)
             } catch {
                 log.debug("a backup cannot be recorded yet", metadata: ["why": "\(failureText(error))"])
             }
@@ -126,7 +133,9 @@ package struct VolumeBackupMaker: Service {
         }
     }
 
-    private func propose(_ change: RecordVolumeBackup) async throws {
+    private func propose(_ end: RecordVolumeBackup.End?, of row: VolumeBackupRow, due: Timestamp) async throws {
+        let place = try await state.read { try $0.meta().level >= .level6 } ? row.rule.directory : nil
+        let change = RecordVolumeBackup(volume: row.volume, due: due, end: end, place: place)
         try await core.propose(.recordVolumeBackup(change), deadline: Self.deadline)
     }
 }

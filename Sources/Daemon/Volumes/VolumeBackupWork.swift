@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
 internal import DaemonSupport
 internal import FoundationEssentials
 package import Logging
@@ -21,6 +22,18 @@ package enum VolumeBackupCall: Codable, Sendable {
     case look(ObjectKey)
     /// Whether one can be written.
     case check(ObjectKey, VolumeBackupOrder)
+    /// The backups in one place: those of the volume, or else all of its namespace. Needs feature level 6, like the next.
+    case search(ObjectKey, place: String, BucketAccess?)
+    /// A session that makes the node the home of a volume that is lost or absent.
+    case recover(ObjectKey, RecoverySource)
+}
+
+/// Where a volume that is lost or absent gets its files.
+package enum RecoverySource: Codable, Sendable {
+    case backup(BackupSource)
+    /// The input of the session.
+    case input
+    case empty
 }
 
 /// A backup, and how to get at it.
@@ -30,8 +43,13 @@ package struct BackupSource: Codable, Sendable {
     package var bucket: BucketAccess?
     /// That has the file in a directory; nil for whoever is asked.
     package var node: NodeID?
+    /// A newer backup that cannot be read.
+    package var skipped: VolumeBackupFile?
 
-    package init(file: VolumeBackupFile, bucket: BucketAccess? = nil, node: NodeID? = nil) {
+    package init(
+        file: VolumeBackupFile, bucket: BucketAccess? = nil, node: NodeID? = nil, skipped: VolumeBackupFile? = nil
+    ) {
+        self.skipped = skipped
         self.file = file
         self.bucket = bucket
         self.node = node
@@ -44,6 +62,8 @@ package struct SeenBackups: Codable, Sendable {
     package var files: [VolumeBackupFile]
     /// Why nobody could look.
     package var fault: Reason?
+    /// The place of a search turned out to be a file or object.
+    package var isFile: Bool?
 }
 
 /// Carries out what a node is asked about backups.
@@ -71,6 +91,15 @@ package struct VolumeBackupWork: Sendable {
         case .prove(let key, let source): return .session(prove(key, source))
         case .read(let key, let path): return .session(try await places.open(path, of: key, nil))
         case .look(let key): return .seen(try await look(key))
+        case .search(let key, let place, let bucket): return .seen([try await search(key, in: place, bucket)])
+        case .recover(let key, .input): return .session(try await local.restorer.open(key))
+        case .recover(let key, .backup(let source)): return .session(restore(key, source, isRecovery: true))
+        case .recover(let key, .empty):
+            return .session(
+                VolumeWork { _ in
+                    try await local.restorer.startEmpty(key)
+                    return nil
+                })
         case .check(let key, let order):
             try await places.check(order, for: key)
             return .done
@@ -88,16 +117,17 @@ package struct VolumeBackupWork: Sendable {
         }
     }
 
-    private func restore(_ key: ObjectKey, _ source: BackupSource) -> any ContainerSession {
+    private func restore(_ key: ObjectKey, _ source: BackupSource, isRecovery: Bool = false) -> any ContainerSession {
         VolumeWork { count in
-            let reading = try await open(key, source)
-            let sink: any ContainerSession
-            do { sink = try await local.openVolume(key, .write) } catch {
-                await reading.close()
+            // First, so that closing it also ends a recovery whose backup cannot be opened.
+            let sink = try await isRecovery ? local.restorer.open(key) : local.openVolume(key, .write)
+            let reading: BackupReading
+            do { reading = try await open(key, source) } catch {
+                await sink.close()
                 throw error
             }
             try await VolumeStream.pour(key, reading, from: "where the backup is", into: sink, count: count)
-            return nil
+            return try Self.text(VolumeRestoreOutcome(file: source.file, skipped: source.skipped))
         }
     }
 
@@ -127,12 +157,31 @@ package struct VolumeBackupWork: Sendable {
         return BackupReading(session, of: source.file)
     }
 
+    private func search(_ key: ObjectKey, in place: String, _ bucket: BucketAccess?) async throws -> SeenBackups {
+        if await places.isFile(place, of: key, bucket) { return SeenBackups(place: place, files: [], isFile: true) }
+        do {
+            let own = try await files(of: key, in: place, bucket)
+            guard own.isEmpty else { return SeenBackups(place: place, files: own) }
+            return SeenBackups(place: place, files: try await places.files(of: key, in: place, bucket, anyName: true))
+        } catch { return SeenBackups(place: place, files: [], fault: VolumeCopy.fault(error)) }
+    }
+
+    /// Also those that were made before the volume was renamed, and carry its former name.
+    private func files(of key: ObjectKey, in place: String, _ bucket: BucketAccess?) async throws -> [VolumeBackupFile]
+    {
+        let known = Set(try await state.read { try $0.knownBackups(of: key) }.filter { $0.place == place }.map(\.path))
+        let start = "\(place)/\(VolumeBackupPlan.nameStart(key))"
+        let isRenamed = known.contains { !$0.hasPrefix(start) }
+        return try await places.files(of: key, in: place, bucket, anyName: isRenamed).filter {
+            $0.path.hasPrefix(start) || known.contains($0.path)
+        }
+    }
+
     /// All places at the same time; one that does not answer holds up nobody for long.
     private func look(_ key: ObjectKey) async throws -> [SeenBackups] {
         let found = try await state.read { view in
-            let rule = try view.volumeBackup(of: key)?.rule
-            return Set(try view.backupPlaces(namespace: key.namespace, volume: key.name).map(\.place))
-                .union(rule.map { [$0.directory] } ?? [])
+            Set(try view.backupPlaces(namespace: key.namespace, volume: key.name).map(\.place))
+                .union(try view.volumeBackups(of: key).map(\.rule.directory))
         }
         return await withTaskGroup(of: SeenBackups.self) { group in
             for place in found { group.addTask { await look(key, in: place) } }
@@ -146,8 +195,7 @@ package struct VolumeBackupWork: Sendable {
         let (answers, first) = AsyncStream<SeenBackups>.makeStream(bufferingPolicy: .bufferingOldest(1))
         // A disk of the network may never answer, nor hear that nobody waits any more: a group would wait with it.
         let work = Task {
-            do { first.yield(SeenBackups(place: place, files: try await places.files(of: key, in: place, nil))) } catch
-            {
+            do { first.yield(SeenBackups(place: place, files: try await files(of: key, in: place, nil))) } catch {
                 first.yield(SeenBackups(place: place, files: [], fault: VolumeCopy.fault(error)))
             }
         }

@@ -55,6 +55,14 @@ final class VolumeFile: Sendable {
         }
     }
 
+    static func isFile(_ path: String) async -> Bool {
+        let isFile = try? await threads.run { () throws(Problem) in
+            var info = stat()
+            return stat(path, &info) == 0 && info.st_mode & S_IFMT == S_IFREG
+        }
+        return isFile ?? false
+    }
+
     private init(_ name: String, in directory: String) throws(Problem) {
         var info = stat()
         guard stat(directory, &info) == 0 else { throw Self.failure("use", directory) }

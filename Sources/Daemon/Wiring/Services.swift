@@ -101,7 +101,10 @@ struct Services {
         let calls = NodeCalls(own: identity.id, state: state, files: files, log: log)
         let logs = LocalLogs(own: identity.id, state: state, runtime: effects.runtime, requests: requests)
         let jobProgress = LocalJobProgress(logs: logs)
-        let volumes = NodeVolumes(calls: calls, runtime: effects.runtime, volumes: effects.volumes, log: log)
+        let restorer = VolumeRestorer(
+            node: identity.id, core: core, runtime: effects.runtime, volumes: effects.volumes, log: log)
+        let volumes = NodeVolumes(
+            calls: calls, runtime: effects.runtime, volumes: effects.volumes, restorer: restorer, log: log)
         let weights = WeightsDesk()
         let sessions = ServedSessions()
         images.connect(calls)
@@ -168,6 +171,7 @@ struct Services {
                 node: identity.id, core: core, state: state,
                 stream: VolumeStream(local: volumes),
                 volumes: effects.volumes, log: log),
+            restorer,
             VolumeBackupMaker(
                 node: identity.id, core: core, state: state, runtime: effects.runtime, volumes: effects.volumes,
                 places: BackupPlaces(seal: seal), log: log),

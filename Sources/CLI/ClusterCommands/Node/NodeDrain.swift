@@ -23,7 +23,11 @@ struct NodeDrain: AsyncParsableCommand {
             """)
 
     @OptionGroup var nodes: NamesArgument
-    @Flag(help: "Also move volumes that keep tasks there; their apps stop for a moment.") var moveVolumes = false
+    @Flag(
+        help:
+            "Also move volumes that keep tasks there. Each app is down while it stops, its last changes are copied and it starts."
+    )
+    var moveVolumes = false
     @Flag(help: "Do not wait.") var noWait = false
     @Option(help: ArgumentHelp("Give up waiting after this long (10m).", valueName: "time")) var timeout = "10m"
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -63,7 +67,8 @@ struct NodeDrain: AsyncParsableCommand {
         var staying = Staying(), told: Set<String> = []
         while true {
             let tasks = try await client.call(TaskAPI.list)
-            let own = tasks.value.items.filter { $0.node == node }
+            // The list includes one-shot services that have finished. They hold nothing on the node.
+            let own = tasks.value.items.filter { $0.node == node && !["stopped", "failed"].contains($0.state) }
             guard let first = own.first else { return }
             if own.count != left {
                 left = own.count

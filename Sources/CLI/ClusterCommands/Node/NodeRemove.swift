@@ -12,7 +12,8 @@ struct NodeRemove: AsyncParsableCommand {
         discussion: """
             Its tasks are started elsewhere; its ids are never used again, and it is told
             so if it comes back. A node that is alive had better leave by itself:
-            `hivemind cluster leave`.
+            `hivemind cluster leave`. The volumes on the node are listed: they are lost,
+            until `hivemind volume restore` brings them back from a backup.
 
             Example:
               hivemind node remove beta --yes
@@ -29,11 +30,31 @@ struct NodeRemove: AsyncParsableCommand {
         let output = try global.result()
         let client = global.client()
         let kind = names.count == 1 ? "node" : "nodes"
+        let lost = try await Self.volumes(on: names, client)
+        for volume in lost { output.terminal.note(Self.warning(volume, now: output.terminal.now())) }
         try output.terminal.confirm("remove \(kind) \(EachOf.list(names)) for ever", yes: yes)
         try await EachOf.run(names) { name in
             let reply = try await client.send(NodeAPI.delete, name)
             try output.show(json: reply.body, names: [name]) { _ in "node `\(name)` is removed\n" }
         }
         output.next("node ls", "cluster status")
+    }
+
+    private static func volumes(on names: [String], _ client: Client) async throws -> [VolumeView] {
+        let nodes = try await client.call(NodeAPI.list).value.items.filter { node in
+            names.contains(node.name) || names.contains("\(node.id)")
+        }
+        return try await client.call(VolumeAPI.list).value.items.filter { volume in
+            volume.oldCopyOf == nil && nodes.contains { $0.name == volume.node }
+        }
+    }
+
+    private static func warning(_ volume: VolumeView, now: Timestamp) -> String {
+        let key = ObjectKey(namespace: volume.namespace, name: volume.name)
+        let scope = volume.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(volume.namespace)"
+        let users = volume.usedBy.isEmpty ? "" : ", used by \(EachOf.list(volume.usedBy)),"
+        let fact = "warning: volume `\(key)`\(users) is lost with node `\(volume.node)`"
+        guard let age = Format.age(volume.lastBackupAt, now: now) else { return "\(fact); no backup of it is known" }
+        return "\(fact); its latest backup is \(age) old: hivemind volume restore \(volume.name) --from latest\(scope)"
     }
 }

@@ -64,7 +64,7 @@ struct StayingVolumes {
     var question: String? {
         guard let first = targets.first else { return nil }
         let other = targets.count > 1 ? " or another node that can run them" : ""
-        return "move \(names) with the apps, which stop for a moment, to `\(first)`\(other)"
+        return "move \(names) with the apps, which are down until they have restarted, to `\(first)`\(other)"
     }
 
     var hint: String {

@@ -60,6 +60,11 @@ package enum LocalProject {
         return names
     }
 
+    /// `shop-pgdata` for the volume `pgdata` of the file.
+    package static func volume(_ name: String, _ terminal: Terminal) -> String? {
+        load(terminal)?.volumes.first { $0.name == name }?.nameHere
+    }
+
     /// Of services that take one as it is, by their names.
     package static func images(_ terminal: Terminal, ofEveryProfile isAll: Bool) -> [(service: String, image: String)] {
         (load(terminal, profiles: isAll ? ["*"] : [])?.services ?? []).compactMap { service in

@@ -2,6 +2,7 @@
 internal import APIClient
 internal import APIModel
 internal import ArgumentParser
+internal import CommandSupport
 internal import Console
 internal import Model
 
@@ -26,12 +27,14 @@ struct RegularBackup: ParsableArguments {
     var after: String?
     @Flag(help: "With --schedule: also make one at once.")
     var now = false
+    @Flag(help: "With --schedule off: also forget the target and its endpoint. The files stay.")
+    var forget = false
 
     var isEmpty: Bool { given == nil && schedule == nil && to == nil && !creates && before == nil && after == nil }
 
     /// What is for regular ones alone.
     private var given: String? {
-        keep != nil ? "--keep" : zone != nil ? "--zone" : now ? "--now" : nil
+        keep != nil ? "--keep" : zone != nil ? "--zone" : now ? "--now" : forget ? "--forget" : nil
     }
 
     /// Nil when none is asked for.
@@ -56,7 +59,8 @@ struct RegularBackup: ParsableArguments {
                     directory: to, bucket: try bucket.access(to: to), creates: creates ? true : nil, before: before,
                     after: after))
         }
-        guard schedule != "off" else { return .end }
+        guard schedule != "off" else { return .end(to: to, forgets: forget) }
+        guard !forget else { throw CLIError.usage("--forget needs --schedule off", hint: "leave it out") }
         guard let to else {
             throw CLIError.usage(
                 "where are the backups to go? --to is missing",
@@ -72,7 +76,8 @@ struct RegularBackup: ParsableArguments {
 
     enum Request: Hashable, Sendable {
         case rule(VolumeBackupRule, isFirstNow: Bool)
-        case end
+        /// Without a target all schedules end.
+        case end(to: String?, forgets: Bool)
         /// One at once.
         case once(VolumeBackupOrder)
     }
@@ -80,10 +85,11 @@ struct RegularBackup: ParsableArguments {
     static func send(_ request: Request, volume name: String, _ client: Client, _ output: Output) async throws {
         switch request {
         case .once: break
-        case .end:
-            let reply = try await client.send(VolumeAPI.deleteBackupRule, name)
+        case .end(let target, let forgets):
+            let reply = try await client.send(
+                VolumeAPI.deleteBackupRule, name, query: [("to", target), ("forget", forgets ? "true" : nil)])
             try output.show(json: reply.body, names: [name]) { _ in
-                "volume `\(name)` is not backed up regularly any more; the files stay\n"
+                "volume `\(name)` is not backed up \(target.map { "to `\($0)`" } ?? "regularly") any more; the files stay\n"
             }
         case .rule(let rule, let isFirstNow):
             let view = try await client.call(
@@ -94,21 +100,44 @@ struct RegularBackup: ParsableArguments {
                 "volume `\(name)` is backed up to `\(place)`\(place.hasPrefix("/") ? " of its node" : "")"
                     + (view.value.nextAt.map { ", next at \($0)" } ?? "") + "\n"
             }
-            if isFirstNow, let due = view.value.nextAt { try await wait(for: due, volume: name, client, output) }
+            if let old = view.value.replaced, old.schedule != view.value.rule?.schedule || old.directory != place {
+                output.note("note: this replaces the schedule `\(old.schedule)` to `\(old.directory)`")
+            }
+            for other in view.value.schedules ?? [] where other.rule.directory != place {
+                output.note(
+                    "note: the schedule to `\(other.rule.directory)` stays; remove it with "
+                        + "`--schedule off --to \(other.rule.directory)`")
+            }
+            if rule.before == nil { await noteWriter(of: name, client, output) }
+            if isFirstNow, let due = view.value.nextAt {
+                try await wait(for: due, volume: name, to: place, client, output)
+            }
             output.next("volume backup ls \(name)")
         }
     }
 
+    private static func noteWriter(of name: String, _ client: Client, _ output: Output) async {
+        // The schedule is set, and only a note depends on the answer.
+        let users = try? await VolumePause(client: client, terminal: output.terminal, volume: name).look().running
+        guard let app = users?.first?.text else { return }
+        output.note(
+            "note: `\(app)` goes on writing to it during each backup, so the files may be inconsistent; "
+                + "let a database write a dump with --before")
+    }
+
     /// Until the backup that was due then is made.
     private static func wait(
-        for due: Timestamp, volume name: String, _ client: Client, _ output: Output
+        for due: Timestamp, volume name: String, to place: String, _ client: Client, _ output: Output
     ) async throws {
         output.note("the first one is being made")
-        let last: VolumeBackupsView? = try await output.terminal.untilInterrupted {
+        let last: (BackupScheduleView, VolumeBackupFile?)? = try await output.terminal.untilInterrupted {
             while true {
-                let view = try await client.call(VolumeAPI.backups, name)
-                if let last = view.value.lastAt, last >= due { return view.value }
-                guard view.value.nextAt == due || view.value.runningSince != nil else {
+                let view = try await client.call(VolumeAPI.backups, name).value
+                let schedule = schedules(of: view).first { $0.rule.directory == place }
+                if let schedule, let last = schedule.lastAt, last >= due {
+                    return (schedule, view.files.first { $0.place == place })
+                }
+                guard schedule?.nextAt == due || schedule?.runningSince != nil else {
                     throw CLIError(
                         .conflict, "no backup is made now: somebody has changed when volume `\(name)` is backed up",
                         hint: "ask for it again")
@@ -116,29 +145,45 @@ struct RegularBackup: ParsableArguments {
                 try await output.terminal.sleep(.milliseconds(200))
             }
         }
-        guard let last else {
+        guard let (schedule, file) = last else {
             throw CLIError(.interrupted, "the backup goes on", hint: "hivemind volume backup ls \(name)")
         }
-        if let reason = last.reason {
+        if let reason = schedule.reason {
             throw CLIError(.general, "the backup was not made: \(reason.message)", hint: reason.hint)
         }
-        if let file = last.files.first { output.note("\(Format.bytes(file.bytes)) are in `\(file.path)`") }
+        if let file { output.note("\(Format.bytes(file.bytes)) are in `\(file.path)`") }
+    }
+
+    /// An older node sends its only schedule in the view itself.
+    private static func schedules(of view: VolumeBackupsView) -> [BackupScheduleView] {
+        guard view.schedules == nil, let rule = view.rule else { return view.schedules ?? [] }
+        return [
+            BackupScheduleView(
+                rule: rule, nextAt: view.nextAt, runningSince: view.runningSince, lastAt: view.lastAt,
+                reason: view.reason)
+        ]
     }
 
     /// What there is, and how the last one went.
     static func show(volume name: String, _ client: Client, _ output: Output) async throws {
         let answer = try await client.call(VolumeAPI.backups, name, query: [("look", "true")])
         let view = answer.value, now = output.terminal.now()
-        var block = Block()
-        block.add("volume", view.volume)
-        block.add("when", view.rule.map { "\($0.schedule) (\($0.zone ?? "UTC"))" } ?? "not regularly")
-        if view.rule != nil { block.add("next", view.nextAt.map { "\($0)" } ?? "never") }
-        block.add("running", Format.age(view.runningSince, now: now).map { "for \($0)" })
-        block.add("last", Format.age(view.lastAt, now: now).map { "\($0) ago\(view.reason == nil ? "" : ", failed")" })
-        block.add("error", Format.reason(view.reason))
-        block.add("hint", view.reason?.hint)
-        block.add("to", view.rule?.directory)
-        block.add("keeps", view.rule.map { "\($0.keep)" })
+        var blocks = [Block()]
+        blocks[0].add("volume", view.volume)
+        if view.rule == nil { blocks[0].add("when", "not regularly") }
+        for (index, schedule) in schedules(of: view).enumerated() {
+            if index > 0 { blocks.append(Block()) }
+            let (rule, failed) = (schedule.rule, schedule.reason == nil ? "" : ", failed")
+            blocks[index].add("when", "\(rule.schedule) (\(rule.zone ?? "UTC"))")
+            blocks[index].add("next", schedule.nextAt.map { "\($0)" } ?? "suspended until the volume is restored")
+            blocks[index].add("running", Format.age(schedule.runningSince, now: now).map { "for \($0)" })
+            blocks[index].add("last", Format.age(schedule.lastAt, now: now).map { "\($0) ago\(failed)" })
+            blocks[index].add("error", Format.reason(schedule.reason))
+            blocks[index].add("hint", schedule.reason?.hint)
+            blocks[index].add("to", rule.directory)
+            blocks[index].add("endpoint", rule.bucket?.endpoint)
+            blocks[index].add("keeps", "\(rule.keep)")
+        }
         var table = Table(["MADE FOR", "SIZE", "NODE", "FILE"])
         table.rows = view.files.map {
             [
@@ -146,8 +191,8 @@ struct RegularBackup: ParsableArguments {
                 Cell($0.node.isEmpty ? "-" : $0.node), Cell($0.path),
             ]
         }
-        try output.show(json: answer.body, names: view.files.map(\.path)) {
-            block.rendered($0) + "\n" + table.rendered($0)
+        try output.show(json: answer.body, names: view.files.map(\.path)) { style in
+            blocks.map { $0.rendered(style) + "\n" }.joined() + table.rendered(style)
         }
         for fault in view.faults ?? [] {
             output.note("note: what should be there is shown: \(fault.message.printable)")

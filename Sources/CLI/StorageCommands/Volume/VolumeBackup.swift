@@ -20,7 +20,8 @@ struct VolumeBackup: AsyncParsableCommand {
             With --to the node that has the volume writes into a directory of its own, into
             a bucket, s3://BUCKET/PREFIX, or into a repository of restic: restic: and its
             place as restic has it. With --schedule it does so each time, with or without
-            a terminal or a leader, and an alert tells when one fails or is overdue.
+            a terminal or a leader, and an alert tells when one fails or is overdue. A
+            volume has one schedule for each target; `--schedule off --to` removes one.
             `backup ls NAME` lists what is there. --test restores the latest one, or the
             one that is named, beside the volume, compares the files and deletes them.
 
@@ -34,6 +35,7 @@ struct VolumeBackup: AsyncParsableCommand {
               hivemind volume backup data --to restic:sftp:me@nas:/srv/restic --credentials restic-key --init
               hivemind volume backup ls data
               hivemind volume backup data --test
+              hivemind volume backup data --schedule off --to /mnt/backup
               hivemind volume backup data --schedule off
             """)
 
@@ -52,11 +54,12 @@ struct VolumeBackup: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let name = try volume.required("volume")
+        let given = try volume.required("volume")
         let output = try global.result(namespace: scope.namespace)
+        let client = global.client(namespace: scope.namespace)
+        let name = try await VolumeName.resolve(given, client, output.terminal)
         if test { return try await prove(name, output) }
         if let request = try regular.request(bucket) {
-            let client = global.client(namespace: scope.namespace)
             if case .once(let order) = request {
                 guard self.file == nil, !force else {
                     throw CLIError.usage(
@@ -73,9 +76,9 @@ struct VolumeBackup: AsyncParsableCommand {
             return try await RegularBackup.send(request, volume: name, client, output)
         }
         if name == "ls", let listed = self.file, !stop, !force {
-            let client = global.client(namespace: scope.namespace)
             // A volume may have that name, and was backed up so before there were lists.
-            if try await !Self.isThere(name, client) {
+            if try await VolumeName.view(name, client) == nil {
+                let listed = try await VolumeName.resolve(listed, client, output.terminal)
                 return try await RegularBackup.show(volume: listed, client, output)
             }
         }
@@ -93,7 +96,6 @@ struct VolumeBackup: AsyncParsableCommand {
         guard force || file == "-" || access(path, F_OK) != 0 else {
             throw CLIError(.conflict, "`\(path)` is there already", hint: "name another file, or add --force")
         }
-        let client = global.client(namespace: scope.namespace)
         let pause = VolumePause(client: client, terminal: terminal, volume: name)
         let users = try await pause.look().running
         if !stop, let app = users.first?.text {
@@ -121,13 +123,6 @@ struct VolumeBackup: AsyncParsableCommand {
         let request = VolumeRestoreRequest(from: from, bucket: try bucket.access(to: from), test: true)
         try await BackupNow(volume: name, client: global.client(namespace: scope.namespace), output: output)
             .test(request)
-    }
-
-    private static func isThere(_ name: String, _ client: Client) async throws -> Bool {
-        do {
-            _ = try await client.call(VolumeAPI.get, name)
-            return true
-        } catch let error as CLIError where error.exit == .notFound { return false }
     }
 
     /// - Returns: bytes of the stream.

@@ -31,7 +31,8 @@ struct VolumeClone: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let name = try volume.required("volume")
+        let name = try await VolumeName.resolve(
+            try volume.required("volume"), global.client(namespace: scope.namespace), Terminal.current)
         guard let new else {
             throw CLIError.usage(
                 "what is the new volume called? no name is given", hint: "write `hivemind volume clone \(name) NEW`")

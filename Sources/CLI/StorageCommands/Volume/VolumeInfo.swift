@@ -26,6 +26,7 @@ package struct VolumeInfo: AsyncParsableCommand {
 
     private func show(_ name: String, _ output: Output) async throws {
         let client = global.client(namespace: scope.namespace)
+        let name = try await VolumeName.resolve(name, client, output.terminal)
         let view = try await client.call(VolumeAPI.get, name, query: read.query)
         let volume = view.value
         let users = try await VolumeUsers.names(of: [volume], client)[0]
@@ -34,6 +35,9 @@ package struct VolumeInfo: AsyncParsableCommand {
         block.add("namespace", volume.namespace)
         block.add("driver", volume.driver)
         block.add("node", volume.node)
+        block.add("lost", volume.oldCopyOf == nil ? volume.lost?.message : nil)
+        block.add("hint", volume.oldCopyOf == nil ? volume.lost?.hint : nil)
+        block.add("old copy of", volume.oldCopyOf)
         block.add("path", volume.path)
         block.add("limit", volume.sizeBytes > 0 ? Format.bytes(volume.sizeBytes) : "none")
         block.add("used", volume.usedBytes.map { Format.bytes($0) })

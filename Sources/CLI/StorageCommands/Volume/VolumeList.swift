@@ -55,6 +55,15 @@ struct VolumeList: AsyncParsableCommand {
             return size ? cells + [Cell(volume.usedBytes.map { Format.bytes($0) })] : cells
         }
         try output.show(json: volumes.body, names: volumes.value.items.map(\.name)) { table.rendered($0) }
+        for volume in items where !output.format.isForPrograms {
+            if let origin = volume.oldCopyOf {
+                output.note(
+                    "note: `\(volume.name)` is an old copy of `\(origin)`; save it with `volume backup`, "
+                        + "remove it with `volume delete`")
+            } else if let lost = volume.lost {
+                output.note("warning: \(lost.message.printable)")
+            }
+        }
         guard let first = volumes.value.items.first else {
             return output.next(use == nil ? "volume create NAME" : "up")
         }

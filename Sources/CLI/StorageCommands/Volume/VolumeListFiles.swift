@@ -25,7 +25,8 @@ struct VolumeListFiles: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        let name = try volume.required("volume")
+        let name = try await VolumeName.resolve(
+            try volume.required("volume"), global.client(namespace: scope.namespace), Terminal.current)
         let output = try global.result(namespace: scope.namespace)
         let answer = try await global.client(namespace: scope.namespace).call(
             VolumeAPI.files, name, query: [("path", path)])

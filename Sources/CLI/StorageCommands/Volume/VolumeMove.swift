@@ -36,7 +36,8 @@ package struct VolumeMove: AsyncParsableCommand {
     package init() {}
 
     package func run() async throws {
-        let name = try volume.required("volume")
+        let name = try await VolumeName.resolve(
+            try volume.required("volume"), global.client(namespace: scope.namespace), Terminal.current)
         guard to == nil || !cancel else {
             throw CLIError.usage("--to begins a move and --cancel ends one", hint: "leave one of them out")
         }

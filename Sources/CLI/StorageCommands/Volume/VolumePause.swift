@@ -17,6 +17,8 @@ struct VolumePause: Sendable {
     /// What uses it and is not stopped, and how much is in it. Of an app of several services only those that mount it.
     func look() async throws -> (running: [ServiceLife.Part], usedBytes: Int64?) {
         let view = try await client.call(VolumeAPI.get, volume)
+        // Its tasks cannot be stopped, and a wait for that would only time out.
+        if let lost = view.value.lost { throw CLIError(.conflict, lost.message, hint: lost.hint) }
         var running: [ServiceLife.Part] = []
         for app in view.value.usedBy {
             let answer = try await client.call(AppAPI.get, app)

@@ -100,7 +100,7 @@ package final class NodeDirectory {
 
     // MARK: - Files
 
-    static func syncDirectory(_ path: String) throws(Problem) {
+    package static func syncDirectory(_ path: String) throws(Problem) {
         let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_DIRECTORY)
         guard descriptor >= 0 else { throw Problem(.internal, "cannot open `\(path)`: \(text(errno))") }
         defer { close(descriptor) }

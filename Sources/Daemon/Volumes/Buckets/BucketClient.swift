@@ -42,6 +42,8 @@ struct BucketClient: Sendable {
         /// Without a byte either way.
         var silence = Duration.seconds(60)
         var tries = BucketClient.triesMax
+        /// An element that the answer must have. Amazon sends status 200 early, and may then break off.
+        var result: String?
     }
 
     // MARK: - Uploads in parts
@@ -90,10 +92,10 @@ struct BucketClient: Sendable {
                     method: "POST", name: name, query: [("uploadId", upload)],
                     headers: [("content-type", "application/xml")],
                     body: Array("<CompleteMultipartUpload>\(list)</CompleteMultipartUpload>".utf8),
-                    silence: .seconds(600)))
-        } catch let fault as BucketFault where fault.code == "NoSuchUpload" {
+                    silence: .seconds(600), result: "CompleteMultipartUploadResult"))
+        } catch let fault as BucketFault where ["NoSuchUpload", BucketFault.noResult].contains(fault.code) {
             // The answer to an earlier try was lost: then all of it is there.
-            guard try await size(of: name) == sizeBytes else { throw fault }
+            guard (try? await size(of: name)) == sizeBytes else { throw fault }
         }
     }
 
@@ -146,8 +148,10 @@ struct BucketClient: Sendable {
         key.lastIndex(of: "/").map { String(key[key.index(after: $0)...]) } ?? key
     }
 
-    func size(of name: String) async throws -> Int64? {
-        try await send(Request(method: "HEAD", name: name)).headers["Content-Length"].flatMap { Int64($0) }
+    func size(of name: String, tries: Int = BucketClient.triesMax) async throws -> Int64? {
+        try await send(Request(method: "HEAD", name: name, tries: tries)).headers["Content-Length"].flatMap {
+            Int64($0)
+        }
     }
 
     /// No error when it is gone already.
@@ -185,6 +189,11 @@ struct BucketClient: Sendable {
             let answer = try await http.send(made(request, sums))
             // What takes long is answered before it is known how it ends.
             guard answer.isSuccess, !Self.isError(answer.body) else { throw BucketFault(answer) }
+            if let result = request.result, !String(decoding: answer.body, as: UTF8.self).contains(result) {
+                var fault = BucketFault(answer)
+                (fault.code, fault.message) = (BucketFault.noResult, "the server answered without \(result)")
+                throw fault
+            }
             return answer
         }
     }

@@ -37,8 +37,11 @@ struct BucketFault: Error, Hashable, Sendable {
                 text.unicodeScalars.prefix(most).map { $0.value < 32 || $0.value == 127 ? " " : $0 }))
     }
 
+    /// Our code for status 200 without the result that belongs to it.
+    static let noResult = "IncompleteResponse"
+
     private static let passing: Set<String> = [
-        "SlowDown", "InternalError", "RequestTimeout", "ServiceUnavailable", "OperationAborted",
+        noResult, "SlowDown", "InternalError", "RequestTimeout", "ServiceUnavailable", "OperationAborted",
         // Bytes that were changed on their way.
         "BadDigest", "XAmzContentSHA256Mismatch", "IncompleteBody",
     ]

@@ -27,8 +27,8 @@ final class ResticProcess: Sendable {
     private let child: Mutex<Child>
     private let errors: Errors
 
-    /// - Parameter takesInput: it ends well only after `endInput`. Also when this daemon dies, it never takes a part for the
-    ///   whole.
+    /// - Parameter takesInput: it ends well only after `endInput`. If this daemon dies, restic saves no snapshot or an
+    ///   empty one, never a part of the file.
     /// - Throws: `Problem` when there is no such program.
     init(_ arguments: [String], _ variables: [String: String], takesInput: Bool) throws(Problem) {
         guard let folder = Self.folders.first(where: { access("\($0)/restic", X_OK) == 0 }) else {
@@ -137,7 +137,7 @@ final class ResticProcess: Sendable {
         }
     }
 
-    private func silent() -> Problem {
+    func silent() -> Problem {
         let last = text.split(separator: "\n").last.map { ": \($0.prefix(300))" } ?? ""
         return Problem(.timeout, "`restic` did not go on in time\(last)", hint: "look at the way to the repository")
     }

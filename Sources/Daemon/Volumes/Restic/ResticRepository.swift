@@ -22,13 +22,18 @@ struct ResticRepository: Sendable {
     let keys: ResticSecret
 
     struct Snapshot: Decodable, Hashable, Sendable {
-        struct Summary: Decodable, Hashable, Sendable { var totalBytesProcessed: Int64? }
+        struct Summary: Decodable, Hashable, Sendable {
+            var totalBytesProcessed: Int64?
+            var totalFilesProcessed: Int?
+        }
 
         var id: String
         var time: String
         var paths: [String]
         /// From restic 0.17 on.
         var summary: Summary?
+        /// From restic 0.16 on.
+        var programVersion: String?
 
         /// Of its only file.
         var name: String { String(paths.first?.drop { $0 == "/" } ?? "") }
@@ -52,6 +57,23 @@ struct ResticRepository: Sendable {
 
     /// The oldest first. A name may have several: the last one counts.
     func snapshots() async throws -> [Snapshot] {
+        let all = try await allSnapshots(), empty = await emptySnapshots(among: all)
+        return all.filter { !empty.contains($0.id) }
+    }
+
+    /// Newer versions of restic save a snapshot without the file when their input breaks off, as it does when the daemon dies.
+    private func emptySnapshots(among all: [Snapshot]) async -> Set<String> {
+        struct Hits: Decodable { var snapshot: String }
+        let empty = Set(all.filter { $0.summary?.totalFilesProcessed == 0 }.map(\.id))
+        // Restic 0.16 writes no summary. If the search fails they count as complete, and a restore of an empty one fails.
+        let unsure = all.filter { $0.summary == nil && $0.programVersion != nil }.map(\.id)
+        guard !unsure.isEmpty, let list = try? await run(["find", "--json", "--no-lock", "--tag", Self.tag, "*.tar"]),
+            let hits = try? JSON.decode([Hits].self, from: Data(list))
+        else { return empty }
+        return empty.union(Set(unsure).subtracting(hits.map(\.snapshot)))
+    }
+
+    private func allSnapshots() async throws -> [Snapshot] {
         let list = try await run(["snapshots", "--json", "--no-lock", "--tag", Self.tag])
         do { return try Self.snapshots(list) } catch {
             throw Problem(
@@ -65,10 +87,10 @@ struct ResticRepository: Sendable {
 
     /// No error for those that are gone already. What nobody else needs of them goes with them.
     func remove(_ names: Set<String>) async throws {
-        let ids = try await snapshots().filter { names.contains($0.name) }.map(\.id)
+        let ids = try await allSnapshots().filter { names.contains($0.name) || $0.summary?.totalFilesProcessed == 0 }
+            .map(\.id)
         guard !ids.isEmpty else { return }
-        _ = try await run(
-            ["forget", "--quiet", "--prune"] + ids, within: ResticProcess.silenceMax, patience: Self.lockLimit)
+        _ = try await run(["forget", "--prune"] + ids, within: ResticProcess.silenceMax, patience: Self.lockLimit)
     }
 
     /// - Returns: a session that gives all of one.
@@ -96,7 +118,10 @@ struct ResticRepository: Sendable {
     func start(_ arguments: [String], takesInput: Bool = false) throws(Problem) -> ResticProcess {
         // A copy of what is on the same machine speeds up nothing. Copies of repositories that nobody uses any more go.
         let cache = place.isLocal ? "--no-cache" : "--cleanup-cache"
-        return try ResticProcess([cache] + arguments, keys.variables(for: place), takesInput: takesInput)
+        var variables = keys.variables(for: place)
+        // Without a terminal restic prints no progress unless it is asked to: here once in ten seconds.
+        if arguments.first == "forget" { variables["RESTIC_PROGRESS_FPS"] = "0.1" }
+        return try ResticProcess([cache] + arguments, variables, takesInput: takesInput)
     }
 
     /// - Parameter patience: for others who have locked the repository.
@@ -116,10 +141,13 @@ struct ResticRepository: Sendable {
     }
 
     private func runOnce(_ arguments: [String], within limit: Duration) async throws -> [UInt8] {
-        let process = try start(arguments), end = ContinuousClock.now + limit
+        let process = try start(arguments)
         do {
-            var output: [UInt8] = []
+            var (output, progress, end) = ([UInt8](), ResticProgress(), ContinuousClock.now + limit)
             while let piece = try await process.read(until: end) {
+                // A prune takes hours in a large repository: the limit is for the time without progress.
+                if progress.advances(with: piece) { end = ContinuousClock.now + limit }
+                guard ContinuousClock.now < end else { throw process.silent() }
                 output += piece.prefix(Self.listBytesMax - output.count)
             }
             try await finish(process)

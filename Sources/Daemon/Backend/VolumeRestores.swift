@@ -1,0 +1,221 @@
+// SPDX-License-Identifier: Apache-2.0
+package import APIModel
+internal import DaemonSupport
+internal import FoundationEssentials
+package import Model
+internal import Orchestrator
+internal import Replication
+internal import Sessions
+internal import Store
+internal import VolumeData
+
+/// Restores: in place on the volume's node, or on a new node if the volume is lost or does not exist.
+extension NodeBackend {
+    /// A session that restores a backup or tests one. It prints how many bytes it has read, and at last the outcome.
+    package func restoreVolume(
+        _ key: ObjectKey, _ request: VolumeRestoreRequest
+    ) async throws -> (any ContainerSession, node: String) {
+        try await catchUp()
+        let isTest = request.test == true
+        let (needsHome, exists, level) = try await state.read {
+            (try $0.needsHome(key), try $0.volume(key) != nil, try $0.meta().level)
+        }
+        // The client then creates the volume first.
+        if !exists, level < .level6 { throw Self.noVolume(key) }
+        let node = try await needsHome ? newHome(of: key, request) : presentHome(of: key, request)
+        let begin = Change.restoreVolume(RestoreVolume(volume: key, node: node.id, step: .begin))
+        if needsHome { try await write(begin) }
+        guard request.namesPlace || request.from == VolumeRestoreRequest.latest else {
+            let source: RecoverySource = request.from == VolumeRestoreRequest.input ? .input : .empty
+            return (try await open(.recover(key, source), of: key, on: node, BucketUse()), node.name)
+        }
+        let source: BackupSource, use: BucketUse
+        do { (source, use) = try await backupSource(of: request, for: key, on: node, exists: exists) } catch {
+            let abandon = Change.restoreVolume(RestoreVolume(volume: key, node: node.id, step: .abandon))
+            await note(needsHome ? abandon : nil, of: key)
+            throw error
+        }
+        if let skipped = source.skipped, !needsHome {
+            // The volume's files are at stake, so an older backup is the user's choice.
+            throw Problem(
+                .conflict, "the latest backup of volume `\(key)`, `\(skipped.path)`, cannot be read now",
+                hint: "`hivemind volume backup ls \(key.name)` shows why; the one before it: --from \(source.file.path)"
+            )
+        }
+        let call: VolumeBackupCall =
+            isTest ? .prove(key, source) : needsHome ? .recover(key, .backup(source)) : .restore(key, source)
+        let noted = NotedSession(try await open(call, of: key, on: node, use)) { [self] line in
+            guard let line else { return await note(use.undo, of: key) }
+            guard isTest else {
+                let resume = Change.restoreVolume(RestoreVolume(volume: key, node: node.id, step: .resumeBackups))
+                return await note(needsHome || level < .level6 ? nil : resume, of: key)
+            }
+            guard let proof = try? JSON.decode(VolumeProof.self, from: Data(line)) else { return }
+            if proof.reason != nil { await note(use.undo, of: key) }
+            if exists { await note(.putVolumeProof(PutVolumeProof(volume: key, proof: proof)), of: key) }
+        }
+        return (noted, node.name)
+    }
+
+    // MARK: - The node
+
+    private func presentHome(of key: ObjectKey, _ request: VolumeRestoreRequest) async throws -> NodeRow {
+        let node = try await backupHome(of: key)
+        if let name = request.node, try await nodeRow(name).id != node.id {
+            throw Problem(
+                .conflict, "volume `\(key)` is on node `\(node.name)`, which is up",
+                hint: "leave out --node, or move it first: \(VolumeRecovery.command("move", key, "--to \(name)"))")
+        }
+        guard request.namesPlace || request.from == VolumeRestoreRequest.latest else {
+            throw Problem(
+                .conflict, "volume `\(key)` is not lost: node `\(node.name)` is up",
+                hint: "to replace its files: \(VolumeRecovery.command("restore", key, "FILE --stop"))")
+        }
+        if request.test != true { try await state.read { try $0.checkUnused(key) } }
+        return node
+    }
+
+    private func newHome(of key: ObjectKey, _ request: VolumeRestoreRequest) async throws -> NodeRow {
+        if let name = request.node {
+            let node = try await nodeRow(name)
+            guard node.liveness == .ready, node.availability == .active else {
+                throw Problem(
+                    .conflict, "node `\(node.name)` is \(node.state), so no app could use volume `\(key)` there",
+                    hint: "name another node, or leave out --node")
+            }
+            return node
+        }
+        let (own, now) = (identity.id, Clock.now())
+        let node = try await state.read { view in
+            // A path is one of the node that answers, and a new volume is created there.
+            let isLost = try view.volume(key)?.node != nil
+            let preferred = isLost && !request.from.hasPrefix("/") ? nil : own
+            return try VolumeRecovery.target(for: key, preferred: preferred, in: view, now: now) ?? view.node(own)
+        }
+        guard let node else { throw Problem(.conflict, "no node can take volume `\(key)`", hint: "hivemind node ls") }
+        return node
+    }
+
+    // MARK: - The backup
+
+    private func backupSource(
+        of request: VolumeRestoreRequest, for key: ObjectKey, on node: NodeRow, exists: Bool
+    ) async throws -> (BackupSource, BucketUse) {
+        let (ready, own, all, level) = try await state.read { view in
+            let rules = try view.volumeBackups().filter { $0.volume.namespace == key.namespace }
+            let all: [VolumeBackupFile] =
+                try rules.flatMap(\.files) + view.backupPlaces(namespace: key.namespace).flatMap(\.files)
+            return (
+                try view.nodes().filter { $0.liveness == .ready }, try view.knownBackups(of: key), all,
+                try view.meta().level
+            )
+        }
+        func source(_ file: VolumeBackupFile, _ use: BucketUse, skipped: VolumeBackupFile? = nil) -> BackupSource {
+            // A directory of a node that is gone may be a share that this node has, too.
+            let owner = file.isRemote ? nil : ready.first { $0.name == file.node && $0.id != node.id }
+            return BackupSource(file: file, bucket: use.access, node: owner?.id, skipped: skipped)
+        }
+        let search = BackupSearch(volume: key, node: node.name, ready: Set(ready.map(\.name)))
+        if request.from == VolumeRestoreRequest.latest {
+            var seen = try await listed(.look(key), on: node)
+            // The request brings other credentials, which may open what the remembered ones did not.
+            for index in seen.indices where request.bucket != nil && seen[index].fault != nil {
+                let place = seen[index].place
+                guard VolumeBackupOrder.isSealed(place) else { continue }
+                (seen[index].files, seen[index].fault) = (own.filter { $0.place == place }, nil)
+            }
+            let (file, skipped) = try search.latest(known: own, seen)
+            let use = try await bucketUse(of: file.place, request.bucket, for: key)
+            return (source(file, use, skipped: skipped), use)
+        }
+        // Of another volume, perhaps: then what was written is known as well.
+        let known = all.first { $0.path == request.from }
+        if known == nil, level >= .level6, !BackupSearch.isArchive(request.from) {
+            let use = try await bucketUse(of: request.from, request.bucket, for: key)
+            do {
+                let seen = try await listed(.search(key, place: request.from, use.access), on: node)
+                if seen.first?.isFile != true {
+                    let (file, skipped) = try search.latest(
+                        in: request.from, own: own, all: all, seen, takesOtherName: !exists)
+                    return (source(file, use, skipped: skipped), use)
+                }
+            } catch {
+                await note(use.undo, of: key)
+                throw error
+            }
+            await note(use.undo, of: key)
+        }
+        let file = known ?? VolumeBackupFile(at: Timestamp(milliseconds: 0), path: request.from, node: "", bytes: 0)
+        let use = try await bucketUse(of: file.place, request.bucket, for: key)
+        return (source(file, use), use)
+    }
+
+    private func listed(_ call: VolumeBackupCall, on node: NodeRow) async throws -> [SeenBackups] {
+        do { return try await seenBackups(call, on: node) } catch let error as PeerError {
+            throw Problem(
+                .runtimeUnavailable, "node `\(node.name)` does not answer: \(error.message)",
+                hint: "see `hivemind node ls`")
+        }
+    }
+}
+
+/// Chooses a backup from what a node has listed, or explains why there is none.
+struct BackupSearch {
+    let volume: ObjectKey
+    /// The node that listed them.
+    let node: String
+    let ready: Set<String>
+
+    /// Whether the name alone shows that a path is a file.
+    static func isArchive(_ path: String) -> Bool {
+        [".tar", ".tgz", ".tar.gz", ".tar.zst"].contains(where: path.hasSuffix)
+    }
+
+    func latest(
+        known: [VolumeBackupFile], _ seen: [SeenBackups]
+    ) throws(Problem) -> (file: VolumeBackupFile, skipped: VolumeBackupFile?) {
+        let (file, skipped) = VolumeRecovery.latest(
+            known: known, seen: NodeBackend.byPlace(seen), on: node, ready: ready)
+        if let file { return (file, skipped) }
+        let other = "name another source with --from or a FILE; a lost volume starts without data with --empty"
+        // Also a file that the state places on a lost node, in a directory that this node has listed without it.
+        if let skipped, !skipped.isRemote, skipped.node != node {
+            throw Problem(
+                .conflict, "the latest backup, `\(skipped.path)`, is on node `\(skipped.node)`, which does not answer",
+                hint: "start that node, or \(other)")
+        }
+        if let fault = seen.lazy.compactMap(\.fault).first {
+            throw Problem(
+                .conflict, "cannot list the backups of volume `\(volume)`: \(fault.message)", hint: fault.hint)
+        }
+        let places: [String] = seen.map { "`\($0.place)`" }
+        throw Problem(
+            .notFound,
+            "there is no backup of volume `\(volume)`"
+                + (places.isEmpty ? "" : " in \(places.joined(separator: ", "))"),
+            hint: other)
+    }
+
+    /// - Parameters:
+    ///   - own: the volume's backups in the state.
+    ///   - all: those of its namespace.
+    ///   - takesOtherName: the backups of another volume will do, if the place holds those of one volume only.
+    func latest(
+        in place: String, own: [VolumeBackupFile], all: [VolumeBackupFile], _ seen: [SeenBackups], takesOtherName: Bool
+    ) throws(Problem) -> (file: VolumeBackupFile, skipped: VolumeBackupFile?) {
+        let own = own.filter { $0.place == place }, files = seen.flatMap(\.files)
+        func owner(_ file: VolumeBackupFile) -> String? {
+            VolumeBackupPlan.volume(ofFile: String(file.path.dropFirst(place.count + 1)))?.name
+        }
+        let isOwn = files.contains { file in owner(file) == volume.name || own.contains { $0.path == file.path } }
+        guard !files.isEmpty, !isOwn else { return try latest(known: own, seen) }
+        let names = Set(files.compactMap(owner)).sorted()
+        guard takesOtherName, names.count == 1 else {
+            let newest: [String] = names.prefix(5).compactMap { name in files.first { owner($0) == name }?.path }
+            throw Problem(
+                .notFound, "`\(place)` has no backup of volume `\(volume)`, only of \(names.joined(separator: ", "))",
+                hint: "name the backup with --from: \(newest.joined(separator: ", "))")
+        }
+        return try latest(known: all.filter { known in files.contains { $0.path == known.path } }, seen)
+    }
+}

@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
+package import Logging
+package import Model
+package import Replication
+internal import ServiceLifecycle
+internal import Sessions
+internal import Store
+internal import Synchronization
+internal import Volumes
+
+/// Makes this node the home of a volume that is lost or does not exist, and looks after the node's old copies.
+///
+/// The files are complete on disk before the state names this node. A restore that fails or crashes leaves the state as it was,
+/// and its files are deleted.
+package final class VolumeRestorer: Service {
+    private static let interval = Duration.seconds(1)
+    private static let deadline = Duration.seconds(15)
+    /// A restore first looks for its backup. One that has not started here after this long never will.
+    private static let startMillisecondsMax: Int64 = 180_000
+
+    private let node: NodeID
+    private let core: CoreOwner
+    private let runtime: any Runtime
+    private let volumes: any VolumeDriver
+    private let log: Logger
+    /// One restore at a time writes a volume's directory.
+    private let claimed = Mutex<Set<ObjectKey>>([])
+
+    package init(node: NodeID, core: CoreOwner, runtime: any Runtime, volumes: any VolumeDriver, log: Logger) {
+        self.node = node
+        self.core = core
+        self.runtime = runtime
+        self.volumes = volumes
+        self.log = log
+    }
+
+    // MARK: - Restores
+
+    /// A session that takes a tar stream. When it ends with 0, the volume is on this node.
+    func open(_ key: ObjectKey) async throws -> any ContainerSession {
+        try await claim(key)
+        let files: any ContainerSession
+        do { files = try await runtime.openFiles(below: try await volumes.stage(key), .write) } catch {
+            await abandon(key)
+            throw error
+        }
+        let isOver = Flag()
+        return VolumeReplacement(files) { [self] in
+            try await checkNeedsHome(key)
+            try await volumes.replaceByStaged(key)
+            try await propose(.commit, key)
+            if isOver.raise() { release(key) }
+        } discard: { [self] in
+            if isOver.raise() { await abandon(key) }
+        }
+    }
+
+    /// The volume starts again without files, and is filled from its image like a new one.
+    func startEmpty(_ key: ObjectKey) async throws {
+        try await claim(key)
+        do {
+            try await volumes.delete(key)
+            _ = try await volumes.ensure(key)
+            try await propose(.commit, key)
+        } catch {
+            await abandon(key)
+            throw error
+        }
+        release(key)
+    }
+
+    private final class Flag: Sendable {
+        private let isRaised = Atomic(false)
+
+        /// True the first time only.
+        func raise() -> Bool { !isRaised.exchange(true, ordering: .relaxed) }
+    }
+
+    private func claim(_ key: ObjectKey) async throws {
+        try await core.readBarrier()
+        try await checkNeedsHome(key)
+        guard claimed.withLock({ $0.insert(key).inserted }) else {
+            throw Problem(.conflict, "volume `\(key)` is being restored already", hint: "wait for that restore to end")
+        }
+    }
+
+    private func release(_ key: ObjectKey) { claimed.withLock { _ = $0.remove(key) } }
+
+    private func checkNeedsHome(_ key: ObjectKey) async throws {
+        guard try await !core.state.read({ try $0.needsHome(key) }) else { return }
+        throw Problem(
+            .conflict, "volume `\(key)` is on a node that is up by now; its files were not changed",
+            hint: "to replace them, run the restore again with --stop")
+    }
+
+    /// Deletes the files of a restore that did not complete, and releases its claim.
+    private func abandon(_ key: ObjectKey) async {
+        // A task of its own, as the restore's task may be cancelled.
+        await Task {
+            do {
+                // A commit whose answer was lost may still take effect until this step is in the log.
+                try await propose(.abandon, key)
+                let (volume, move) = try await core.state.read { (try $0.volume(key), try $0.volumeMove(of: key)) }
+                // The directory may belong to a move by now.
+                guard move?.phase.isOver ?? true else { return }
+                if let volume, (volume.node ?? node) == node {
+                    try await volumes.discardStaged(key)
+                } else {
+                    _ = try await volumes.deleteCopy(of: key)
+                }
+            } catch {
+                log.warning(
+                    "cannot delete the files of a failed restore yet",
+                    metadata: ["volume": "\(key)", "why": "\(failureText(error))"])
+            }
+        }.value
+        release(key)
+    }
+
+    private func propose(_ step: RestoreVolume.Step, _ key: ObjectKey) async throws {
+        try await core.propose(
+            .restoreVolume(RestoreVolume(volume: key, node: node, step: step)), deadline: Self.deadline)
+    }
+
+    // MARK: - Housekeeping
+
+    package func run() async throws {
+        await cancelWhenGracefulShutdown { [self] in
+            var hasListed = false
+            while !Task.isCancelled {
+                do {
+                    if core.isConfirmed.withLock({ $0 }), try await core.state.read({ try $0.meta().level >= .level6 })
+                    {
+                        try await tidy()
+                        if !hasListed { try await reportUnknownCopies() }
+                        hasListed = true
+                    }
+                } catch { log.debug("cannot look after old copies now", metadata: ["why": "\(failureText(error))"]) }
+                do { try await Task.sleep(for: Self.interval) } catch { return }
+            }
+        }
+    }
+
+    private func tidy() async throws {
+        let (restores, copies) = try await core.state.read { [node] in
+            (try $0.volumeRestores(on: node), try $0.pendingOldCopies(on: node))
+        }
+        for restore in restores where Clock.now() - restore.beganAt > Self.startMillisecondsMax {
+            if claimed.withLock({ $0.insert(restore.volume).inserted }) { await abandon(restore.volume) }
+        }
+        for copy in copies {
+            try await volumes.setAside(copy.directory, as: copy.volume.name)
+            try await record(copy.volume)
+        }
+    }
+
+    /// The copies that this machine set aside when it left a cluster.
+    private func reportUnknownCopies() async throws {
+        for key in try await volumes.list() where OldCopyName.origin(of: key.name) != nil {
+            if try await core.state.read({ try $0.volume(key) }) == nil { try await record(key) }
+        }
+    }
+
+    private func record(_ copy: ObjectKey) async throws {
+        try await core.propose(.recordOldCopy(RecordOldCopy(volume: copy, node: node)), deadline: Self.deadline)
+        log.notice("an old copy of a volume is kept until it is deleted", metadata: ["volume": "\(copy)"])
+    }
+}
