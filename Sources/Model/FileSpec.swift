@@ -58,40 +58,80 @@ public enum FileKind: String, Hashable, Codable, Sendable, CaseIterable {
     case secret, config
 }
 
+/// A secret or config of a namespace.
+public struct FileKey: Hashable, Comparable, Sendable, CustomStringConvertible {
+    public var kind: FileKind
+    public var name: String
+
+    public init(_ kind: FileKind, _ name: String) {
+        self.kind = kind
+        self.name = name
+    }
+
+    /// `config/NAME` or `secret/NAME`.
+    public var description: String { "\(kind.rawValue)/\(name)" }
+
+    public static func < (left: Self, right: Self) -> Bool { left.description < right.description }
+}
+
 extension ServiceSpec {
-    /// Services of an earlier release, with the secrets and configs that the app has now: a password that was changed since is the
-    /// only one that works. What the app has no more comes in its newest version. Where versions are all that makes the release
-    /// another one, they are what is wanted.
-    public static func withFiles(of present: [ServiceSpec], in release: [ServiceSpec]) -> [ServiceSpec] {
-        guard !isSame(present, release) else { return release }
+    /// The services that a rollback to `release` deploys. The app's own files get the versions of that release. Other secrets
+    /// and configs keep their current versions, because a rotated password is the only one that works; those that the app no
+    /// longer uses get their newest. If the release differs only in their versions, these are restored too.
+    public static func withFiles(
+        of present: [ServiceSpec], in release: [ServiceSpec], own: Set<FileKey> = []
+    ) -> [ServiceSpec] {
+        guard !isSame(present, release, own: own) else { return release }
         return release.map { service in
             var service = service
             let now = present.first { $0.name == service.name }
-            for kind in FileKind.allCases {
-                for place in service[kind].indices {
-                    let name = service[kind][place].name
-                    service[kind][place].version = now?[kind].first { $0.name == name }?.version
-                }
+            service.setVersions { key, version in
+                own.contains(key) ? version : now?.version(of: key)
             }
             return service
         }
     }
 
-    /// Apart from what stays when an app goes back: the numbers of replicas, and the versions of secrets and configs.
-    /// - Parameter hasVersions: these count, too.
-    public static func isSame(_ one: [ServiceSpec], _ other: [ServiceSpec], hasVersions: Bool = false) -> Bool {
+    /// Compares without the parts that a rollback keeps: replica counts, and versions of secrets and configs.
+    /// - Parameters:
+    ///   - hasVersions: compare all versions too.
+    ///   - own: compare the versions of these files too.
+    public static func isSame(
+        _ one: [ServiceSpec], _ other: [ServiceSpec], hasVersions: Bool = false, own: Set<FileKey> = []
+    ) -> Bool {
         func bare(_ services: [ServiceSpec]) -> [ServiceSpec] {
             services.sorted { $0.name < $1.name }.map { service in
                 var service = service
                 service.replicas = 0
-                guard !hasVersions else { return service }
-                for kind in FileKind.allCases {
-                    for place in service[kind].indices { service[kind][place].version = nil }
-                }
+                service.setVersions { key, version in hasVersions || own.contains(key) ? version : nil }
                 return service
             }
         }
         return bare(one) == bare(other)
+    }
+
+    /// The warning of a rollback about bind mounts; nil without any.
+    public static func hostPathsText(of services: [ServiceSpec]) -> String? {
+        var paths: Set<String> = []
+        for mount in services.flatMap(\.mounts) {
+            if case .bind(let path) = mount.source { paths.insert(path) }
+        }
+        guard !paths.isEmpty else { return nil }
+        let names = paths.sorted().prefix(5).map { "`\($0)`" }.joined(separator: ", ")
+        return "files that are mounted from the node are not rolled back: \(names)\(paths.count > 5 ? " and more" : "")"
+    }
+
+    /// Its secrets and configs.
+    public var fileKeys: [FileKey] { FileKind.allCases.flatMap { kind in self[kind].map { FileKey(kind, $0.name) } } }
+
+    public func version(of file: FileKey) -> UInt64? { self[file.kind].first { $0.name == file.name }?.version }
+
+    public mutating func setVersions(_ choose: (FileKey, UInt64?) throws -> UInt64?) rethrows {
+        for kind in FileKind.allCases {
+            for (place, file) in self[kind].enumerated() {
+                self[kind][place].version = try choose(FileKey(kind, file.name), file.version)
+            }
+        }
     }
 
     /// Its secrets or its configs.

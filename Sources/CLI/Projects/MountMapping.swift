@@ -184,9 +184,11 @@ struct MountMapping: Sendable {
         // A config is text; other bytes are kept as a secret is.
         let isText = !content.contains(0) && String(validating: content, as: UTF8.self) != nil
         guard content.count <= (isText ? Self.textBytesMax : Validation.secretBytesMax) else { return false }
-        let name = "\(app).\(ObjectName.make(path))"
+        // `MountedFileNames` replaces it once all files are known.
+        let name = "mounted.\(StableHash.of(path.utf8))"
         let kind: FileKind = isText && !content.isEmpty || content.isEmpty ? .config : .secret
         files.append(ProjectPlan.GivenFile(kind: kind, name: name, content: SecretBytes(content)))
+        files[files.count - 1].source = path
         // Entry points are mounted so; who may read the file here says nothing of the container.
         let spec = FileSpec(
             name: name, target: target, mode: ground.files.isExecutable(path) ? FileSpec.mode(0o555) : nil)

@@ -30,6 +30,8 @@ package struct ProjectPlan: Sendable {
         package var content: SecretBytes
         /// Other apps may have it, too: what the cluster says there already stays.
         package var isShared: Bool
+        /// The path of a bind-mounted file on this machine.
+        package var source: String?
 
         package init(kind: FileKind, name: String, content: SecretBytes, isShared: Bool = false) {
             self.kind = kind
@@ -99,6 +101,7 @@ package struct ProjectPlan: Sendable {
         unreadFiles = sources.unread
         var seen: Set<GivenFile> = []
         files = files.filter { seen.insert($0).inserted }
+        MountedFileNames(app: app, directory: project.directory, present: ground.present).apply(to: &files, &services)
         volumes = Set(volumes).sorted()
         directories = Set(directories).sorted()
     }

@@ -126,7 +126,7 @@ struct Responder: Sendable {
                         try await run(route, ready)
                     })
         } catch {
-            result = .failure(error)
+            result = .failure(caller.namespace.flatMap { (error as? Problem)?.hidingNames(outside: $0) } ?? error)
         }
         if var act, ready.dryRun == nil, case .success(let reply) = result, reply.status.code < 400 {
             act.note(reply)

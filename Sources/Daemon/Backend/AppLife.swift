@@ -36,19 +36,27 @@ extension NodeBackend {
         return Written(value: view, created: false, index: index, operation: nil)
     }
 
+    /// Each log is a call to a node.
+    private static let failureLogsMax = 3
+
     /// The newest first.
     package func releases(_ key: ObjectKey, withSpecs: Bool) async throws -> ItemList<ReleaseView> {
         let (rows, guide, index) = try await state.read { state in
             guard try state.app(key) != nil else { throw Self.unknownApp(key) }
             return (try state.releases(of: key), try state.rolloutGuide(of: key), try state.meta().appliedIndex)
         }
-        let views = try rows.enumerated().map { place, row in
+        var views = try rows.enumerated().map { place, row in
             var view = try Self.view(row, of: key, after: rows.dropFirst(place + 1).first, isCurrent: place == 0)
             if withSpecs { view.services = row.services }
             if let guide, row.rollout?.id == guide.rollout, row.rollout?.state == .running {
                 (view.canary, view.rest) = (guide.canary?.description, guide.rest)
             }
             return view
+        }
+        for place in rows.indices.filter({ rows[$0].rollout?.failedTask != nil }).prefix(Self.failureLogsMax) {
+            guard let task = rows[place].rollout?.failedTask else { continue }
+            let lines = await lastLines(of: task, key)
+            if !lines.isEmpty { views[place].log = lines }
         }
         return ItemList(items: views, index: index)
     }
@@ -60,18 +68,21 @@ extension NodeBackend {
         _ key: ObjectKey, to release: Int?, idempotencyKey: String?,
         judge: @Sendable (AppSpec) throws -> Void
     ) async throws -> Written<AppView> {
-        let releases = try await state.read { state in
+        let (releases, own) = try await state.read { state in
             guard try state.app(key) != nil else { throw Self.unknownApp(key) }
-            return try state.releases(of: key)
+            return (try state.releases(of: key), try state.ownFiles(of: key))
         }
-        let target = try RollbackChoice.choose(release, among: releases, of: key)
+        let target = try RollbackChoice.choose(release, among: releases, of: key, own: own)
         try judge(AppSpec(key: key, services: target.services))
         let tasks: [TaskRow] = try await state.read { try $0.tasks(app: key) }
         try RollbackChoice.refuseUnprepared(target, among: releases, tasks: tasks, of: key)
         try await refuseTakenPorts(of: target.services)
         let (index, effect) = try await write(
             .rollBackApp(RollBackApp(app: key, release: target.number)), idempotencyKey: idempotencyKey)
-        return try await written(key, index, effect)
+        var result = try await written(key, index, effect)
+        let gaps = try await unrestored(target, among: releases, of: key)
+        if !gaps.isEmpty { result.value.warnings = (result.value.warnings ?? []) + gaps }
+        return result
     }
 
     /// With an operation where something goes on.
@@ -116,9 +127,12 @@ enum RollbackChoice {
     /// - Parameters:
     ///   - number: nil for the newest one before the present that worked and is another than what runs.
     ///   - releases: the newest first.
+    ///   - own: files whose content is part of a release.
     /// - Throws: `notFound` for one that is not kept, `conflict` where there is none to go back to, or the app has gone back already:
     ///   whoever asks for it again does not mean the release before that.
-    static func choose(_ number: Int?, among releases: [ReleaseRow], of key: ObjectKey) throws(Problem) -> ReleaseRow {
+    static func choose(_ number: Int?, among releases: [ReleaseRow], of key: ObjectKey, own: Set<FileKey> = [])
+        throws(Problem) -> ReleaseRow
+    {
         let hint = "`hivemind app history \(key.name)` shows what there is"
         if let number {
             guard let release = releases.first(where: { $0.number == number }) else {
@@ -136,7 +150,7 @@ enum RollbackChoice {
         let present = releases.first?.inForce ?? []
         // A new version of a secret makes a release, too. It is gone back from only where there is nothing else.
         guard
-            let release = worked.first(where: { !ServiceSpec.isSame($0.services, present) })
+            let release = worked.first(where: { !ServiceSpec.isSame($0.services, present, own: own) })
                 ?? worked.first(where: { !ServiceSpec.isSame($0.services, present, hasVersions: true) })
         else {
             throw Problem(

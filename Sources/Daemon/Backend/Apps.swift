@@ -41,22 +41,24 @@ extension NodeBackend {
     /// Accepts the spec and starts a rollout; returns before the tasks run.
     /// - Parameter canary: how many replicas get the release for now; nil for all.
     package func putApp(
-        _ spec: AppSpec, _ condition: Precondition, canary: CanaryShare?, pull: [String: PullPolicy]
+        _ spec: AppSpec, _ condition: Precondition, canary: CanaryShare?, pull: [String: PullPolicy],
+        files: DeployFiles = DeployFiles()
     ) async throws -> Written<AppView> {
         try await refuseTakenPorts(of: spec.services)
-        return try await put(try await chooseImages(of: spec, pull: pull, resolve), condition, canary: canary)
+        return try await put(
+            try await chooseImages(of: spec, pull: pull, resolve), condition, canary: canary, files: files)
     }
 
     /// Writes an app whose images are chosen.
     package func put(
-        _ chosen: ChosenApp, _ condition: Precondition, canary: CanaryShare? = nil
+        _ chosen: ChosenApp, _ condition: Precondition, canary: CanaryShare? = nil, files: DeployFiles = DeployFiles()
     ) async throws -> Written<AppView> {
         let key = chosen.spec.key
         let taken: [Reason] = try await takenPorts(chosen.spec.services)
         let doubts = chosen.doubts + (try await sharedVolumes(key, chosen.spec.services)) + taken
-        if canary == nil { try await refuseWithoutRoom(for: chosen.spec) }
+        if canary == nil { try await refuseWithoutRoom(for: chosen.spec, files: files) }
         let (at, effect) = try await write(
-            .putApp(PutApp(spec: chosen.spec, condition: condition, canary: canary)))
+            files.change(PutApp(spec: chosen.spec, condition: condition, canary: canary)))
         var view = try await app(key)
         if !doubts.isEmpty { view.warnings = (view.warnings ?? []) + doubts }
         switch effect {

@@ -11,16 +11,12 @@ struct PlannedServices: Sendable {
     /// Nobody is shown passwords for asking what would change.
     static let hidden = "(hidden)"
 
-    init(_ outlook: Outlook, _ given: [String: String]) {
+    init(_ outlook: Outlook) {
         before = outlook.before
         after = outlook.picture.services.filter { !$0.removed }.map { row in
             var spec = row.spec
             // The version it will have is not known yet.
-            for kind in FileKind.allCases {
-                for index in spec[kind].indices where given["\(kind.rawValue)/\(spec[kind][index].name)"] != nil {
-                    spec[kind][index].version = nil
-                }
-            }
+            spec.setVersions { _, version in version.flatMap { $0 > outlook.index ? nil : $0 } }
             return spec
         }
     }

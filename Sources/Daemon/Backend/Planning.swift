@@ -12,14 +12,16 @@ internal import Synchronization
 /// What a deploy would do, and deploys that do just that.
 extension NodeBackend {
     /// - Parameters:
-    ///   - given: see `PutAppRequest`.
+    ///   - spec: the validated services of `request`.
     ///   - id: of an earlier plan, which must still hold; nil for none.
     /// - Throws: what the deploy itself would be refused for, but for images: the plan says of each where it is.
-    package func planApp(_ spec: AppSpec, given: [String: String], expecting id: String?, pull: [String: PullPolicy])
-        async throws -> AppPlanView
-    {
+    package func planApp(
+        _ spec: AppSpec, _ request: PutAppRequest, expecting id: String?
+    ) async throws -> AppPlanView {
+        let (given, pull) = (request.given ?? [:], request.pull ?? [:])
         try await refuseTakenPorts(of: spec.services)
-        try await checkRoutes(given, of: spec)
+        let routes = try await checkRoutes(request, of: spec)
+        let files = try await deployFiles(of: request, app: spec.key, isPlan: true)
         let asked = Mutex<[String: ImagePlanView]>([:])
         // What is to be built is looked for nowhere.
         let unbuilt = Set(spec.services.filter { given["image/\($0.image)"] == nil }.map(\.name))
@@ -34,6 +36,7 @@ extension NodeBackend {
             } catch let error as CancellationError {
                 throw error
             } catch {
+                if request.strict == true { throw problem(for: error) }
                 let view = ImagePlanView(name: name, reason: reason(for: error))
                 asked.withLock { $0[name] = view }
                 return nil
@@ -41,7 +44,8 @@ extension NodeBackend {
         }
         var images = asked.withLock { $0 }
         let news = try await news(among: given, in: spec.key.namespace)
-        let outlook = try await outlook(of: &chosen.spec, news)
+        let outlook = try await outlook(of: &chosen.spec, news, files: files, then: routes)
+        if request.strict == true { try await refuseWithoutRoom(for: chosen.spec, given: news, files: files) }
         // Also what is no news: not every node can tell.
         let facts = try outlook.facts(asked: spec, given, chosen: chosen.spec, salt: identity.clusterID)
         if let id { try facts.check(id, of: spec.key) }
@@ -56,39 +60,40 @@ extension NodeBackend {
         let taken: [Reason] = try await takenPorts(chosen.spec.services)
         let warnings = chosen.doubts + (try await sharedVolumes(spec.key, chosen.spec.services)) + taken
         let built = Set(images.keys.filter { given["image/\($0)"] != nil })
-        return AppPlanView(
+        var view = AppPlanView(
             id: facts.id, name: spec.key.name, namespace: spec.key.namespace, version: outlook.version,
-            services: try PlannedServices(outlook, news).views(forecast, images, built: built),
+            services: try PlannedServices(outlook).views(forecast, images, built: built),
             warnings: warnings.isEmpty ? nil : warnings)
+        if files.files != nil { view.acceptsFiles = true }
+        let changed = outlook.changedFiles
+        if !changed.isEmpty { view.changedFiles = changed.map(\.description) }
+        return view
     }
 
     /// - Throws: `preconditionFailed` when something is not as it was when the plan was made.
     package func putApp(
-        _ spec: AppSpec, _ condition: Precondition, plan id: String, given: [String: String], pull: [String: PullPolicy]
+        _ spec: AppSpec, _ condition: Precondition, plan id: String, given: [String: String],
+        pull: [String: PullPolicy],
+        files: DeployFiles
     ) async throws -> Written<AppView> {
         try await catchUp()
         try await refuseTakenPorts(of: spec.services)
         let chosen = try await chooseImages(of: spec, pull: pull, resolve)
         var previewed = chosen.spec
-        let outlook = try await outlook(of: &previewed, given)
+        let outlook = try await outlook(of: &previewed, given, files: files)
         try outlook.facts(asked: spec, given, chosen: chosen.spec, salt: identity.clusterID).check(id, of: spec.key)
         // Nobody comes in between: the app must still be the one that was looked at.
         let isThere = outlook.version.map(Precondition.version) ?? .absent
-        return try await put(chosen, condition == .none ? isThere : condition)
+        return try await put(chosen, condition == .none ? isThere : condition, files: files)
     }
 
     /// Without secrets that say the same already: they get no new version. A node without the cluster's key cannot tell.
-    private func news(among given: [String: String], in namespace: String) async throws -> [String: String] {
+    func news(among given: [String: String], in namespace: String) async throws -> [String: String] {
         let prefix = "\(FileKind.secret.rawValue)/"
         let names = given.keys.filter { $0.hasPrefix(prefix) }.map { String($0.dropFirst(prefix.count)) }
         guard !names.isEmpty else { return given }
         let known = try await state.read { view in
-            try names.compactMap { name -> SecretVersionRow? in
-                guard let version = try view.secrets(namespace: namespace, name: name).first?.version else {
-                    return nil
-                }
-                return try view.secret(ObjectKey(namespace: namespace, name: name), version: version)
-            }
+            try names.compactMap { try view.newestSecret(ObjectKey(namespace: namespace, name: $0)) }
         }
         var news = given
         for row in known {
@@ -100,8 +105,12 @@ extension NodeBackend {
     }
 
     /// The app as it is and as it would be, from the state itself.
-    /// - Parameter spec: gets back volumes that an image asked for which cannot be looked at now.
-    func outlook(of spec: inout AppSpec, _ given: [String: String]) async throws -> Outlook {
+    /// - Parameters:
+    ///   - spec: gets back volumes that an image asked for which cannot be looked at now.
+    ///   - later: changes that follow the deploy, and must be accepted too.
+    func outlook(
+        of spec: inout AppSpec, _ given: [String: String], files: DeployFiles, then later: [Change] = []
+    ) async throws -> Outlook {
         let key = spec.key
         let (services, former) = try await state.read { (try $0.services(of: key), try $0.formerNames(of: key)) }
         let present = services.filter { !$0.removed }
@@ -113,8 +122,8 @@ extension NodeBackend {
             spec.services[index].mounts += ImageVolumes.mounts(
                 (made ?? []).map(\.target), for: service, of: key.name, kept: made ?? [])
         }
-        var changes = Self.made(given, for: spec)
-        changes.append(.putApp(PutApp(spec: spec)))
+        let earlier = files.files == nil ? Self.made(given, for: spec) : []
+        let changes = earlier + [files.change(PutApp(spec: spec))] + later
         if let level = changes.map(\.level).max(), level > .first { try await core.require(level) }
         let volumes = Set(
             spec.services.flatMap { $0.volumes(of: ReplicaVolumes.numbers(of: $0.replicas)) })
@@ -124,7 +133,7 @@ extension NodeBackend {
                     let homes = try view.volumeHomes().filter { $0.key.namespace == key.namespace }
                     let mine = homes.filter { volumes.contains($0.key.name) }.map { ($0.key.name, $0.value.raw) }
                     return (
-                        version: try view.app(key)?.version,
+                        index: try view.meta().appliedIndex, version: try view.app(key)?.version,
                         services: try view.services(of: key).filter { !$0.removed }.map(\.spec),
                         places: PlanPlaces(
                             try view.nodes(), volumes: Dictionary(mine, uniquingKeysWith: { first, _ in first }))
@@ -134,7 +143,8 @@ extension NodeBackend {
                 }
                 guard let picture = read.after else { throw NodeBackend.unknownApp(key) }
                 return Outlook(
-                    version: read.before.version, before: read.before.services, places: read.before.places,
+                    index: read.before.index, version: read.before.version, before: read.before.services,
+                    places: read.before.places,
                     picture: picture)
             }
         }
@@ -202,11 +212,25 @@ extension NodeBackend {
 
 /// An app now, and right after a deploy.
 struct Outlook: Sendable {
+    /// The applied index before the deploy: versions above it do not exist yet.
+    var index: UInt64
     /// Nil where there is none.
     var version: UInt64?
     var before: [ServiceSpec]
     var places: PlanPlaces
     var picture: AppPicture
+
+    /// Secrets and configs of which a service gets another version.
+    var changedFiles: [FileKey] {
+        var changed: Set<FileKey> = []
+        for row in picture.services where !row.removed {
+            guard let old = before.first(where: { $0.name == row.name }) else { continue }
+            for file in row.spec.fileKeys {
+                if let version = old.version(of: file), version != row.spec.version(of: file) { changed.insert(file) }
+            }
+        }
+        return changed.sorted()
+    }
 
     func facts(
         asked: AppSpec, _ given: [String: String], chosen: AppSpec, salt: String

@@ -4,10 +4,10 @@ internal import Orchestrator
 
 extension NodeBackend {
     /// A release that is to run whole beside the one before needs room for both, and is refused before anything of it begins.
-    func refuseWithoutRoom(for spec: AppSpec) async throws {
+    func refuseWithoutRoom(for spec: AppSpec, given: [String: String] = [:], files: DeployFiles) async throws {
         guard spec.services.contains(where: { $0.update?.mode == .blueGreen }) else { return }
         var previewed = spec
-        let picture = try await outlook(of: &previewed, [:]).picture
+        let picture = try await outlook(of: &previewed, given, files: files).picture
         let coming = picture.services.filter(picture.isComing).map(\.name)
         guard !coming.isEmpty else { return }
         let places = try await forecast(picture).services

@@ -35,27 +35,24 @@ extension NodeBackend {
     /// The secret, when it says that already: a new version would replace the tasks of its apps for nothing. A node without the
     /// cluster's key asks one that has it.
     private func present(_ key: ObjectKey, _ data: SecretBytes) async throws -> Written<SecretView>? {
-        let newest = try await state.read { view -> SecretVersionRow? in
-            guard let version = try view.secrets(namespace: key.namespace, name: key.name).first?.version else {
-                return nil
-            }
-            return try view.secret(key, version: version)
-        }
-        guard let newest else { return nil }
-        let responder = SecretResponder(state: state, files: seal.files)
-        let known: SecretBytes
-        do {
-            known = try await seal.open(
-                SealCall.secret(SecretCall(secret: key, version: newest.version, candidate: data)), result: \.secret,
-                here: { try responder.open(newest) })
-        } catch is ClusterSeal.Fault {
-            // Nobody opens it, as after a restore with another key: it is written anew.
-            return nil
-        }
-        guard known == data else { return nil }
+        guard let newest = try await state.read({ try $0.newestSecret(key) }), try await isContent(data, of: newest)
+        else { return nil }
         var view = try await secret(key)
         view.unchanged = true
         return Written(value: view, created: false, index: newest.version, operation: nil)
+    }
+
+    func isContent(_ data: SecretBytes, of row: SecretVersionRow) async throws -> Bool {
+        let responder = SecretResponder(state: state, files: seal.files)
+        do {
+            let known: SecretBytes = try await seal.open(
+                SealCall.secret(SecretCall(secret: row.key, version: row.version, candidate: data)), result: \.secret,
+                here: { try responder.open(row) })
+            return known == data
+        } catch is ClusterSeal.Fault {
+            // Nobody opens it, as after a restore with another key: it is written anew.
+            return false
+        }
     }
 
     /// - Throws: `conflict` while an app uses it.

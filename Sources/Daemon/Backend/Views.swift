@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+internal import DaemonSupport
 internal import Model
 internal import Orchestrator
 internal import Store
 
 /// Rows as the API shows them.
 enum Views {
-    static func app(_ picture: AppPicture, placement: Reason?) -> AppView {
-        let views = services(picture, placement: placement)
+    static func app(_ picture: AppPicture, placement: Reason?, now: Timestamp = Clock.now()) -> AppView {
+        let views = services(picture, placement: placement, now: now)
         let replicas = views.map(\.replicas).reduce(ReplicaCounts(desired: 0, running: 0, ready: 0), +)
-        let (status, reason) = status(picture, replicas, placement: placement)
+        let loop = views.compactMap(\.reason).first { $0.code == .crashLoop }
+        let (status, reason) = status(picture, replicas, loop: loop, placement: placement)
         // The app is known by the service named like it, else by its first.
         let main = views.first { $0.name == picture.app.key.name } ?? views.first
         return AppView(
@@ -21,7 +23,7 @@ enum Views {
     }
 
     private static func status(
-        _ picture: AppPicture, _ replicas: ReplicaCounts, placement: Reason?
+        _ picture: AppPicture, _ replicas: ReplicaCounts, loop: Reason?, placement: Reason?
     ) -> (AppView.Status, Reason?) {
         if picture.app.deleting {
             // Why it takes so long, when a task cannot be removed.
@@ -43,8 +45,9 @@ enum Views {
         let wanted = picture.tasks.filter { $0.goal == .run }
         // Until it has ended nobody looks for a node for the next one.
         let lent = picture.tasks.first { $0.status.reason?.code == .deviceLent && !$0.status.state.isTerminal }
+        let failure: Reason? = wanted.first { $0.status.state == .failed }?.status.reason ?? loop
         let trouble =
-            wanted.first { $0.status.state == .failed }?.status.reason
+            failure
             ?? wanted.lazy.compactMap { silence(of: $0, picture.silent) }.first
             ?? wanted.first { !$0.status.ready && !$0.status.state.isTerminal && $0.status.reason != nil }?.status
             .reason
@@ -71,26 +74,31 @@ enum Views {
         count == 0 ? nil : Reason(.waiting, count == 1 ? "a task is still ending" : "\(count) tasks are still ending")
     }
 
-    static func services(_ picture: AppPicture, placement: Reason?) -> [ServiceView] {
+    static func services(_ picture: AppPicture, placement: Reason?, now: Timestamp = Clock.now()) -> [ServiceView] {
         let tasks = Dictionary(grouping: picture.tasks, by: \.service)
         return picture.services.filter { !$0.removed }.map {
-            service($0, tasks[$0.name] ?? [], picture, placement: placement)
+            service($0, tasks[$0.name] ?? [], picture, placement: placement, now: now)
         }
     }
 
-    private static func service(_ row: ServiceRow, _ own: [TaskRow], _ picture: AppPicture, placement: Reason?)
+    private static func service(
+        _ row: ServiceRow, _ own: [TaskRow], _ picture: AppPicture, placement: Reason?, now: Timestamp
+    )
         -> ServiceView
     {
         let tasks = own.filter { $0.goal == .run && !$0.isQuiet }
-        let ready = tasks.filter { $0.status.ready && picture.silent[$0.node] == nil }
+        let serving = tasks.filter { $0.status.ready && picture.silent[$0.node] == nil }
+        let loops = tasks.compactMap { CrashLoop($0, in: picture, now: now) }
+        let looping = Set(loops.map(\.task.id))
+        let ready = serving.filter { !looping.contains($0.id) }
+        let fault: Reason? = tasks.lazy.compactMap { silence(of: $0, picture.silent) }.first ?? loops.first?.reason
         let isStopped = picture.stoppedServices.contains(row.name)
         let reason =
             isStopped
             ? Reason(.stopped, "it was stopped", hint: "hivemind app start \(row.app.name)/\(row.name)")
             : ready.count >= row.replicas
                 ? picture.asleep[row.name]?.reason
-                : tasks.lazy.compactMap { silence(of: $0, picture.silent) }.first
-                    ?? tasks.first { !$0.status.ready && $0.status.reason != nil }?.status.reason ?? placement
+                : fault ?? tasks.first { !$0.status.ready && $0.status.reason != nil }?.status.reason ?? placement
         var view = ServiceView(
             name: row.name, app: row.app.name, namespace: row.app.namespace, version: row.version,
             image: row.spec.image, imageDigest: row.spec.imageDigest ?? "",
@@ -101,7 +109,7 @@ enum Views {
                 }.count, ready: ready.count),
             vip: row.spec.endpointMode == .vip && row.spec.isInCluster ? row.vip : nil,
             endpointMode: row.spec.endpointMode,
-            endpoints: ready.map(\.address).sorted(),
+            endpoints: serving.map(\.address).sorted(),
             ports: row.spec.ports.map {
                 PortView(
                     hostPort: $0.hostPort, containerPort: $0.containerPort, protocol: $0.protocol, mode: $0.mode,

@@ -55,9 +55,15 @@ extension NodeBackend {
     }
 
     /// Secrets that the proxy could do nothing with.
-    private func refuseUnfit(_ spec: WebRouteSpec, for domain: String, in namespace: String) async throws {
+    /// - Parameter files: those that a deploy writes before the route.
+    private func refuseUnfit(
+        _ spec: WebRouteSpec, for domain: String, in namespace: String, files: [AppFile] = []
+    ) async throws {
         let certificates = WebCertificates(seal: seal)
         func text(_ name: String) async throws -> String {
+            if let data = files.first(where: { $0.key == FileKey(.secret, name) })?.data {
+                return String(decoding: data.bytes, as: UTF8.self)
+            }
             let view = try await secret(ObjectKey(namespace: namespace, name: name))
             let key = ObjectKey(namespace: namespace, name: name)
             return String(decoding: try await certificates.open(.secret(key, view.version)).bytes, as: UTF8.self)
@@ -121,20 +127,25 @@ extension NodeBackend {
 
     /// Routes that follow a deploy, as its plan is told of them.
     /// - Throws: `badRequest` where nobody could say which port one leads to, `conflict` where no request could come.
-    func checkRoutes(_ given: [String: String], of app: AppSpec) async throws {
+    /// - Returns: the changes that would write them.
+    func checkRoutes(_ request: PutAppRequest, of app: AppSpec) async throws -> [Change] {
+        let given = request.given ?? [:]
         let services = app.services.map { spec in
             ServiceRow(app: app.key, name: spec.name, replicas: spec.replicas, generation: 0, spec: spec)
         }
         let prefix = "image/"
         let built = Set(given.keys.filter { $0.hasPrefix(prefix) }.map { String($0.dropFirst(prefix.count)) })
-        for (name, text) in given.sorted(by: { $0.key < $1.key }) where name.hasPrefix("route/") {
-            // Others than this program's command line may say it in other words.
-            guard let spec = try? JSON.decode(WebRouteSpec.self, from: Data(text.utf8)), spec.redirect == nil else {
-                continue
+        var changes: [Change] = []
+        for (address, spec) in request.routes {
+            try spec.validate()
+            if spec.redirect == nil {
+                try refuseSecluded(spec, services)
+                if spec.port == nil { _ = try await port(of: spec, app.key, services, built: built) }
             }
-            try refuseSecluded(spec, services)
-            if spec.port == nil { _ = try await port(of: spec, app.key, services, built: built) }
+            try await refuseUnfit(spec, for: address.domain, in: app.key.namespace, files: request.files ?? [])
+            changes.append(.putWebRoute(PutWebRoute(address: address, namespace: app.key.namespace, spec: spec)))
         }
+        return changes
     }
 
     package func webFronts() async throws -> WebFronts { try await state.read { try $0.webFronts() } }

@@ -38,7 +38,7 @@ extension NodeBackend {
     private func whyApp(_ key: ObjectKey) async throws -> WhyView {
         let app = try await app(key)
         let now = Clock.now()
-        var (items, homes) = try await state.read { state in
+        var (items, homes, loops) = try await state.read { state in
             guard let picture = try AppPicture(state, key) else { throw NodeBackend.unknownApp(key) }
             let names = Dictionary(try state.nodes().map { ($0.id, $0.name) }, uniquingKeysWith: { first, _ in first })
             let homes = Set(picture.tasks.filter { $0.goal == .run }.map(\.node))
@@ -79,8 +79,10 @@ extension NodeBackend {
             items += try state.goneDevices().filter { $0.app == key }.map { Self.item($0, on: names[$0.node]) }
             items += try NodeBackend.refusals(of: key, state)
             items += try NodeBackend.scalingFaults(of: key, state)
-            return (items, names.filter { homes.contains($0.key) })
+            let loops = picture.tasks.compactMap { CrashLoop($0, in: picture, now: now) }
+            return (items, names.filter { homes.contains($0.key) }, loops)
         }
+        items = await crashLoopItems(loops, besides: app.rollout?.failedTask) + items
         // Every node publishes the ports. This one is looked at even when it has no task of the app.
         if !app.ports.isEmpty { homes[identity.id] = identity.name }
         let obstacles = await obstacles(of: Set(homes.keys))
@@ -119,6 +121,20 @@ extension NodeBackend {
         return WhyView(kind: "app", name: key.name, answer: answer, items: items)
     }
 
+    /// One task of each service that is in a crash loop, with the end of its log.
+    /// - Parameter failed: its log is shown with its release.
+    private func crashLoopItems(_ loops: [CrashLoop], besides failed: TaskID?) async -> [WhyView.Item] {
+        var items: [WhyView.Item] = []
+        var services: Set<String> = []
+        for loop in loops where services.count < 3 && services.insert(loop.task.service).inserted {
+            let task = loop.task
+            items.append(WhyView.Item(about: "service \(task.service)", reason: loop.reason))
+            guard task.id != failed, let words = await lastWords(of: task.id, task.app) else { continue }
+            items.append(WhyView.Item(about: "last words of task \(task.id)", reason: Reason(.crashLoop, words)))
+        }
+        return items
+    }
+
     /// A node that does not answer is left out.
     /// - Parameter app: whose questions for names are looked at.
     private func namesAndClocks(of wanted: Set<NodeID>, app: ObjectKey?) async throws -> [WhyView.Item] {
@@ -146,6 +162,11 @@ extension NodeBackend {
 
     /// What a task wrote at its end; nil where that is not kept, or its node does not tell.
     private func lastWords(of task: TaskID, _ key: ObjectKey) async -> String? {
+        WhyApp.lastWords(await lastLines(of: task, key))
+    }
+
+    /// The end of a task's log, each line cut to a length that fits a report.
+    func lastLines(of task: TaskID, _ key: ObjectKey) async -> [String] {
         var said: [String] = []
         do {
             let filter = LogFilter(
@@ -158,7 +179,7 @@ extension NodeBackend {
             // The rest of the answer is as true without them.
             log.debug("the last words of a task cannot be read", metadata: ["task": "\(task)", "error": "\(error)"])
         }
-        return WhyApp.lastWords(said)
+        return said.suffix(WhyApp.lastLines).map { String($0.suffix(WhyApp.lastCharacters + 1)) }
     }
 
     private static func lostVolumes(_ state: StateView, where isAsked: (VolumeRow) -> Bool) throws -> [WhyView.Item] {

@@ -8,7 +8,7 @@ internal import Store
 enum WhyApp {
     /// What a task wrote last: so many lines and characters of it.
     static let lastLines = 3
-    private static let lastCharacters = 400
+    static let lastCharacters = 400
     /// The members choose another leader within it, most often.
     private static let electionMilliseconds: Int64 = 1_000
 

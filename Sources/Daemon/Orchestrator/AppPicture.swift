@@ -53,6 +53,8 @@ public struct AppPicture: Hashable, Sendable {
     var guestHomes: [ObjectKey: NodeID] = [:]
     /// Read while a rollout is under way.
     public var health: [TaskID: TaskHealthRow] = [:]
+    /// The last failures of tasks that have restarted several times, newest first.
+    public var incidents: [TaskID: [TaskIncident]] = [:]
     /// A task proves a release good once it has answered for so long.
     public var minHealthyMilliseconds = Rollout.minHealthyMillisecondsStandard
 
@@ -112,6 +114,9 @@ public struct AppPicture: Hashable, Sendable {
         openCommands = facts.openCommands
         quiet = facts.quiet
         job = facts.job
+        for task in tasks where task.goal == .run && task.status.restarts >= CrashLoop.exitsMin {
+            incidents[task.id] = try state.incidents(of: task.id)[task.id]
+        }
         if services.contains(where: \.spec.hasReplicaVolumes) {
             let closed = nodes.filter { $0.availability != .active || $0.liveness == .down }
             self.closed = Dictionary(closed.map { ($0.id, $0.name) }, uniquingKeysWith: { first, _ in first })

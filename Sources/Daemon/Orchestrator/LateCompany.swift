@@ -9,12 +9,24 @@ extension Rollout {
     static let companyMilliseconds: Int64 = 30_000
 
     /// Whether its last try was without services that come with the same release.
-    func lacksCompany(_ task: TaskRow) -> Bool {
+    /// - Parameter isInherited: the task is older than the release, which may be the fix for it.
+    func lacksCompany(_ task: TaskRow, isInherited: Bool = false) -> Bool {
         let needed = needs(of: task.service)
-        let isYoung = now - task.createdAt < Self.companyMilliseconds
+        let isYoung = isInherited || now - task.createdAt < Self.companyMilliseconds
         return picture.services.contains { service in
             let isNeeded = needed.contains(service.name)
             guard service.name != task.service, isNeeded || isYoung else { return false }
+            // A service that depends on this one is not the cause.
+            guard isNeeded || isInherited || !needs(of: service.name).contains(task.service) else { return false }
+            if isInherited, service.replicas > 0, !isStopped(service), !isWaiting(service),
+                !tasks(of: service).contains(where: { $0.generation == service.generation })
+            {
+                // Its old task is stopping, or its release command runs.
+                return true
+            }
+            if !isInherited, isServingThroughout(service), let ready = firstReady(of: service) {
+                return task.status.pid != nil || task.status.startedAt.map { $0 < ready } ?? true
+            }
             return fresh(service).contains { other in
                 // What keeps ending as well is judged itself: of two that are broken, neither excuses the other.
                 if !isNeeded, other.status.restarts >= Self.restartsUntilCrashLoop { return false }
@@ -24,6 +36,19 @@ extension Rollout {
                 return task.status.pid != nil || task.status.startedAt.map { $0 < proved } ?? true
             }
         }
+    }
+
+    /// A rolling update starts each new task before it stops an old one, so the service is never missing.
+    private func isServingThroughout(_ service: ServiceRow) -> Bool {
+        guard let rollout = runningRollout, rollout.previousRelease != nil, !service.spec.hasWritableVolume,
+            service.spec.hostPorts.isEmpty, !service.spec.runsOnce, !stopsFirst(service)
+        else { return false }
+        return tasks(of: service).contains { $0.generation != service.generation }
+    }
+
+    /// Since when the new version of a service is ready; nil while none of its tasks is.
+    private func firstReady(of service: ServiceRow) -> Timestamp? {
+        fresh(service).filter(\.status.ready).compactMap(since).min()
     }
 
     /// Names of the services that one waits for, and of those that these wait for.

@@ -22,7 +22,7 @@ extension Rollout {
         guard let rollout = runningRollout, !isPaused else { return judgement }
         if !rollout.rollingBack {
             for service in picture.services {
-                var failures = fresh(service).compactMap(failure)
+                var failures = fresh(service).compactMap(failure) + inherited(service).compactMap(crashLoop)
                 if let retryAt = picture.guide?.retryAt {
                     let earlier = failures.filter { $0.task.renewedAt < retryAt }
                     if !earlier.isEmpty {
@@ -44,11 +44,13 @@ extension Rollout {
             }
         }
         if now - progressAt(of: rollout) > deadline(of: rollout), hasDeadline {
-            let stuck = picture.services.lazy.flatMap(fresh).first {
-                !judgement.forgiven.contains($0.id) && !isStable($0)
-            }
+            func isStuck(_ task: TaskRow) -> Bool { !judgement.forgiven.contains(task.id) && !isStable(task) }
+            let stuck =
+                picture.services.flatMap(fresh).first(where: isStuck)
+                ?? picture.services.flatMap(inherited).first(where: isStuck)
             let cause = stuck?.status.reason ?? picture.refusal ?? closedNode
-            let detail = cause.map { ": \($0.message)" } ?? ""
+            var detail = cause.map { ": \($0.message)" } ?? ""
+            if let stuck, picture.services.count > 1 { detail = ": service `\(stuck.service)` is not ready\(detail)" }
             let seconds = deadline(of: rollout) / 1000
             judgement.change = end(
                 rollout, Reason(.deadlineExceeded, "no progress for \(seconds) s\(detail)", hint: cause?.hint), stuck)
@@ -65,6 +67,24 @@ extension Rollout {
         return tasks(of: service).filter {
             $0.generation == service.generation && $0.goal == .run && (isCanary || $0.renewedAt >= rollout.startedAt)
         }
+    }
+
+    /// The tasks that this release leaves running. It cannot succeed while one of them keeps exiting.
+    private func inherited(_ service: ServiceRow) -> [TaskRow] {
+        guard let rollout = runningRollout, !service.removed, !isHeld, share(of: service) == nil else { return [] }
+        return tasks(of: service).filter {
+            $0.generation == service.generation && $0.goal == .run && $0.renewedAt < rollout.startedAt
+        }
+    }
+
+    /// An inherited task fails the release once a run that began after the other services were ready has ended early too.
+    private func crashLoop(_ task: TaskRow) -> Failure? {
+        guard let rollout = runningRollout, task.status.pid == nil, let started = task.status.startedAt,
+            started > rollout.startedAt, task.status.restarts >= Self.restartsUntilCrashLoop,
+            let loop = CrashLoop(task, in: picture, now: now), !lacksCompany(task, isInherited: true)
+        else { return nil }
+        let ran = picture.incidents[task.id]?.first.map { $0.at - started } ?? 0
+        return ran < picture.minHealthyMilliseconds ? Failure(reason: loop.reason, task: task) : nil
     }
 
     /// What becomes of a release that failed, as the rules of the service want it.
@@ -105,7 +125,8 @@ extension Rollout {
         guard !task.isPaused, restarts >= Self.restartsUntilCrashLoop, !hasProved(task),
             !lacksCompany(task)
         else { return nil }
-        let cause = task.status.reason?.message ?? "ended again and again"
+        let cause =
+            (task.status.reason ?? picture.incidents[task.id]?.first?.reason)?.message ?? "ended again and again"
         return Failure(
             reason: Reason(
                 .crashLoop, "task \(task.id) of service `\(task.service)` keeps ending: \(cause)",

@@ -26,6 +26,8 @@ package enum AppRoutes {
                 let spec = try Validation.app(AppSpec(key: try request.key("app"), services: body.services))
                 try Authorization.judge(request.caller, spec)
                 let canary = try body.canary.map { try CanaryShare($0) }
+                try request.judgeFiles(of: body, spec)
+                let files = try await backend.deployFiles(of: body, app: spec.key, isPlan: false)
                 let written: Written<AppView>
                 if let plan = request.query["plan"] {
                     guard canary == nil else {
@@ -34,9 +36,10 @@ package enum AppRoutes {
                             hint: "leave out `canary` or `plan`")
                     }
                     written = try await backend.putApp(
-                        spec, condition, plan: plan, given: body.given ?? [:], pull: body.pull ?? [:])
+                        spec, condition, plan: plan, given: body.given ?? [:], pull: body.pull ?? [:], files: files)
                 } else {
-                    written = try await backend.putApp(spec, condition, canary: canary, pull: body.pull ?? [:])
+                    written = try await backend.putApp(
+                        spec, condition, canary: canary, pull: body.pull ?? [:], files: files)
                 }
                 return try accepted(written, written.operation == nil ? .ok : .accepted)
             },
@@ -44,10 +47,21 @@ package enum AppRoutes {
                 let body = try request.json(for: AppAPI.plan)
                 let spec = try Validation.app(AppSpec(key: try request.key("app"), services: body.services))
                 try Authorization.judge(request.caller, spec)
+                try request.judgeFiles(of: body, spec)
+                for (_, route) in body.routes {
+                    try request.permit(.write, .route)
+                    // The plan reads these secrets to check them.
+                    if route.users != nil || route.certificate != nil { try request.permit(.read, .secret) }
+                }
                 let index = await backend.appliedIndex()
-                let plan = try await backend.planApp(
-                    spec, given: body.given ?? [:], expecting: request.query["plan"], pull: body.pull ?? [:])
+                let plan = try await backend.planApp(spec, body, expecting: request.query["plan"])
                 return try .json(plan, index: index)
+            },
+            Route(AppAPI.stageFile) { request in
+                let key = try request.key("app"), file = try request.json(for: AppAPI.stageFile)
+                try file.validate()
+                try request.permit(.write, file.kind == .secret ? .secret : .config)
+                return try .json(try await backend.stageFile(file, for: key), index: await backend.appliedIndex())
             },
             Route(AppAPI.delete, takesCondition: true, dryRun: .supported) { request in
                 let key = try request.key("app"), condition = try request.condition()
@@ -154,5 +168,20 @@ package enum AppRoutes {
     ) throws -> JSONReply<AppView> {
         try JSONReply.json(written.value, status, index: written.index, version: written.value.version)
             .location(written.operation.map { "/v1/operations/\($0)" })
+    }
+}
+
+extension APIRequest {
+    /// A deploy may write only files that its services use, and only with the rights that writing them directly takes.
+    fileprivate func judgeFiles(of body: PutAppRequest, _ spec: AppSpec) throws(Problem) {
+        var unused = Set(spec.services.flatMap(\.fileKeys))
+        for file in body.files ?? [] {
+            try file.validate()
+            guard unused.remove(file.key) != nil else {
+                throw Problem(
+                    .invalidSpec, "files: \(file.kind.rawValue) `\(file.name)` is listed twice, or no service uses it")
+            }
+            try permit(.write, file.kind == .secret ? .secret : .config)
+        }
     }
 }

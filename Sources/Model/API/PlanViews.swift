@@ -15,6 +15,10 @@ public struct AppPlanView: Hashable, Codable, Sendable {
     public var services: [ServicePlanView]
     /// What the deploy would warn of.
     public var warnings: [Reason]?
+    /// True if the cluster takes `files` in a deploy.
+    public var acceptsFiles: Bool?
+    /// Secrets and configs of which running services would get another version: `config/NAME`, `secret/NAME`.
+    public var changedFiles: [String]?
 
     public init(
         id: String, name: String, namespace: String, version: UInt64?, services: [ServicePlanView],

@@ -17,6 +17,8 @@ public struct ReleaseView: Hashable, Codable, Sendable {
     public var state: RolloutView.State?
     /// Why it failed.
     public var reason: Reason?
+    /// The last log lines of the task that made it fail, while that log is kept.
+    public var log: [String]?
     /// While it comes in: only so many replicas get it for now, and why it goes no further.
     public var canary: String?
     public var rest: RolloutView.Rest?

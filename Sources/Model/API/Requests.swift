@@ -11,6 +11,12 @@ public struct PutAppRequest: Hashable, Codable, Sendable {
     public var canary: String?
     /// By service; `always` for those that are not named.
     public var pull: [String: PullPolicy]?
+    /// Secrets and configs that are written with the release, or not at all. A rollback restores them. Needs feature level 6.
+    public var files: [AppFile]?
+    /// Other apps that use `files` and get no release for them, because the client deploys them next.
+    public var skipApps: [String]?
+    /// For a plan: reject what the deploy rejects, also a missing image and a blue-green release with too little capacity.
+    public var strict: Bool?
 
     public init(services: [ServiceSpec], given: [String: String]? = nil, canary: String? = nil) {
         self.services = services

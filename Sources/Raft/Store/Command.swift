@@ -34,6 +34,7 @@ public enum Change: Hashable, Sendable {
     case stopApp(AppChange)
     case startApp(AppChange)
     case rollBackApp(RollBackApp)
+    case stageFile(StageFile)
     case assignTasks(AssignTasks)
     case stopTasks(StopTasks)
     case recordTasks(RecordTasks)
@@ -149,6 +150,8 @@ public enum Change: Hashable, Sendable {
         case .putQuota(let body): body.limits.level
         case .changeTenantEgress: .level6
         case .renameApp, .renameVolume, .recordDevices, .recordNodeKey, .putLogTarget, .removeLogTarget: .level5
+        case .stageFile: .level6
+        case .putApp(let body) where body.files != nil || body.skipApps != nil: .level6
         case .putApp(let body): body.canary != nil ? .level5 : body.spec.services.map(\.level).max() ?? .first
         // Below it the token would have all rights of its role.
         case .putAPIToken(let body): body.without == nil ? .first : .level5
@@ -304,6 +307,10 @@ public struct PutApp: Hashable, Codable, Sendable {
     public var progressDeadlineMilliseconds: Int64
     /// Only so many replicas get the release until somebody promotes it.
     public var canary: CanaryShare?
+    /// Secrets and configs that are written with the release.
+    public var files: [ReleaseFile]?
+    /// Other apps that use `files` and get no release for them.
+    public var skipApps: [String]?
 
     public init(
         spec: AppSpec, condition: Precondition = .none, progressDeadlineMilliseconds: Int64 = 120_000,

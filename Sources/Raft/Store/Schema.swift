@@ -96,6 +96,7 @@ enum Schema {
         (TenantTable.statements, TenantTable.tables),
         (TenantEgressTable.statements, TenantEgressTable.tables),
         (WebRenewalTable.statements, WebRenewalTable.tables),
+        (AppFileTables.statements, AppFileTables.tables),
     ]
 
     private static let level5Features: [(statements: String, tables: [(name: String, key: String)])] = [

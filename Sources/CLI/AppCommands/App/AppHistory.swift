@@ -32,9 +32,18 @@ struct AppHistory: AsyncParsableCommand {
             .call(AppAPI.releases, name, query: read.query)
         let now = output.terminal.now()
         try output.show(json: releases.body, names: releases.value.items.map { String($0.release) }) {
-            Self.table(releases.value.items, now: now).rendered($0)
+            Self.table(releases.value.items, now: now).rendered($0) + Self.logs(releases.value.items)
         }
         output.next("app diff \(name)", "app rollback \(name)", afterReading: true)
+    }
+
+    /// The last log lines of releases that failed.
+    static func logs(_ releases: [ReleaseView]) -> String {
+        releases.map { release in
+            guard let lines = release.log else { return "" }
+            return "\nrelease \(release.release), the end of the failed task's log:\n"
+                + lines.map { "  | \($0.printable)\n" }.joined()
+        }.joined()
     }
 
     static func table(_ releases: [ReleaseView], now: Timestamp) -> Table {

@@ -12,8 +12,10 @@ package struct AppRollback: AsyncParsableCommand {
         discussion: """
             Without --to, to the last one before the present that worked and is another
             one. It comes as a new release, with the images it had, also where their tags
-            have moved. The number of replicas stays as it is, and so do secrets and
-            configs, unless only they differ. Waits and ends like `hivemind app deploy`.
+            have moved. It restores the files, configs and secrets that `up` or `import`
+            deployed with it. Replica counts, volumes and routes stay, and so do other
+            secrets and configs, unless only they differ. Waits and ends like
+            `hivemind app deploy`.
 
             Examples:
               hivemind app rollback web
@@ -48,6 +50,9 @@ package struct AppRollback: AsyncParsableCommand {
         let name = try await AppWords.app(word, client)
         let answer = try await client.call(AppAPI.rollback, name, body: RollbackRequest(to: to))
         if answer.operation != nil { await Self.tell(of: name, client, output) }
+        for gap in answer.value.warnings ?? [] where gap.code == .rolledBack {
+            output.note("warning: \(gap.message.printable)")
+        }
         // The number of replicas is kept, and the release may be one of a single one.
         for service in answer.value.services {
             try terminal.warn(of: SharedWrites(from: nil, to: service.spec), before: "", yes: true)

@@ -24,9 +24,11 @@ struct KubeWriter: Sendable {
 
     func write(_ plan: KubePlan, yes: Bool) async throws {
         try await check(plan, yes: yes)
+        let uploads = try await KubeUploads(plan, client: client, terminal: terminal, timeout: try wait.deadline())
         for file in plan.files {
-            try await file.file.put(client(file.namespace))
-            tell("\(file.file.kind.rawValue) `\(file.file.name)` is written")
+            let isFirst = try await uploads.comesFirst(file.file, in: file.namespace, client(file.namespace))
+            if isFirst { try await file.file.put(client(file.namespace)) }
+            tell("\(file.file.kind.rawValue) `\(file.file.name)` is written\(isFirst ? "" : " with its app")")
         }
         try await ways.putExternals(plan)
         // An app is guarded from its first moment.
@@ -37,7 +39,7 @@ struct KubeWriter: Sendable {
             for before in app.after {
                 if let other = pending.removeValue(forKey: before) { try await finish(other) }
             }
-            pending[index] = Pending(app: app, answer: try await put(app))
+            pending[index] = Pending(app: app, answer: try await put(app, uploads))
         }
         for cron in plan.crons { try await put(cron) }
         try await run(plan.jobs)
@@ -73,13 +75,12 @@ struct KubeWriter: Sendable {
             yes: yes)
     }
 
-    private func put(_ app: KubePlan.App) async throws -> Answer<AppView> {
+    private func put(_ app: KubePlan.App, _ uploads: KubeUploads) async throws -> Answer<AppView> {
         let client = client(app.namespace), timeout = try wait.deadline()
-        var services = app.services
-        for index in services.indices { services[index].labels[OriginLabel.kubernetes] = "kube" }
+        let request = try await uploads.request(for: app, client)
         do {
-            return try await LoginHandover(client: client, terminal: terminal).retrying { [services] in
-                try await client.call(AppAPI.put, app.name, body: PutAppRequest(services: services), timeout: timeout)
+            return try await LoginHandover(client: client, terminal: terminal).retrying {
+                try await client.call(AppAPI.put, app.name, body: request, timeout: timeout)
             }
         } catch let error as CLIError {
             throw await ImageProblem.deployError(error, app: app.name, client: client)

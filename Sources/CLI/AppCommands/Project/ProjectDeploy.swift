@@ -3,6 +3,7 @@ internal import APIClient
 internal import APIModel
 internal import CommandSupport
 internal import Compose
+internal import Console
 internal import Model
 internal import NetworkCommands
 internal import Projects
@@ -56,15 +57,28 @@ struct ProjectDeploy: Sendable {
     var resting: [String] { kept.intersection(current?.stopped ?? []).sorted() }
 
     /// For a plan: also what is made before the deploy, and after it.
-    func request(_ client: Client) async throws -> PutAppRequest {
+    /// - Parameter builds: the images that are built first; nil for those that are missing.
+    func request(_ client: Client, builds: [ImageBuild]? = nil) async throws -> PutAppRequest {
         var given = try DeployedRoutes(plan).given()
-        for image in try await plan.openBuilds(client, all: false) { given["image/\(image.image)"] = "built" }
-        for file in plan.files {
-            guard try await file.isNew(client) else { continue }
-            given["\(file.kind.rawValue)/\(file.name)"] = PutAppRequest.mark(of: file.content.bytes)
-        }
+        let open = if let builds { builds } else { try await plan.openBuilds(client, all: false) }
+        for image in open { given["image/\(image.image)"] = "built" }
         var request = PutAppRequest(services: services, given: given)
         request.pull = policies
+        try await FileUploads(files: plan.files).describe(in: &request, client)
         return request
+    }
+
+    /// Finds every refusal of the deploy before anything is built or written. A dry run and the real one share it.
+    /// - Parameter id: of an earlier plan that must still hold.
+    /// - Returns: nil if the daemon is too old to make plans.
+    func check(
+        _ request: PutAppRequest, holding id: String?, _ client: Client, login: LoginHandover?, timeout: Duration
+    ) async throws -> AppPlanView? {
+        try await plan.checkVolumes(client)
+        let routes = DeployedRoutes(plan)
+        try await routes.check(client)
+        try await routes.checkPorts(client, of: services) { request }
+        return try await DeployPlan(app: plan.app, request: request)
+            .check(client, holding: id, login: login, timeout: timeout)
     }
 }

@@ -30,7 +30,7 @@ package struct UpCommand: AsyncParsableCommand {
     @OptionGroup(title: "Compose file") package var project: ProjectOptions
     @Argument(help: "Only these services; the first may stand in the directory's place.")
     var services: [String] = []
-    @Flag(help: "Say what would change, and change nothing.")
+    @Flag(help: "Show what would change or be refused, and change nothing.")
     var dryRun = false
     @Option(help: ArgumentHelp("Do what this plan of `hivemind app plan` says, or nothing.", valueName: "id"))
     var plan: String?
@@ -89,7 +89,7 @@ package struct UpCommand: AsyncParsableCommand {
             let request = try await deploy.request(client)
             _ = try await DeployPlan(app: made.app, request: request).ask(client, holding: plan)
         }
-        if dryRun { return try await show(deploy, client, output) }
+        if dryRun { return try await show(deploy, client, output, timeout: timeout) }
 
         for remark in deploy.project.remarks { terminal.note("note: \(remark.description.printable)") }
         for finding in made.findings where finding.verdict == .changed { terminal.note(Self.text(finding)) }
@@ -102,36 +102,27 @@ package struct UpCommand: AsyncParsableCommand {
         if !deploy.resting.isEmpty {
             return try await start(deploy, client, output, started: started)
         }
-        try await made.checkVolumes(client)
-        let routes = DeployedRoutes(made)
-        try await routes.check(client)
-        try await routes.checkPorts(client, of: services) { try await deploy.request(client) }
-        var request = PutAppRequest(services: services)
-        request.pull = deploy.policies
-        var condition: String?
-        if let plan {
-            guard !build else {
-                throw CLIError.usage(
-                    "--build makes other images than the plan was made for", hint: "leave out one of them")
-            }
-            request = try await deploy.request(client)
-            _ = try await DeployPlan(app: made.app, request: request).ask(client, holding: plan)
-            // What is made now changes what the plan was made from: then it was looked at just before.
-            if request.given?.keys.allSatisfy({ $0.hasPrefix("route/") }) ?? true { condition = plan }
-        } else if let current = deploy.current {
-            try confirm(replacing: current, by: services, terminal)
+        guard plan == nil || !build else {
+            throw CLIError.usage("--build makes other images than the plan was made for", hint: "leave out one of them")
         }
-        if !noBuild { try await made.build(client, terminal, all: build) }
+        let builds = try await builds(of: made, client)
+        let login = LoginHandover(client: client, terminal: terminal)
+        var request = try await deploy.request(client, builds: plan == nil ? builds : nil)
+        let checked = try await deploy.check(request, holding: plan, client, login: login, timeout: timeout)
+        if plan == nil, let current = deploy.current { try confirm(replacing: current, by: services, terminal) }
+        if !builds.isEmpty { try await made.build(client, terminal, all: build) }
         let same = forceRecreate ? try await unchanged(deploy, client) : []
         try made.makeDirectories()
-        for file in made.files { try await file.put(client) }
+        try await FileUploads(files: made.files).send(with: &request, to: made.app, after: checked, client)
+        // A new image, or a file that is written apart, changes what the plan was made from. It was checked just before.
+        let condition = builds.isEmpty && (made.files.isEmpty || request.files != nil) ? plan : nil
         if condition == nil { request.given = nil }
         let answer: Answer<AppView>
         do {
-            // What others have changed of the services that stay is not taken back.
-            let version = names.isEmpty ? nil : deploy.current?.version
+            // What others have changed of the services that stay is not taken back. Files that were written apart change it too.
+            let version = names.isEmpty || !made.files.isEmpty && request.files == nil ? nil : deploy.current?.version
             let headers = version.map { ["If-Match": "\"\($0)\""] } ?? [:]
-            answer = try await LoginHandover(client: client, terminal: terminal).retrying { [request, condition] in
+            answer = try await login.retrying { [request] in
                 try await client.call(
                     AppAPI.put, made.app, query: [("plan", condition)], body: request, headers: headers,
                     timeout: timeout)
@@ -142,11 +133,21 @@ package struct UpCommand: AsyncParsableCommand {
         var outcome = RolloutOutcome(client: client, output: output, app: made.app, verb: "deploy")
         outcome.namedMounts = Dictionary(
             services.map { ($0.name, Set($0.mounts.map(\.target))) }, uniquingKeysWith: { $1 })
-        try await outcome.finish(answer, wait: wait, started: started)
-        try await routes.ensure(client, output)
+        do { try await outcome.finish(answer, wait: wait, started: started) } catch let error as CLIError {
+            if error.exit == .rolledBack, let text = ServiceSpec.hostPathsText(of: deploy.current?.services ?? []) {
+                terminal.note("warning: \(text.printable)")
+            }
+            throw error
+        }
+        try await DeployedRoutes(made).ensure(client, output)
         guard !same.isEmpty else { return }
         let life = ServiceLife(client: client, output: output, action: .restart)
         try await life.run(same.map { ServiceLife.Part(app: made.app, service: $0) }, wait: wait, started: started)
+    }
+
+    /// The images that this run builds.
+    private func builds(of plan: ProjectPlan, _ client: Client) async throws -> [ImageBuild] {
+        noBuild ? [] : try await plan.openBuilds(client, all: build)
     }
 
     /// Two directories of one name are one project, as with Docker: what the other one's file has is not taken away in silence.
@@ -174,15 +175,20 @@ package struct UpCommand: AsyncParsableCommand {
     private func start(
         _ deploy: ProjectDeploy, _ client: Client, _ output: Output, started: Duration
     ) async throws {
+        try refuse(try await changes(deploy, client), besideStopped: deploy)
         let parts = deploy.plan.services.map { ServiceLife.Part(app: deploy.plan.app, service: $0.name) }
-        guard try await changes(deploy, client).isEmpty else {
-            let rest = deploy.resting.map { "\(deploy.plan.app)/\($0)" }.joined(separator: " ")
-            throw CLIError(
-                .conflict, "stopped, and started by a release of what has changed in the file: \(rest)",
-                hint: "all of it: `hivemind up`, then `hivemind stop \(rest)`; without the changes: "
-                    + "`hivemind start \(parts.map(\.text).joined(separator: " "))`")
-        }
         try await ServiceLife(client: client, output: output, action: .start).run(parts, wait: wait, started: started)
+    }
+
+    private func refuse(_ changes: [SpecChange], besideStopped deploy: ProjectDeploy) throws(CLIError) {
+        guard !changes.isEmpty else { return }
+        let app = deploy.plan.app
+        let rest = deploy.resting.map { "\(app)/\($0)" }.joined(separator: " ")
+        let parts = deploy.plan.services.map { ServiceLife.Part(app: app, service: $0.name).text }
+        throw CLIError(
+            .conflict, "stopped, and started by a release of what has changed in the file: \(rest)",
+            hint: "all of it: `hivemind up`, then `hivemind stop \(rest)`; without the changes: "
+                + "`hivemind start \(parts.joined(separator: " "))`")
     }
 
     /// `note: web: volumes[/data]: … (compose.yaml:7)`
@@ -226,18 +232,16 @@ package struct UpCommand: AsyncParsableCommand {
         return changes
     }
 
-    /// Names that stay in the file and mean another image by now, which the daemon alone knows.
-    private func newImages(_ deploy: ProjectDeploy, _ client: Client, _ output: Output) async throws -> [SpecChange] {
-        guard let there = deploy.current?.services else { return [] }
-        do {
-            let request = try await deploy.request(client)
-            let answer = try await DeployPlan(app: deploy.plan.app, request: request).ask(client)
-            return Self.newImages(of: there, in: answer.value.services)
-        } catch let error as CLIError {
-            // An older daemon makes no plans.
-            if error.exit != .notFound { output.note("note: images were not compared: \(error.message)") }
-            return []
+    /// Changes that only the daemon can tell: tags that name another image by now, and new content of secrets.
+    private func changes(in planned: AppPlanView?, _ deploy: ProjectDeploy, besides known: [SpecChange]) -> [SpecChange]
+    {
+        guard let planned else { return [] }
+        let files = deploy.services.flatMap(\.fileKeys).filter { planned.changedFiles?.contains("\($0)") == true }
+        let contents = Set(files).sorted().map {
+            SpecChange(service: "-", field: "\($0.kind.rawValue) \($0.name)", from: nil, to: "new content")
         }
+        return contents.filter { !known.contains($0) }
+            + Self.newImages(of: deploy.current?.services ?? [], in: planned.services)
     }
 
     static func newImages(of services: [ServiceSpec], in planned: [ServicePlanView]) -> [SpecChange] {
@@ -249,9 +253,19 @@ package struct UpCommand: AsyncParsableCommand {
         }
     }
 
-    private func show(_ deploy: ProjectDeploy, _ client: Client, _ output: Output) async throws {
+    private func show(_ deploy: ProjectDeploy, _ client: Client, _ output: Output, timeout: Duration) async throws {
         let plan = deploy.plan, written = try await self.changes(deploy, client)
-        let changes = written + (try await newImages(deploy, client, output))
+        // The report comes first, also when the deploy would be refused.
+        var planned: AppPlanView?, refusal: CLIError?
+        do {
+            if !deploy.resting.isEmpty {
+                try refuse(written, besideStopped: deploy)
+            } else if plan.refused.isEmpty {
+                let request = try await deploy.request(client, builds: try await builds(of: plan, client))
+                planned = try await deploy.check(request, holding: nil, client, login: nil, timeout: timeout)
+            }
+        } catch let error as CLIError { refusal = error }
+        let changes = written + self.changes(in: planned, deploy, besides: written)
         let report = Report(app: plan.app, findings: plan.findings, changes: changes)
         try output.show(json: Array(try JSON.encode(report)), names: [plan.app]) { style in
             guard !changes.isEmpty else { return "`\(plan.app)` is as the file says: nothing would change\n" }
@@ -267,6 +281,7 @@ package struct UpCommand: AsyncParsableCommand {
         for remark in deploy.project.remarks { output.note("note: \(remark.description.printable)") }
         for finding in plan.findings where finding.verdict == .changed { output.note(Self.text(finding)) }
         try plan.refuse("nothing would be deployed")
+        if let refusal { throw refusal }
     }
 
     private static func newest(_ file: FileSpec) -> FileSpec {

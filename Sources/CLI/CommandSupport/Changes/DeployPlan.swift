@@ -23,6 +23,26 @@ package struct DeployPlan: Sendable {
         try await client.call(AppAPI.plan, app, query: [("plan", id)], body: request)
     }
 
+    /// Fails as the deploy would fail, and changes nothing.
+    /// - Parameter login: offers a local registry login to the cluster; nil in a dry run.
+    /// - Returns: nil if the daemon is too old to make plans.
+    package func check(
+        _ client: Client, holding id: String? = nil, login: LoginHandover?, timeout: Duration
+    ) async throws -> AppPlanView? {
+        var strict = request
+        strict.strict = true
+        let ask: @Sendable () async throws -> Answer<AppPlanView> = { [app, strict] in
+            try await client.call(AppAPI.plan, app, query: [("plan", id)], body: strict, timeout: timeout)
+        }
+        do {
+            guard let login else { return try await ask().value }
+            return try await login.retrying(ask).value
+        } catch let error as CLIError {
+            if id == nil, error.exit == .notFound, error.message.hasPrefix("there is nothing at ") { return nil }
+            throw await ImageProblem.deployError(error, app: app, client: client)
+        }
+    }
+
     /// - Parameter command: does it, without `hivemind` and the plan's id; nil for a verb that takes none.
     package func show(_ client: Client, _ output: Output, next command: String?) async throws {
         let answer = try await ask(client)

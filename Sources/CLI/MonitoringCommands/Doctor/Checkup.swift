@@ -60,7 +60,9 @@ package struct Checkup: Sendable {
         var seen: Set<String> = []
         let limits = status.value.runtime.isReady ? status.value.runtime.conditions : []
         let found = (Self.own(status.value) + rest).filter {
-            !limits.contains($0.problem) && seen.insert($0.problem).inserted
+            // Two apps may have the same problem.
+            let key = $0.about.hasPrefix("app ") ? "\($0)" : $0.problem
+            return !limits.contains($0.problem) && seen.insert(key).inserted
         }
         return Report(items: found, limits: limits)
     }
@@ -171,13 +173,22 @@ package struct Checkup: Sendable {
 
     private func apps() async throws -> [Finding] {
         let apps = try await client.call(AppAPI.list)
-        return apps.value.items.compactMap { app in
-            guard app.status == .failed || app.status == .degraded else { return nil }
+        return apps.value.items.flatMap { app -> [Finding] in
             let other = app.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(app.namespace)"
+            // An app that is stopped as a whole is meant to be; one that runs without a service rarely works.
+            let stopped = app.services.filter { $0.stopped == true && app.status != .stopped }.map { service in
+                Finding(
+                    about: "app `\(app.name)`", problem: "service `\(app.name)/\(service.name)` is stopped",
+                    remedy: "hivemind start \(app.name)/\(service.name)\(other)")
+            }
+            guard app.status == .failed || app.status == .degraded || app.reason?.code == .crashLoop else {
+                return stopped
+            }
             let counts = "\(app.replicas.ready) of \(app.replicas.desired) ready"
-            return Finding(
+            let fault = Finding(
                 about: "app `\(app.name)`", problem: app.reason.map { "\(counts): \($0.message)" } ?? counts,
                 remedy: app.reason?.hint ?? "see `hivemind why app \(app.name)\(other)`")
+            return [fault] + stopped
         }
     }
 }

@@ -17,6 +17,7 @@ extension Change {
         // People are told that space is short, and who freed it is recorded.
         case .changeAlerts, .answerAlert, .switchAlertRule, .recordActs: true
         case .recordScalingFault: true
+        case .stageFile: false
         // A move that rests keeps two copies, and may keep apps from running.
         case .stepVolumeMove: true
         case .changeWeights(let change):

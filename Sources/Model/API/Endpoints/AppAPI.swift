@@ -13,6 +13,9 @@ public enum AppAPI {
     public static let plan = Endpoint<PutAppRequest, AppPlanView>(
         .post, "/v1/apps/{name}/plan", access: .write(.app), group: .apps,
         summary: "Show what a deploy would do, and change nothing", query: ["plan"])
+    public static let stageFile = Endpoint<AppFile, StagedFileView>(
+        .post, "/v1/apps/{name}/files", access: .write(.app), group: .apps,
+        summary: "Upload a large secret or config for the next deploy")
     public static let delete = Endpoint<NoBody, NoBody>(
         .delete, "/v1/apps/{name}", access: .write(.app), group: .apps, summary: "Delete an app", statuses: [202])
     public static let scale = Endpoint<ScaleRequest, AppView>(

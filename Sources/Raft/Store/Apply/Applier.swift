@@ -52,7 +52,7 @@ final class Applier {
         switch change {
         case .initializeCluster(let change): try initializeCluster(change)
         case .putNode(let change): try putNode(change)
-        case .putApp(let change): try putApp(change)
+        case .putApp(let change): try putAppWithFiles(change)
         case .scaleService(let change): try scaleService(change)
         case .restartApp(let change): try restartApp(change)
         case .deleteApp(let change): try deleteApp(change)
@@ -60,6 +60,7 @@ final class Applier {
         case .stopApp(let change): try stopApp(change)
         case .startApp(let change): try startApp(change)
         case .rollBackApp(let change): try rollBackApp(change)
+        case .stageFile(let change): try stageFile(change)
         case .assignTasks(let change): try assignTasks(change)
         case .stopTasks(let change): try stopTasks(change)
         case .recordTasks(let change): try recordTasks(change)

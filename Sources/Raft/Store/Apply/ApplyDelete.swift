@@ -44,6 +44,7 @@ extension Applier {
             touched.tasks.insert(TaskID(row.text("id")))
             note(.task, key.namespace, row.text("id"), .deleted)
         }
+        let files = Set(try serviceRows(key).flatMap(\.spec.fileKeys))
         for service in try serviceRows(key) {
             try releaseAddress(owner: "service/\(key.namespace)/\(key.name)/\(service.name)")
             noteService(key, service.name, .deleted)
@@ -58,6 +59,7 @@ extension Applier {
         try forgetQuietGenerations(of: key)
         try db.run("DELETE FROM apps WHERE namespace = ? AND name = ?", [key.namespace, key.name])
         try forgetReleaseNotes(key)
+        try forgetUnusedFiles(of: key, last: files)
         try forgetFormerNames(of: key)
         try forgetJob(key)
         note(.app, key, .deleted)

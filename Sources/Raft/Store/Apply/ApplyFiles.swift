@@ -13,6 +13,12 @@ extension Applier {
     func putSecret(_ change: PutSecret) throws -> Applied.Outcome {
         let level = try StateMachine.level(db)
         guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
+        let outcome = try insertSecret(change)
+        if case .done = outcome { try giveNewest(.secret, change.secret) }
+        return outcome
+    }
+
+    func insertSecret(_ change: PutSecret) throws -> Applied.Outcome {
         let key = change.secret
         let isNew = try newestVersion(.secret, key) == nil
         if isNew {
@@ -28,7 +34,6 @@ extension Applier {
         try db.run(
             "INSERT INTO secret_versions VALUES (?, ?, ?, ?, ?)",
             [key.namespace, key.name, version, change.sealedData, now.milliseconds])
-        try giveNewest(.secret, key)
         return .done(isNew ? .created : .changed)
     }
 
@@ -165,13 +170,26 @@ extension Applier {
         }.map { Problem(.conflict, "\(kind.rawValue) `\(key)` is used by \($0.text)", hint: $0.hint) }
     }
 
+    private func giveNewest(_ kind: FileKind, _ key: ObjectKey) throws {
+        try giveNewest([FileKey(kind, key.name)], in: key.namespace)
+        try forgetVersions(kind, key)
+    }
+
     /// A release of its own for each app that has an older version, so that its tasks are replaced or reloaded one by one, and it goes
     /// back to what it had when they do not get well with it.
-    private func giveNewest(_ kind: FileKind, _ key: ObjectKey) throws {
-        let uses = try FileUse.all(kind, namespace: key.namespace, db).filter { $0.name == key.name }
-        for app in Set(uses.map(\.app)).sorted() {
+    /// - Parameter files: this command wrote them.
+    func giveNewest(_ files: Set<FileKey>, in namespace: String, except skipped: Set<String> = []) throws {
+        var users: Set<ObjectKey> = []
+        for kind in FileKind.allCases where files.contains(where: { $0.kind == kind }) {
+            for use in try FileUse.all(kind, namespace: namespace, db)
+            where files.contains(FileKey(kind, use.name)) && !skipped.contains(use.app.name) {
+                users.insert(use.app)
+                if kind == .config { try keepConfig(ObjectKey(namespace: namespace, name: use.name)) }
+            }
+        }
+        for app in users.sorted() {
             guard let row = try appRow(app), !row.deleting else { continue }
-            let specs = newest(kind, key.name, in: try serviceRows(app).filter { !$0.removed }.map(\.spec))
+            let specs = newest(files, in: try serviceRows(app).filter { !$0.removed }.map(\.spec))
             guard !specs.isEmpty else { continue }
             for spec in specs {
                 let generation = try nextGeneration(app, spec.name)
@@ -196,20 +214,18 @@ extension Applier {
                 previous: previous, id: "deploy-\(index)-\(app.name)")
             try carry(guide, to: id)
             try noteQuietGenerations(of: app, isWayBack: false)
+            try forgetUnusedFiles(of: app)
         }
-        try forgetVersions(kind, key)
     }
 
     /// The services that get a new generation: users of the file, with this version of it, and those that restart with a user whose
     /// tasks are replaced.
-    private func newest(_ kind: FileKind, _ name: String, in services: [ServiceSpec]) -> [ServiceSpec] {
+    private func newest(_ files: Set<FileKey>, in services: [ServiceSpec]) -> [ServiceSpec] {
         var users: [String: ServiceSpec] = [:], replaced: Set<String> = []
         for service in services {
             var spec = service
-            for place in spec[kind].indices where spec[kind][place].name == name {
-                spec[kind][place].version = index
-                users[spec.name] = spec
-            }
+            spec.setVersions { file, version in files.contains(file) ? index : version }
+            if spec.fileKeys.contains(where: files.contains) { users[spec.name] = spec }
             if users[spec.name] != nil, !spec.isReload(of: service) { replaced.insert(spec.name) }
         }
         let following = Self.following(replaced, among: services) { $1.restart == true }
@@ -218,15 +234,21 @@ extension Applier {
 
     /// But for the newest and those that are used.
     private func forgetVersions(_ kind: FileKind, _ key: ObjectKey) throws {
-        let used = Set(
+        var used = Set(
             try FileUse.all(kind, namespace: key.namespace, db).filter { $0.name == key.name }.map(\.version))
+        // A config that no app has any more is kept as a config alone.
+        let kept = kind == .config && used.isEmpty ? 0 : Self.fileVersionsKept
+        used.formUnion(try releasedVersions(in: key.namespace)[FileKey(kind, key.name)] ?? [])
+        try forgetVersions(kind, key, keeping: kept, and: used)
+    }
+
+    /// - Parameter kept: how many of the newest versions stay besides those in `used`.
+    func forgetVersions(_ kind: FileKind, _ key: ObjectKey, keeping kept: Int, and used: Set<UInt64>) throws {
         let table = "\(kind.rawValue)_versions"
         let versions = try db.rows(
             "SELECT version FROM \(table) WHERE namespace = ? AND name = ? ORDER BY version DESC",
             [key.namespace, key.name]
         ).map { $0.index("version") }
-        // A config that no app has any more is kept as a config alone.
-        let kept = kind == .config && used.isEmpty ? 0 : Self.fileVersionsKept
         for version in versions.dropFirst(kept) where !used.contains(version) {
             try db.run(
                 "DELETE FROM \(table) WHERE namespace = ? AND name = ? AND version = ?",

@@ -63,8 +63,12 @@ extension StateView {
     /// Newest first, of one task or of all.
     public func incidents(of task: TaskID? = nil) throws -> [TaskID: [TaskIncident]] {
         guard try StateMachine.level(db) >= .level5 else { return [:] }
-        let rows = try db.rows(
-            "SELECT * FROM task_incidents WHERE ?1 IS NULL OR task = ?1 ORDER BY task, at DESC", [task?.raw])
+        let rows =
+            if let task {
+                try db.rows("SELECT * FROM task_incidents WHERE task = ? ORDER BY at DESC", [task.raw])
+            } else {
+                try db.rows("SELECT * FROM task_incidents ORDER BY task, at DESC")
+            }
         return Dictionary(grouping: rows) { TaskID($0.text("task")) }.mapValues { rows in
             rows.map { row in
                 TaskIncident(

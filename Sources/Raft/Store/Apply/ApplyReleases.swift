@@ -90,7 +90,8 @@ extension Applier {
 // Going to an earlier release on purpose, and what is noted of releases for people. Kept from feature level 5 on.
 extension Applier {
     /// As deploying what that release was: same images, and refused where its ports or volumes are not to be had. The number
-    /// of replicas is what the app needs now, not what it needed then: that stays, and so do secrets and configs.
+    /// of replicas is what the app needs now, not what it needed then: that stays, and so do secrets and configs that the app
+    /// does not own.
     func rollBackApp(_ change: RollBackApp) throws -> Applied.Outcome {
         let level = try StateMachine.level(db)
         guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
@@ -104,7 +105,7 @@ extension Applier {
         }
         if try keptRelease(of: key) == change.release { return try switchBack(app, to: change.release) }
         let present = try serviceRows(key).filter { !$0.removed }
-        let services = ServiceSpec.withFiles(of: present.map(\.spec), in: release.services).map { service in
+        let services = try withFiles(of: key, in: release.services, present: present.map(\.spec)).map { service in
             var spec = service
             if !spec.isGlobal,
                 let replicas = present.first(where: { $0.name == spec.name && !$0.spec.isGlobal })?.replicas
@@ -121,6 +122,7 @@ extension Applier {
             try db.run(
                 "INSERT INTO release_notes VALUES (?, ?, ?, ?, NULL)",
                 [key.namespace, key.name, app.release + 1, change.release])
+            try restoreOwnFiles(of: key)
         }
         return outcome
     }

@@ -127,7 +127,7 @@ extension Applier {
 
     private func renameRows(_ names: Names) throws {
         let place: StatementArguments = [names.new.name, names.old.namespace, names.old.name]
-        for table in Self.tablesOfApps {
+        for table in Self.tablesOfApps + (try StateMachine.level(db) >= .level6 ? ["app_files"] : []) {
             try db.run("UPDATE \(table) SET app = ? WHERE namespace = ? AND app = ?", place)
         }
         if try StateMachine.level(db) >= .level6 {

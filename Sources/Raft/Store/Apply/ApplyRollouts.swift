@@ -103,6 +103,7 @@ extension Applier {
         case .succeeded:
             try end(.succeeded)
             try endAliases(of: rollout.app)
+            try forgetUnusedFiles(of: rollout.app)
             try happened(.app, rollout.app, "released", detail: "release \(rollout.release)")
         case .rolledBack:
             try end(.rolledBack)
@@ -112,6 +113,8 @@ extension Applier {
         case .failed(var reason, let task):
             if rollout.previousRelease != nil { try noteGivenUp(rollout) }
             let notes = try rollout.previousRelease.map { try goBack(rollout.app, to: $0) } ?? []
+            // The release of `secret set` or `config set` has the app's name in its id. The value that was set stays.
+            if rollout.previousRelease != nil, rollout.deployIndex != nil { try restoreOwnFiles(of: rollout.app) }
             reason.message = ([reason.message] + notes).joined(separator: "; ")
             try db.run(
                 """

@@ -157,6 +157,7 @@ extension Applier {
             isWhole: true)
         try db.run(
             "INSERT INTO release_notes VALUES (?, ?, ?, ?, NULL)", [key.namespace, key.name, app.release + 1, release])
+        try restoreOwnFiles(of: key)
         try updateVolumeUsers(key)
         touched.apps.insert(key)
         let words = ["release \(release) has the traffic again"] + notes

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import CommandSupport
+internal import Console
+internal import Kubernetes
+internal import Model
+internal import Projects
+
+/// The ConfigMaps and Secrets of an import. Each app gets those that it uses in its own release, which a rollback restores.
+struct KubeUploads: Sendable {
+    private let plan: KubePlan
+    private var checked: [ObjectKey: AppPlanView] = [:]
+
+    /// Plans every app, so that a refusal comes before anything is written.
+    init(_ plan: KubePlan, client: (String?) -> Client, terminal: Terminal, timeout: Duration) async throws {
+        self.plan = plan
+        for app in plan.apps {
+            let client = client(app.namespace)
+            var request = Self.request(of: app)
+            try await uploads(of: app).describe(in: &request, client)
+            do {
+                checked[Self.key(of: app)] = try await DeployPlan(app: app.name, request: request)
+                    .check(client, login: LoginHandover(client: client, terminal: terminal), timeout: timeout)
+            } catch let error as CLIError where error.code == Problem.Code.portConflict.rawValue {
+                // Another app of this import may give the port up first.
+                guard
+                    plan.apps.contains(where: { other in
+                        ["`", "/"].contains { error.message.hasSuffix("\($0)\(other.name)`") }
+                    })
+                else { throw error }
+            }
+        }
+    }
+
+    /// Whether a file is written before the apps: no app brings it, or it is missing and a job may need it first.
+    func comesFirst(_ file: ProjectPlan.GivenFile, in namespace: String?, _ client: Client) async throws -> Bool {
+        let isBrought = plan.apps.contains { app in
+            app.namespace == namespace && checked[Self.key(of: app)]?.acceptsFiles == true && Self.uses(app, file)
+        }
+        guard isBrought else { return true }
+        return plan.jobs.isEmpty ? false : try await !file.isThere(client)
+    }
+
+    /// The deploy request of an app, with its files.
+    func request(for app: KubePlan.App, _ client: Client) async throws -> PutAppRequest {
+        var request = Self.request(of: app)
+        guard let checked = checked[Self.key(of: app)], checked.acceptsFiles == true else { return request }
+        try await uploads(of: app).send(with: &request, to: app.name, after: checked, client)
+        request.skipApps = plan.apps.filter { $0.namespace == app.namespace }.map(\.name)
+        return request
+    }
+
+    private func uploads(of app: KubePlan.App) -> FileUploads {
+        FileUploads(files: plan.files.filter { $0.namespace == app.namespace && Self.uses(app, $0.file) }.map(\.file))
+    }
+
+    private static func uses(_ app: KubePlan.App, _ file: ProjectPlan.GivenFile) -> Bool {
+        app.services.contains { $0.fileKeys.contains(FileKey(file.kind, file.name)) }
+    }
+
+    private static func request(of app: KubePlan.App) -> PutAppRequest {
+        var services = app.services
+        for index in services.indices { services[index].labels[OriginLabel.kubernetes] = "kube" }
+        return PutAppRequest(services: services)
+    }
+
+    private static func key(of app: KubePlan.App) -> ObjectKey {
+        ObjectKey(namespace: app.namespace ?? "", name: app.name)
+    }
+}

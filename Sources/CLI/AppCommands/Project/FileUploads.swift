@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import Console
+internal import Model
+internal import Projects
+
+/// Sends the secrets and configs of an app with its deploy, so that they are one release.
+struct FileUploads: Sendable {
+    let files: [ProjectPlan.GivenFile]
+
+    /// Adds the files to a request for a plan. Those that do not fit are described by a mark.
+    func describe(in request: inout PutAppRequest, _ client: Client) async throws {
+        guard !files.isEmpty else { return }
+        var given = request.given ?? [:]
+        for file in files {
+            do throws(Problem) { try file.upload.validate() } catch { throw CLIError(error) }
+            guard try await file.isNew(client) else { continue }
+            given["\(file.upload.key)"] = PutAppRequest.mark(of: file.content.bytes)
+        }
+        (request.given, request.files) = (given, fitting)
+    }
+
+    /// Adds the files to a deploy request, and uploads those that do not fit.
+    /// - Parameter plan: of that deploy. If the cluster is too old to accept files in a deploy, they are written now.
+    func send(with request: inout PutAppRequest, to app: String, after plan: AppPlanView?, _ client: Client)
+        async throws
+    {
+        request.files = nil
+        guard plan?.acceptsFiles == true else {
+            for file in files { try await file.put(client) }
+            return
+        }
+        var entries = fitting
+        for index in entries.indices where entries[index].data == nil {
+            entries[index].staged = try await client.call(AppAPI.stageFile, app, body: files[index].upload).value.staged
+        }
+        request.files = entries
+    }
+
+    /// All files, each with its content as long as the request has space for it.
+    private var fitting: [AppFile] {
+        var space = AppFile.inlineBytesMax
+        return files.map { file in
+            var entry = file.upload
+            if file.content.bytes.count <= space { space -= file.content.bytes.count } else { entry.data = nil }
+            return entry
+        }
+    }
+}
+
+extension ProjectPlan.GivenFile {
+    fileprivate var upload: AppFile { AppFile(kind: kind, name: name, data: content, shared: isShared ? true : nil) }
+}

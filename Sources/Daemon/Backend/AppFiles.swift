@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+package import APIModel
+internal import HTTPAPI
+package import Model
+internal import Orchestrator
+internal import Secrets
+internal import Store
+
+/// The secrets and configs of a deploy, in the form that the log stores.
+package struct DeployFiles: Sendable {
+    var files: [ReleaseFile]?
+    var skipApps: [String]?
+
+    package init() {}
+
+    func change(_ deploy: PutApp) -> Change {
+        var deploy = deploy
+        (deploy.files, deploy.skipApps) = (files, skipApps)
+        return .putApp(deploy)
+    }
+}
+
+/// Secrets and configs that are part of a release.
+extension NodeBackend {
+    /// Seals the secrets of a deploy, and leaves out content that the cluster has already.
+    /// - Parameter isPlan: nothing is sealed, because sealing may create the cluster's key. Below feature level 6 a plan has no
+    ///   files: the client then writes them one by one.
+    package func deployFiles(of request: PutAppRequest, app: ObjectKey, isPlan: Bool) async throws -> DeployFiles {
+        var result = DeployFiles()
+        guard let files = request.files, !files.isEmpty else { return result }
+        do { try await core.require(.level6) } catch is Problem where isPlan { return result }
+        try await catchUp()
+        var stored: [ReleaseFile] = []
+        for file in files {
+            var entry = ReleaseFile(kind: file.kind, name: file.name, staged: file.staged, shared: file.shared)
+            if let data = file.data {
+                entry.data = try await newData(data, of: file.key, app: app, isPlan: isPlan)
+            } else if isPlan, let mark = request.given?["\(file.key)"], try await isNew(file.key, mark, app.namespace) {
+                // Too large for the request. A plan needs only to know that it differs.
+                entry.data = mark
+            }
+            stored.append(entry)
+        }
+        (result.files, result.skipApps) = (stored, request.skipApps)
+        return result
+    }
+
+    private func isNew(_ file: FileKey, _ mark: String, _ namespace: String) async throws -> Bool {
+        try await !news(among: ["\(file)": mark], in: namespace).isEmpty
+    }
+
+    package func stageFile(_ file: AppFile, for app: ObjectKey) async throws -> StagedFileView {
+        guard let content = file.data else { throw Problem(.badRequest, "data is missing") }
+        try await core.require(.level6)
+        try await catchUp()
+        guard let data = try await newData(content, of: file.key, app: app, isPlan: false) else {
+            return StagedFileView(staged: nil)
+        }
+        let key = ObjectKey(namespace: app.namespace, name: file.name)
+        return StagedFileView(
+            staged: try await write(.stageFile(StageFile(kind: file.kind, file: key, data: data))).index)
+    }
+
+    /// - Returns: nil if the newest version has this content.
+    private func newData(_ data: SecretBytes, of file: FileKey, app: ObjectKey, isPlan: Bool) async throws -> String? {
+        let key = ObjectKey(namespace: app.namespace, name: file.name)
+        if file.kind == .config {
+            let newest = try await state.read { try $0.config(key)?.data }
+            return newest?.utf8.elementsEqual(data.bytes) == true ? nil : String(decoding: data.bytes, as: UTF8.self)
+        }
+        let (newest, current) = try await state.read { view in
+            let version = try view.services(of: app).compactMap { $0.removed ? nil : $0.spec.version(of: file) }.max()
+            return (try view.newestSecret(key), try version.flatMap { try view.secret(key, version: $0) })
+        }
+        // The state compares ciphertexts, so the one that the app runs with is used again: its tasks then stay.
+        if let current, try await isContent(data, of: current) {
+            return current.sealedData == newest?.sealedData ? nil : current.sealedData
+        }
+        if let newest, newest != current, try await isContent(data, of: newest) { return nil }
+        return isPlan ? String(repeating: "x", count: data.bytes.count * 16 / 9 + 40) : try await seal.seal(data.base64)
+    }
+
+    /// What a rollback to `target` does not restore.
+    func unrestored(_ target: ReleaseRow, among releases: [ReleaseRow], of key: ObjectKey) async throws -> [Reason] {
+        // A deploy writes its routes after its release, and before the next one.
+        let next = releases.filter { $0.number > target.number }.compactMap { $0.rollout?.deployIndex }.min()
+        let (present, own, routes) = try await state.read { view in
+            (
+                try view.services(of: key).filter { !$0.removed }.map(\.spec), try view.ownFiles(of: key),
+                try view.webRoutes(namespace: key.namespace).filter { $0.app == key && $0.version > next ?? .max }
+            )
+        }
+        return RollbackGaps.reasons(wanted: target.services, got: present, own: own, routes: routes.map(\.address))
+    }
+}

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Model
+
+/// The parts of a release that a rollback did not restore.
+enum RollbackGaps {
+    /// - Parameters:
+    ///   - own: the files that a rollback restores.
+    ///   - routes: those that were added or changed after the release.
+    static func reasons(wanted: [ServiceSpec], got: [ServiceSpec], own: Set<FileKey>, routes: [WebAddress]) -> [Reason]
+    {
+        var kept: Set<FileKey> = []
+        for service in wanted {
+            let now = got.first { $0.name == service.name }
+            kept.formUnion(service.fileKeys.filter { now?.version(of: $0) != service.version(of: $0) })
+        }
+        var reasons = kept.sorted().map { file in
+            Reason(
+                .rolledBack,
+                "\(file.kind.rawValue) `\(file.name)` is not rolled back: "
+                    + (own.contains(file) ? "its old content was deleted" : "it is set apart from the app"),
+                hint: "to change it: hivemind \(file.kind.rawValue) set \(file.name)")
+        }
+        if let paths = ServiceSpec.hostPathsText(of: got) { reasons.append(Reason(.rolledBack, paths)) }
+        if !routes.isEmpty {
+            let names = routes.prefix(5).map { "`\($0)`" }.joined(separator: ", ")
+            reasons.append(
+                Reason(.rolledBack, "routes are not rolled back; changed since: \(names)", hint: "hivemind route ls"))
+        }
+        return reasons
+    }
+}

@@ -1,0 +1,211 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import GRDB
+internal import Model
+
+// Secrets and configs that are part of an app's releases. From feature level 6 on.
+extension Applier {
+    static let stagedBytesMax = 128 << 20
+    static let stagedMilliseconds: Int64 = 3_600_000
+
+    /// Writes the files and the release in one step: a refusal of either undoes both.
+    func putAppWithFiles(_ change: PutApp) throws -> Applied.Outcome {
+        guard let files = change.files else { return try putApp(change) }
+        let level = try StateMachine.level(db)
+        guard level >= .level6 else { return .refused(LevelGap(.level6, since: level, []).problem) }
+        let app = change.spec.key
+        var written: Set<FileKey> = []
+        for file in files {
+            switch try write(file, of: app) {
+            case .refused(let problem): return .refused(problem)
+            case .done(.unchanged): break
+            case .done: written.insert(file.key)
+            }
+        }
+        var change = change
+        try keepVersions(of: Set(files.map(\.key)), in: &change.spec)
+        let outcome = try putApp(change)
+        guard case .done = outcome else { return outcome }
+        try giveNewest(written, in: app.namespace, except: Set([app.name] + (change.skipApps ?? [])))
+        try forgetUnusedFiles(of: app)
+        try forgetExpiredUploads()
+        return outcome
+    }
+
+    private func write(_ file: ReleaseFile, of app: ObjectKey) throws -> Applied.Outcome {
+        var data = file.data
+        if let staged = file.staged {
+            let place: StatementArguments = [app.namespace, file.kind.rawValue, file.name, Int64(bitPattern: staged)]
+            let condition = "WHERE namespace = ? AND kind = ? AND name = ? AND version = ?"
+            guard let row = try db.row("SELECT data FROM staged_files \(condition)", place) else {
+                return .refused(
+                    Problem(
+                        .conflict, "the upload of \(file.kind.rawValue) `\(file.name)` expired or was replaced",
+                        hint: "deploy again"))
+            }
+            data = row.text("data")
+            try db.run("DELETE FROM staged_files \(condition)", place)
+        }
+        let newest = try StateView(db: db).storedData(of: file.key, in: app.namespace)
+        if file.shared != true {
+            try db.run(
+                "INSERT INTO app_files VALUES (?, ?, ?, ?) ON CONFLICT DO NOTHING",
+                [app.namespace, app.name, file.kind.rawValue, file.name])
+        } else if newest != nil {
+            return .done(.unchanged)
+        }
+        guard let data, !data.utf8.elementsEqual((newest ?? "").utf8) || newest == nil else { return .done(.unchanged) }
+        return try writeNewest(data, of: file.key, in: app.namespace)
+    }
+
+    /// Gives no app a release.
+    private func writeNewest(_ data: String, of file: FileKey, in namespace: String) throws -> Applied.Outcome {
+        let key = ObjectKey(namespace: namespace, name: file.name)
+        guard file.kind == .config else { return try insertSecret(PutSecret(secret: key, sealedData: data)) }
+        let isNew = try configVersion(key) == nil
+        try db.run(
+            """
+            INSERT INTO configs VALUES (?, ?, ?, ?, ?) ON CONFLICT (namespace, name)
+            DO UPDATE SET data = excluded.data, version = excluded.version, updated_at = excluded.updated_at
+            """, [namespace, file.name, data, version, now.milliseconds])
+        note(.config, key, isNew ? .created : .updated)
+        return .done(isNew ? .created : .changed)
+    }
+
+    private func isNewest(_ version: UInt64, of file: FileKey, in namespace: String) throws -> Bool {
+        let view = StateView(db: db)
+        guard let data = try view.storedData(of: file, in: namespace, version: version),
+            let newest = try view.storedData(of: file, in: namespace)
+        else { return false }
+        return data.utf8.elementsEqual(newest.utf8)
+    }
+
+    /// A service keeps its version of a file if the content is the same, as it is after a rollback: its tasks need no restart.
+    private func keepVersions(of files: Set<FileKey>, in spec: inout AppSpec) throws {
+        let namespace = spec.key.namespace
+        let present = try serviceRows(spec.key).filter { !$0.removed }
+        for index in spec.services.indices {
+            guard let old = present.first(where: { $0.name == spec.services[index].name })?.spec else { continue }
+            try spec.services[index].setVersions { file, wanted in
+                guard wanted == nil, files.contains(file), let version = old.version(of: file) else { return wanted }
+                return try isNewest(version, of: file, in: namespace) ? version : nil
+            }
+        }
+    }
+
+    // MARK: - Rollback
+
+    /// The services that a rollback to `release` deploys. An own file whose version was deleted gets its newest.
+    func withFiles(of app: ObjectKey, in release: [ServiceSpec], present: [ServiceSpec]) throws -> [ServiceSpec] {
+        let view = StateView(db: db)
+        let own = try view.ownFiles(of: app)
+        var services = ServiceSpec.withFiles(of: present, in: release, own: own)
+        for index in services.indices {
+            try services[index].setVersions { file, version in
+                guard own.contains(file) else { return version }
+                return try view.storedData(of: file, in: app.namespace, version: version) == nil ? nil : version
+            }
+        }
+        return services
+    }
+
+    /// After a rollback, makes the restored content of the app's own files their newest, so that `config get` and one-off
+    /// containers agree with the app. A file that another app uses stays as it is.
+    func restoreOwnFiles(of app: ObjectKey) throws {
+        let view = StateView(db: db)
+        let own = try view.ownFiles(of: app)
+        guard !own.isEmpty else { return }
+        let services = try serviceRows(app).filter { !$0.removed }.map(\.spec)
+        for kind in FileKind.allCases {
+            let others = Set(try FileUse.all(kind, namespace: app.namespace, db).filter { $0.app != app }.map(\.name))
+            for file in own.sorted() where file.kind == kind && !others.contains(file.name) {
+                guard let version = services.compactMap({ $0.version(of: file) }).max(),
+                    try !isNewest(version, of: file, in: app.namespace),
+                    let data = try view.storedData(of: file, in: app.namespace, version: version)
+                else { continue }
+                _ = try writeNewest(data, of: file, in: app.namespace)
+            }
+        }
+        try forgetUnusedFiles(of: app)
+    }
+
+    // MARK: - Clean-up
+
+    /// Versions that the kept releases of a namespace name, also the releases that failed. None below feature level 6.
+    func releasedVersions(in namespace: String) throws -> [FileKey: Set<UInt64>] {
+        guard try StateMachine.level(db) >= .level6 else { return [:] }
+        let rows = try db.rows(
+            """
+            SELECT services FROM (
+                SELECT services FROM releases WHERE namespace = ?1
+                UNION ALL SELECT given_up FROM release_notes WHERE namespace = ?1)
+            WHERE instr(services, '"secrets":') > 0 OR instr(services, '"configs":') > 0
+            """, [namespace])
+        var versions: [FileKey: Set<UInt64>] = [:]
+        for service in try rows.flatMap({ try ReleaseService.all($0.text("services")) }) {
+            for kind in FileKind.allCases {
+                for file in service.spec[kind] {
+                    versions[FileKey(kind, file.name), default: []].insert(file.version ?? 0)
+                }
+            }
+        }
+        return versions
+    }
+
+    /// Deletes old content of the app's own files that no kept release and no task needs, and whole files that have left all
+    /// kept releases.
+    /// - Parameter last: the files of an app that was just removed; their newest content stays for the next deploy.
+    func forgetUnusedFiles(of app: ObjectKey, last: Set<FileKey>? = nil) throws {
+        guard try StateMachine.level(db) >= .level6 else { return }
+        let own = try StateView(db: db).recordedFiles(of: app)
+        guard !own.isEmpty else { return }
+        var needed = try releasedVersions(in: app.namespace)
+        for kind in FileKind.allCases {
+            for use in try FileUse.all(kind, namespace: app.namespace, db) {
+                needed[FileKey(kind, use.name), default: []].insert(use.version)
+            }
+        }
+        for file in own {
+            let key = ObjectKey(namespace: app.namespace, name: file.name)
+            // The newest version of a secret is the secret; a config has a row of its own.
+            try forgetVersions(file.kind, key, keeping: file.kind == .secret ? 1 : 0, and: needed[file] ?? [])
+            guard needed[file] == nil || last != nil else { continue }
+            try db.run(
+                "DELETE FROM app_files WHERE namespace = ? AND app = ? AND kind = ? AND name = ?",
+                [app.namespace, app.name, file.kind.rawValue, file.name])
+            guard needed[file] == nil, file.isNamed(after: app), last?.contains(file) != true else { continue }
+            // Both refuse while a route, a backup or a schedule uses the file; it then stays.
+            switch file.kind {
+            case .secret: _ = try deleteSecret(SecretChange(secret: key))
+            case .config: _ = try deleteConfig(DeleteConfig(config: key, condition: .none))
+            }
+        }
+    }
+
+    // MARK: - Uploads
+
+    func stageFile(_ change: StageFile) throws -> Applied.Outcome {
+        let level = try StateMachine.level(db)
+        guard level >= .level6 else { return .refused(LevelGap(.level6, since: level, []).problem) }
+        let file = change.file
+        try forgetExpiredUploads()
+        try db.run(
+            "INSERT OR REPLACE INTO staged_files VALUES (?, ?, ?, ?, ?, ?)",
+            [file.namespace, change.kind.rawValue, file.name, version, now.milliseconds, change.data])
+        // Each row counts for at least 4 KiB, which bounds their number too.
+        let bytes = try db.row(
+            "SELECT sum(max(4096, length(CAST(data AS BLOB)))) AS n FROM staged_files WHERE namespace = ?",
+            [file.namespace])?.integer("n")
+        guard (bytes ?? 0) <= Self.stagedBytesMax else {
+            return .refused(
+                Problem(
+                    .payloadTooLarge,
+                    "namespace `\(file.namespace)` has more than \(Self.stagedBytesMax >> 20) MiB of uploads that wait for a deploy",
+                    hint: "put large files into the image or a volume; unused uploads expire after an hour"))
+        }
+        return .done(.changed)
+    }
+
+    private func forgetExpiredUploads() throws {
+        try db.run("DELETE FROM staged_files WHERE created_at < ?", [now.milliseconds - Self.stagedMilliseconds])
+    }
+}
