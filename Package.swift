@@ -380,7 +380,7 @@ let targets: [Target] = [
             "Model", "ModelFiles", "MonitoringCommands", "NetworkCommands", "Parse", "Projects", "Raft", "Replication",
             "RootCommand", "StorageCommands", "Store", "TestSupport", "Transfers", "ArgumentParser",
         ]),
-    tests("ComposeTests", uses: ["Compose"]),
+    tests("ComposeTests", uses: ["ByteText", "Compose", "TestSupport"]),
     tests(
         "DaemonTests", imports: .loose,
         uses: [
@@ -392,7 +392,7 @@ let targets: [Target] = [
         ]),
     tests("DiscoveryTests", uses: ["Discovery", "Model", "TestSupport", "NIOCore", "NIOPosix"]),
     tests("IntegrationTests", uses: ["Model", "TestSupport"]),
-    tests("ModelTests", uses: ["APIModel", "JSONTree", "Model", "Programs"]),
+    tests("ModelTests", uses: ["APIModel", "ByteText", "JSONTree", "Model", "Programs", "TestSupport"]),
     tests("NetworkTests", uses: ["CLinux", "ContainerNetwork", "Model", "TestSupport"]),
     tests("OrchestratorTests", uses: ["Model", "Orchestrator", "Raft", "Store", "TestSupport"]),
     tests("RaftTests", exclude: ["Scenarios"], uses: ["Raft", "TestSupport"]),

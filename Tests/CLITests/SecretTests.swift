@@ -72,12 +72,23 @@ import Testing
         #expect(result.err.contains("route check a.example") && !result.err.contains("app update"), "\(result)")
     }
 
+    @Test func `an empty secret is accepted, but empty input does not erase a value`() async throws {
+        let missing = FakeDaemon().on("GET /v1/secrets/db", .problem(Problem(.notFound, "no secret `db`")))
+            .on(Self.put, .ok(Self.view()))
+        #expect(await hivemind("secret", "set", "db", daemon: missing).status == 0)
+        let present = FakeDaemon().on("GET /v1/secrets/db", .ok(Self.view())).on(Self.put, .ok(Self.view()))
+        let piped = await hivemind("secret", "set", "db", daemon: present)
+        #expect(piped.status == 1 && piped.err.contains("--file /dev/null") && present.requests.count == 1, "\(piped)")
+        let named = await hivemind(
+            "secret", "set", "db", "--file", "pw", daemon: present, options: .init(files: ["pw": ""]))
+        #expect(named.status == 0 && present.requests.count == 2, "\(named)")
+    }
+
     @Test func `what is no secret is refused before anything is sent, and never repeated`() async {
         let daemon = FakeDaemon()
         let argument = await hivemind("secret", "set", "db", "sesame", daemon: daemon)
         #expect(argument.status == 2 && argument.err.contains("not given as an argument"), "\(argument)")
         #expect(!argument.err.contains("sesame"))
-        #expect(await hivemind("secret", "set", "db", daemon: daemon).err.contains("the secret is empty"))
         let large = await hivemind(
             "secret", "set", "db", daemon: daemon, options: .init(input: String(repeating: "x", count: 512_001)))
         #expect(large.status == 1 && large.err.contains("512001 bytes, more than 512000"), "\(large)")

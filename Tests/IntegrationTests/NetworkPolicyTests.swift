@@ -12,13 +12,15 @@ extension BlackBox.Compose {
         let directory = daemon.directory.file("apart")
         try await Shell.run(["mkdir", directory]).checked()
         try await Shell.run(
-            ["sh", "-c", "cat >compose.yaml"],
+            ["sh", "-c", ": >pw; cat >compose.yaml"],
             input: """
                 services:
                   web: \(service("front"))
                   api: \(service("front, back"))
                   db: \(service("back"))
+                  reader: {image: \(image), command: "test -f /run/secrets/pw -a ! -s /run/secrets/pw", secrets: [pw], networks: [front]}
                 networks: {front: {}, back: {internal: true}}
+                secrets: {pw: {file: ./pw}}
                 """, directory: directory
         ).checked()
         /// Whether each of them is answered.
@@ -39,7 +41,30 @@ extension BlackBox.Compose {
         let why = try await daemon.cli("why", "app", "apart").checked()
         #expect(why.stdout.contains("network `apart_back`"), "\(why)")
 
+        try await eventually("a container has read the empty secret") {
+            try await daemon.json("ps", "apart", "--all").items.contains {
+                $0["service"].string == "reader" && $0["exit_code"].int == 0
+            }
+        }
+
         let policy = ["security", "network-policy"]
+        let report = ["--image", image, "--", "wget", "-qO", "/dev/null", "http://db.apart/hosts"]
+        let misspelt = try await daemon.cli(["job", "run", "report", "--network", "back"] + report)
+        #expect(misspelt.status == 2 && misspelt.stderr.contains("apart_back"), "\(misspelt)")
+        try await daemon.cli(["job", "run", "report", "--network", "apart_back", "--pull", "never"] + report).checked()
+        try await daemon.cli("run", "--rm", "--pull", "never", image, "--", "true").checked()
+        let absent = try await daemon.cli("run", "--rm", "--pull", "never", "127.0.0.1:1/absent:1")
+        #expect(absent.status != 0 && absent.stderr.contains("`never`"), "\(absent)")
+        try await daemon.cli(["cron", "create", "outsider", "--schedule", "0 0 29 2 *"] + report).checked()
+        let useless = try await daemon.cli(policy + ["create", "db", "--to", "apart/db:80", "--from", "outsider"])
+            .checked()
+        #expect(useless.stdout.contains("allows no connections"), "\(useless)")
+        #expect(useless.stderr.contains("`outsider` cannot connect"), "\(useless)")
+        #expect(useless.stderr.contains("`apart/api` can no longer connect"), "\(useless)")
+        try await daemon.cli(policy + ["delete", "db", "--yes"]).checked()
+        try await daemon.cli("cron", "delete", "outsider", "--yes").checked()
+        try await daemon.cli("job", "delete", "report", "--yes").checked()
+
         try await daemon.cli(policy + ["create", "api", "--to", "apart/api:80", "--from", "apart/web"]).checked()
         try await eventually("a policy keeps out whom it does not name") {
             try await calls(["web": "api", "db": "api", "api": "api"]) == [true, false, true]

@@ -8,7 +8,7 @@ import Testing
     private static let day: Int64 = 86_400_000
     private let acme = ACMESettings(email: "a@example.com")
 
-    private static func ground(_ routes: [(String, WebRouteSpec)]) throws -> Ground {
+    static func ground(_ routes: [(String, WebRouteSpec)]) throws -> Ground {
         var ground = try Ground(nodes: 1)
         var node = Ground.node(1)
         node.version = BuildInfo.version
@@ -35,6 +35,16 @@ import Testing
         #expect(plan.routes.map(\.target.isSecured) == [false])
         try ground.apply(.setNode(SetNode(node: "n1", labels: [WebPlan.label: "no"])))
         #expect(try ground.state.read { try WebPlan.make($0, node: "n1") } == .empty)
+    }
+
+    @Test func `requests are retried only where the service has a second replica`() throws {
+        var ground = try Self.ground([("a.example", WebRouteSpec(app: "shop"))])
+        for replicas in [1, 2] {
+            try ground.apply(
+                .scaleService(ScaleService(app: ObjectKey(name: "shop"), service: "web", replicas: replicas)))
+            let plan = try ground.state.read { try WebPlan.make($0, node: "n1") }
+            #expect(plan.routes.map(\.target.hasSeveralReplicas) == [replicas > 1])
+        }
     }
 
     @Test func `a route that counts connections goes to the replicas themselves`() throws {

@@ -77,9 +77,6 @@ struct SecretSet: AsyncParsableCommand {
     /// Empty input usually means that the command before the pipe failed. That must not erase a password.
     private func confirmEmpty(_ name: String, _ client: Client, _ output: Output) async throws {
         let hint: String = "to store an empty value: hivemind secret set \(name) --file /dev/null"
-        guard fromCommand == nil else {
-            throw CLIError(.general, "the command printed nothing, so secret `\(name)` was not changed", hint: hint)
-        }
         do { _ = try await client.send(SecretAPI.get, name) } catch let error as CLIError where error.exit == .notFound
         {
             return output.note("warning: secret `\(name)` is empty")
