@@ -102,7 +102,7 @@ package final class Agent: Service {
 
     /// Before every node knows that it is out of service.
     private func silence(_ container: ContainerID) async {
-        guard let task = container.parts?.task else { return }
+        guard let task = container.parts?.task, task.memberIndex == nil else { return }
         do { try await effects.networking.silence(task: task) } catch {
             log.debug("clients of an ended task are refused", metadata: ["task": "\(task)", "error": "\(error)"])
         }
@@ -149,11 +149,13 @@ package final class Agent: Service {
                 }
             }
         case .clean(let task, let containers):
-            files.forget(task)
+            let members = Set(containers.compactMap { $0.parts?.task }).subtracting([task]).sorted()
+            for id in members + [task] { files.forget(id) }
             await attempt("clean", task: task, failed: { .cleanFailed(task, $0) }) {
                 for container in containers { try await self.effects.runtime.remove(container) }
+                for member in members { try await self.effects.runtime.removeFiles(task: member) }
                 // Side by side: whoever follows a job waits for both.
-                async let detached: Void = self.effects.networking.detach(task: task)
+                async let detached: Void = self.detach(task)
                 try await self.effects.runtime.removeFiles(task: task)
                 try await detached
                 self.report(.cleaned(task))
@@ -288,6 +290,11 @@ package final class Agent: Service {
         guard request.service.isInCluster || request.networkOf != nil else { return nil }
         return try await effects.networking.attach(
             AttachmentRequest(task: request.networkOf ?? request.task, address: request.address))
+    }
+
+    /// A member of a pod has no network of its own.
+    private func detach(_ task: TaskID) async throws {
+        if task.memberIndex == nil { try await effects.networking.detach(task: task) }
     }
 
     /// Most programs listen a moment after their start. Waiting that long, one report says both that it runs and that

@@ -17,7 +17,7 @@ public enum Action: Hashable, Sendable {
     case probe(TaskID, ProbeRequest)
     /// Removes containers of earlier attempts.
     case discard([ContainerID])
-    /// Removes everything a task has on this node but its logs.
+    /// Removes everything a task has on this node but its logs. The containers may be those of its members.
     case clean(TaskID, [ContainerID])
     case forgetLogs(TaskID)
     case deleteVolume(ObjectKey)

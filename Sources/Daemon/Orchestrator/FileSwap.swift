@@ -60,7 +60,8 @@ extension NodeReconciler.Local {
     /// What its container, or the next one, is made from.
     var request: StartRequest {
         StartRequest(
-            task: row.id, attempt: attempt, app: row.app, service: row.ownSpec, address: host?.address ?? row.address,
+            task: row.id, attempt: attempt, app: row.app, service: row.ownSpec.mainContainer,
+            address: host?.address ?? row.address,
             networkOf: host?.task, discard: leftovers)
     }
 

@@ -17,7 +17,10 @@ extension NodeReconciler {
         }
         guard isAdopted else { return output }
 
+        var pods: [TaskID] = []
         for id in locals.keys.sorted() {
+            // A task sorts before its members.
+            steerPod(id)
             guard var local = locals[id] else { continue }
             advance(&local, now: now, &output)
             if case .waiting(let until) = local.phase, until > now { wake(until) }
@@ -28,7 +31,11 @@ extension NodeReconciler {
                 if let due = local.fileSwap.wakeAt(local.row.reload), !local.isResting { wake(due) }
             }
             // What the log does not know yet. Sent again until it does.
-            if local.status != local.row.status || local.incident != nil || local.reloaded != nil {
+            if local.pod != nil {
+                pods.append(id)
+            } else if id.memberIndex == nil,
+                local.status != local.row.status || local.incident != nil || local.reloaded != nil
+            {
                 var report = TaskReport(
                     task: id, status: local.status, health: local.taskHealth, incident: local.incident)
                 report.reloaded = local.reloaded
@@ -36,6 +43,10 @@ extension NodeReconciler {
                 output.reports.append(report)
             }
             locals[id] = local
+        }
+        for main in pods.compactMap({ locals[$0] }) {
+            let report = report(ofPod: main)
+            if report.status != main.row.status || report.incident != nil { output.reports.append(report) }
         }
         for (key, state) in deletingVolumes.sorted(by: { $0.key < $1.key }) {
             switch state {
@@ -57,7 +68,7 @@ extension NodeReconciler {
             if stops {
                 Self.clean(&local, final: .stopped)
                 advance(&local, now: now, &output)
-            } else if now >= until {
+            } else if now >= until, mayStart(local) {
                 if let volume = heldVolume(of: local.row) {
                     local.status.reason = Reason(
                         .waiting,
@@ -96,6 +107,7 @@ extension NodeReconciler {
         case .cleaning(let final, let underWay):
             // How it ended is recorded before the evidence is removed: a crash between the two must not start it again.
             if local.row.goal == .run, local.row.status.state < .stopping { return }
+            guard mayClean(local) else { return }
             if !underWay, local.retryAt.map({ now >= $0 }) ?? true {
                 local.retryAt = nil
                 local.phase = .cleaning(final: final, underWay: true)

@@ -263,6 +263,7 @@ extension NodeReconciler {
         if !isAdopted {
             isAdopted = true
             for id in locals.keys.sorted() { actions += adopt(id, byTask[id] ?? [], now: now) }
+            for id in locals.keys.sorted() { adoptPod(id, byTask) }
         } else {
             for id in locals.keys.sorted() {
                 guard var local = locals[id], case .up(let started, let since) = local.phase,
@@ -283,8 +284,14 @@ extension NodeReconciler {
         }
         // These are not wanted on this node.
         let strays = Set(inventory.attached).union(byTask.keys).subtracting(locals.keys)
-        for id in strays.sorted() { actions.append(.clean(id, (byTask[id] ?? []).map(\.id).sorted())) }
-        for id in inventory.logged where locals[id] == nil && !endedRows.contains(id) {
+        for (task, ids) in Dictionary(grouping: strays, by: \.pod).sorted(by: { $0.key < $1.key }) {
+            // A member that has only files left is named by a container, so that they are removed too.
+            let containers = ids.flatMap { id in
+                byTask[id]?.map(\.id) ?? (id == task ? [] : [ContainerID(task: id, attempt: 0)])
+            }
+            actions.append(.clean(task, containers.sorted()))
+        }
+        for id in inventory.logged where locals[id] == nil && !endedRows.contains(id.pod) {
             actions.append(.forgetLogs(id))
         }
         return actions

@@ -49,6 +49,8 @@ public struct NodeReconciler: Sendable {
         var host: NetworkHost?
         /// Why the container that runs is being ended for another one.
         var replacing: Reason?
+        /// Set on the main container of a task that has several.
+        var pod: PodRun?
         var cancelling = false
         /// When cleaning is tried again, draining ends at the latest, or a start counts as getting on.
         var retryAt: Timestamp?
@@ -134,8 +136,9 @@ public struct NodeReconciler: Sendable {
         var actions: [Action] = []
         for (id, row) in rows.sorted(by: { $0.key < $1.key }) {
             guard let row else {
+                let others = removeMembers(of: id)
                 if let local = locals.removeValue(forKey: id), local.phase != .ended {
-                    actions.append(.clean(id, local.leftovers + [local.container]))
+                    actions.append(.clean(id, local.leftovers + [local.container] + others))
                 }
                 endedRows.remove(id)
                 actions.append(.forgetLogs(id))
@@ -143,6 +146,7 @@ public struct NodeReconciler: Sendable {
             }
             if row.status.state.isTerminal {
                 endedRows.insert(id)
+                removeMembers(of: id)
                 // The cluster gave it up while this node was cut off: its container must not run until the next inventory.
                 if let local = locals.removeValue(forKey: id), local.phase != .ended, isAdopted {
                     actions.append(.clean(id, local.leftovers + [local.container]))
@@ -162,9 +166,11 @@ public struct NodeReconciler: Sendable {
                 locals[id] = local
             } else if isAdopted {
                 locals[id] = Local(row: row, phase: .waiting(until: now), attempt: 0, status: row.status)
+                addMembers(of: id)
             } else {
                 // Before the first inventory nothing is known of its containers.
                 locals[id] = Local(row: row, phase: .waiting(until: .distantFuture), attempt: 0, status: row.status)
+                addMembers(of: id)
             }
         }
         return actions

@@ -56,9 +56,9 @@ size_t hm_release_program_pages(void) {
     return bytes;
 }
 
-int hm_open_in_root(int root, const char *path, int flags, unsigned int mode) {
+static int open_resolving(int root, const char *path, int flags, unsigned int mode, uint64_t resolve) {
     // struct open_how of linux/openat2.h, which older headers lack.
-    struct { uint64_t flags, mode, resolve; } how = {(uint64_t)(flags | O_CLOEXEC), flags & O_CREAT ? mode : 0, 0x10 | 0x02};
+    struct { uint64_t flags, mode, resolve; } how = {(uint64_t)(flags | O_CLOEXEC), flags & O_CREAT ? mode : 0, resolve | 0x02};
     // RESOLVE_IN_ROOT asks to try again when something was renamed meanwhile.
     for (int attempt = 0; attempt < 100; attempt++) {
         long fd = syscall(437, root, path, &how, sizeof how);
@@ -67,6 +67,12 @@ int hm_open_in_root(int root, const char *path, int flags, unsigned int mode) {
     }
     return -EAGAIN;
 }
+
+int hm_open_in_root(int root, const char *path, int flags, unsigned int mode) {
+    return open_resolving(root, path, flags, mode, 0x10);
+}
+
+int hm_open_beneath(int root, const char *path, int flags) { return open_resolving(root, path, flags, 0, 0x08); }
 
 int hm_pidfd_open(int pid) {
     long fd = syscall(434, pid, 0);

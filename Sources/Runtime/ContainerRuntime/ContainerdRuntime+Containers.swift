@@ -60,16 +60,21 @@ extension ContainerdRuntime {
             throw RuntimeError(.imageInvalid, "image `\(reference)` was not resolved to a digest before its start")
         }
         let image = try await images.unpacked(image: reference, digest: digest)
-        let (container, exports) = try await nfs.mount(for: given)
+        let (whole, exports) = try await nfs.mount(for: given)
         defer { for export in exports { export.detach() } }
-        try files.write(container)
-        let readiness = Readiness.of(container.service, image.config)
+        try files.write(whole)
+        defer { SubPathMount.detachAll(in: files.directory(given.id)) }
+        let container = try await withPodMounts(whole, image: image.config)
+        var readiness = Readiness.of(container.service, image.config)
+        // The main container of a pod waits for the published ports, whichever container listens on them.
+        if container.task.memberIndex != nil, case .listening = readiness { readiness = .running }
         try files.write(readiness, of: container.id)
         try TaskFiles.makeDirectories("\(logStore.directory)/\(container.task.raw)")
         // With the new one, five attempts stay.
         if container.attempt > 0 { await logStore.prune(task: container.task, keepingAttempts: 4) }
         do {
             let mounts = try await makeRecord(container, image: image)
+            try await giveVolumes(whole.mounts + container.mounts, toGroupOf: container.service)
             var create = Containerd_Services_Tasks_V1_CreateTaskRequest()
             create.containerID = container.id.raw
             create.rootfs = mounts
@@ -103,7 +108,7 @@ extension ContainerdRuntime {
                 do {
                     try await remove(container.id)
                     // A task that has run keeps what it wrote.
-                    if container.attempt == 0 { try await removeFiles(task: container.task) }
+                    if container.attempt == 0 { try await deleteSnapshot(container.task.raw) }
                 } catch {
                     log.warning(
                         "container left half made", metadata: ["container": "\(container.id)", "error": "\(error)"])
@@ -148,7 +153,7 @@ extension ContainerdRuntime {
         try TaskFiles.makeDirectories(mountPoint)
         defer { rmdir(mountPoint) }
         let users = try await ImageRoot(mounts: mounts, mountPoint: mountPoint).look(
-            program: program, users: known, user: container.service.user ?? image.config.user, seeds: seeds)
+            program: program, users: known, user: container.service.user(in: image.config), seeds: seeds)
         seen.withLock { seen in
             if seen.count >= 256 { seen = [:] }
             let programs = seen[image.topChainID]?.programs ?? []
@@ -177,7 +182,7 @@ extension ContainerdRuntime {
 
     private func createRecord(_ container: ContainerSpec, image: UnpackedImage, users: UserDatabase) async throws {
         let service = container.service
-        let text = service.user ?? image.config.user
+        let text = service.user(in: image.config)
         var user = try users.resolve(text)
         for group in service.options?.groupAdd ?? [] {
             let gid = try users.group(group)
@@ -355,11 +360,13 @@ extension ContainerdRuntime {
 
     public func removeFiles(task: TaskID) async throws {
         try await explaining("remove the files of task `\(task)`") { try await deleteSnapshot(task.raw) }
+        try await Blocking.run { [self] in Result { try emptyDirectories.remove(of: task) } }.get()
     }
 
     public func tasksWithFiles() async throws -> [TaskID] {
         try await explaining("list the files of tasks") {
-            try await snapshotKeys().filter { !$0.contains(".") }.map { TaskID($0) }.sorted()
+            let tasks = try await snapshotKeys().filter { !$0.contains(".") }.map { TaskID($0) }
+            return Set(tasks).union(emptyDirectories.tasks()).sorted()
         }
     }
 

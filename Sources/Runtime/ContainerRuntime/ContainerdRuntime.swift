@@ -71,6 +71,7 @@ public final class ContainerdRuntime: Runtime {
     /// Secrets and configs of containers.
     let memory: MemoryFiles
     let nfs: NFSMounts
+    let emptyDirectories: EmptyDirectories
     let remains: ContainerRemains
     let inventory: DeviceInventory
     /// Path of `hivemind-log`.
@@ -157,6 +158,7 @@ public final class ContainerdRuntime: Runtime {
             place: GroupPlace(node: configuration.nodeName, dataDirectory: configuration.dataDirectory),
             isUnified: host.cgroups.isUnified)
         memory = MemoryFiles(root: "\(configuration.dataDirectory)/memory")
+        emptyDirectories = EmptyDirectories(root: "\(configuration.dataDirectory)/pods")
         nfs = NFSMounts(dataDirectory: configuration.dataDirectory)
         remains = ContainerRemains(dataDirectory: configuration.dataDirectory, files: process?.files)
         inventory = DeviceInventory(configuration.deviceDirectories)

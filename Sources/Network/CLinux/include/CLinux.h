@@ -22,6 +22,9 @@ static const int HM_O_PATH = 010000000;
 /// Opens `path` below the directory `root` as a process would whose root that is: links and `..` do not lead outside. The
 /// descriptor, or -errno; -ENOSYS before Linux 5.6.
 int hm_open_in_root(int root, const char *path, int flags, unsigned int mode);
+
+/// Opens a path below the directory `root`. Returns the descriptor, or minus errno: -EXDEV when the path leads out of `root`.
+int hm_open_beneath(int root, const char *path, int flags);
 /// A descriptor that can be read once the process has ended. -errno without one.
 int hm_pidfd_open(int pid);
 /// In the child every descriptor from `first` on is closed. 0 or an errno.

@@ -33,7 +33,7 @@ final class MemoryFiles: Sendable {
             let isOfUser = file.kind == .secret || file.spec.mode != nil
             try Self.write(
                 file.content.bytes, to: "\(directory)/\(place)", mode: mode_t(file.spec.permissions),
-                owner: isOfUser ? (user.uid, user.gid) : (0, 0))
+                owner: file.spec.ownerIDs ?? (isOfUser ? (user.uid, user.gid) : (0, 0)))
         }
     }
 

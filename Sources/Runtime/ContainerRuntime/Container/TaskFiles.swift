@@ -82,6 +82,7 @@ struct TaskFiles: Sendable {
             unlink("\(directory)/\(name)")
         }
         rmdir(mountPoint(id))
+        SubPathMount.detachAll(in: directory)
         for name in (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
         where name.hasPrefix("mode-") {
             rmdir("\(directory)/\(name)")

@@ -72,3 +72,11 @@ struct UserDatabase: Hashable, Sendable {
         return gid
     }
 }
+
+extension ServiceSpec {
+    /// The text for `UserDatabase.resolve`. A group alone, `:2000`, goes with the user of the image.
+    func user(in image: ImageConfig) -> String {
+        guard let user else { return image.user }
+        return user.hasPrefix(":") ? image.user.prefix { $0 != ":" } + user : user
+    }
+}

@@ -7,8 +7,9 @@ internal import Logging
 public import Model
 
 extension ContainerdRuntime {
-    public func open(_ session: SessionSpec) async throws -> any ContainerSession {
-        switch session.purpose {
+    public func open(_ given: SessionSpec) async throws -> any ContainerSession {
+        let session = try await located(given)
+        return switch session.purpose {
         case .run(let program): try await run(program, in: session)
         case .attach: try attach(session, isPassing: false)
         case .join: try attach(session, isPassing: true)

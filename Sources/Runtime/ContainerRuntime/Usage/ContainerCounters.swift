@@ -30,7 +30,7 @@ extension ContainerdRuntime {
         return await Blocking.run {
             let machineBytes = Self.machineMemoryBytes()
             var stacked = StackedDevices()
-            return groups.running(nil).map { group in
+            let all = groups.running(nil).map { group in
                 let at = ProcessorReading.now()
                 let counters = groups.counters(of: group.container, isBrief: true) { stacked.contains($0) }
                 let network = Self.network(of: group)
@@ -42,6 +42,7 @@ extension ContainerdRuntime {
                     diskReadBytes: counters.disk.read, diskWrittenBytes: counters.disk.written,
                     processes: group.processes.count)
             }
+            return ContainerCounters.byPod(all, machineBytes: machineBytes)
         }
     }
 }

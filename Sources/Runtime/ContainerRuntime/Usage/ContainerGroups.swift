@@ -19,11 +19,11 @@ struct ContainerGroups: Sendable {
     }
 
     /// Also those without a process.
-    /// - Parameter tasks: nil for all.
+    /// - Parameter tasks: nil for all. The members of a pod count for its task.
     func containers(_ tasks: Set<TaskID>?) -> [(id: ContainerID, task: TaskID, attempt: Int)] {
         let ids = Set(place.groups.flatMap { Self.entries(path("cpuacct", $0)) }.map { ContainerID($0) })
         return ids.compactMap { id in
-            guard let (task, attempt) = id.parts, tasks?.contains(task) ?? true, place.has(id) else { return nil }
+            guard let (task, attempt) = id.parts, tasks?.contains(task.pod) ?? true, place.has(id) else { return nil }
             return (id, task, attempt)
         }
     }

@@ -14,7 +14,7 @@ extension ContainerdRuntime {
         return await Blocking.run {
             let machineBytes = Self.machineMemoryBytes()
             var stacked = StackedDevices()
-            return groups.running(tasks).map { group in
+            let all = groups.running(tasks).map { group in
                 let counters = groups.counters(of: group.container) { stacked.contains($0) }
                 let now = ProcessorReading.Entry(at: ProcessorReading.now(), cpuNanoseconds: counters.cpuNanoseconds)
                 let network = Self.network(of: group)
@@ -27,14 +27,19 @@ extension ContainerdRuntime {
                     diskWrittenBytes: counters.disk.written, processes: group.processes.count,
                     threads: counters.threads)
             }
+            return TaskUsage.byPod(all, machineBytes: machineBytes)
         }
     }
 
     public func processes(of task: TaskID) async throws -> [TaskProcess] {
         let groups = groups
-        guard let group = await Blocking.run({ groups.running([task]).first }), let first = group.processes.first else {
-            return []
-        }
+        var all: [TaskProcess] = []
+        for group in await Blocking.run({ groups.running([task]) }) { all += await Self.processes(of: group) }
+        return Array(all.prefix(TaskProcess.countMax))
+    }
+
+    private static func processes(of group: ContainerGroups.Group) async -> [TaskProcess] {
+        guard let first = group.processes.first else { return [] }
         // Who has ended since has no root any more: then numbers do.
         let users = (try? await Self.users(of: first)) ?? UserDatabase(passwd: "", group: "")
         return await Blocking.run {
