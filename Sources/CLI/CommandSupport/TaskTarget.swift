@@ -5,7 +5,7 @@ package import Console
 internal import Model
 
 /// What people name where a verb is about running containers: `APP`, `APP/SERVICE`, `APP.N` for its N-th replica, or the
-/// id of a task or its beginning.
+/// id of a task or its beginning. A container of a pod is named like a service.
 package struct TaskTarget: Hashable, Sendable {
     package let text: String
     package let app: String
@@ -40,7 +40,9 @@ package struct TaskTarget: Hashable, Sendable {
 
     /// Whether it is this one by its app, service and replica; ids are looked up.
     package func names(_ task: TaskView) -> Bool {
-        task.app == app && (service == nil || task.service == service) && (replica == nil || task.replica == replica)
+        task.app == app
+            && (service == nil || task.service == service || task.containers?.contains(service ?? "") == true)
+            && (replica == nil || task.replica == replica)
     }
 
     /// All tasks it means, those that run and answer first, the oldest of them first.
@@ -61,7 +63,9 @@ package struct TaskTarget: Hashable, Sendable {
         if !found.isEmpty { return found.sorted { Self.rank($0) < Self.rank($1) } }
         if !list.value.items.isEmpty {
             let known = replica != nil ? list.value.items.compactMap(\.replica).map { "\(app).\($0)" } : []
-            let services = Set(list.value.items.map(\.service)).sorted().map { "\(app)/\($0)" }
+            let services = Set(list.value.items.flatMap { $0.containers ?? [$0.service] }).sorted().map {
+                "\(app)/\($0)"
+            }
             throw CLIError(
                 .notFound, "app `\(app)` has no task `\(text)`",
                 hint: "there is \((known.isEmpty ? services : known.sorted()).joined(separator: ", "))")
@@ -98,6 +102,18 @@ package struct TaskTarget: Hashable, Sendable {
             terminal.note("note: \(found.count) tasks are meant, this is \(Self.name(of: task)) on `\(task.node)`")
         }
         return task
+    }
+
+    /// Like `one`, for a session: where `APP/CONTAINER` names another container of a pod, the id is that container's.
+    package func container(_ client: Client, _ terminal: Terminal) async throws -> TaskView {
+        if let service, var task = try await tasks(client).first, let index = task.containers?.firstIndex(of: service),
+            index > 0
+        {
+            // An init container runs before its task does.
+            task.id = task.id.member(index - 1)
+            return task
+        }
+        return try await one(client, terminal)
     }
 
     /// What means this task and no other: `web.2`, `shop/api.1`, or its id where it has no number.

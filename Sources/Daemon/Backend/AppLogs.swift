@@ -10,12 +10,17 @@ extension NodeBackend {
     package func logs(_ key: ObjectKey, _ filter: LogFilter) async throws -> LogLines {
         guard let picture = try await state.read({ try AppPicture($0, key) }) else { throw Self.unknownApp(key) }
         if let service = filter.service {
-            guard picture.services.contains(where: { $0.name == service }) else {
+            guard picture.services.contains(where: { $0.name == service || $0.spec.containerNames.contains(service) })
+            else {
                 throw Problem(.notFound, "app `\(key)` has no service `\(service)`")
             }
         }
         if let wanted = filter.task {
-            guard picture.tasks.contains(where: { filter.matches(task: $0.id, service: $0.service) }) else {
+            guard
+                picture.tasks.contains(where: { task in
+                    ([task.service] + task.spec.containerNames).contains { filter.matches(task: task.id, service: $0) }
+                })
+            else {
                 throw Problem(
                     .notFound, "app `\(key)` has no task `\(wanted)`",
                     hint: "`hivemind ps \(key.name) --all` lists them")

@@ -114,6 +114,12 @@ extension NodeBackend {
             chosen.spec.services[index].mounts += ImageVolumes.mounts(
                 paths, for: sent, of: key.name, kept: kept ?? [])
         }
+        for (index, service) in chosen.spec.services.enumerated() {
+            let old = running.first { $0.name == service.name }
+            let pod = try await chooseOtherImages(of: service, in: key, present: old, pull: pull[service.name], find)
+            chosen.spec.services[index] = pod.service
+            chosen.doubts += pod.doubts
+        }
         return chosen
     }
 

@@ -163,6 +163,10 @@ extension NodeBackend {
         spec.after = try await followed(spec.after ?? [], in: namespace)
         try await refuseTakenPorts(of: [spec.service])
         spec.service.imageDigest = try await digest(of: spec.service.image, request.pull ?? .missing)
+        spec.service = try await chooseOtherImages(
+            of: spec.service, in: ObjectKey(namespace: namespace, name: request.name), present: nil,
+            pull: request.pull ?? .missing, resolve
+        ).service
         return try await enqueue(
             PutJob(namespace: namespace, name: request.name, spec: spec), idempotencyKey: idempotencyKey)
     }

@@ -30,7 +30,7 @@ struct PlanFacts: Hashable, Sendable {
         places: PlanPlaces, salt: String
     ) throws {
         self.version = version
-        let images = chosen.map { [$0.name, given["image/\($0.image)"] ?? $0.imageDigest ?? ""] }
+        let images = chosen.flatMap(\.containers).map { [$0.name, given["image/\($0.image)"] ?? $0.imageDigest ?? ""] }
         let files = stored.flatMap { service in
             FileKind.allCases.flatMap { kind in
                 service[kind].map { file in

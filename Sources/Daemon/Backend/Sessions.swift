@@ -11,12 +11,17 @@ extension NodeBackend {
     /// Opens a two-way stream into a running task.
     /// - Throws: `notFound`, `conflict` for a task that does not run, `invalidSpec` for a program that cannot be run there.
     package func openSession(_ purpose: SessionPurpose, in id: TaskID) async throws -> any ContainerSession {
-        let (task, nodes, meta) = try await state.read { (try $0.task(id), try $0.nodes(), try $0.meta()) }
-        guard let task else { throw Problem(.notFound, "no task `\(id)`", hint: "`hivemind ps --all` lists them") }
+        let (task, nodes, meta) = try await state.read { (try $0.task(id.pod), try $0.nodes(), try $0.meta()) }
+        guard let task, (id.memberIndex ?? -1) < task.spec.otherContainers.count else {
+            throw Problem(.notFound, "no task `\(id)`", hint: "`hivemind ps --all` lists them")
+        }
         // Whoever attaches may come when it has ended already: its output waits.
         let isLate = purpose == .attach && [.stopping, .stopped, .failed].contains(task.status.state)
-        guard isLate || task.status.state == .running, let container = task.status.container,
-            let pid = task.status.pid ?? (isLate ? 0 : nil)
+        // Only its node knows the process of a pod's member.
+        let member = id.memberIndex == nil ? nil : ContainerID(task: id, attempt: 0)
+        guard isLate || member != nil || task.status.state == .running,
+            let container = member ?? task.status.container,
+            let pid = task.status.pid ?? (isLate || member != nil ? 0 : nil)
         else {
             throw Problem(
                 .conflict, "task `\(id)` does not run: it is \(task.status.state.rawValue)",

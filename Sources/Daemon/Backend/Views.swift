@@ -193,6 +193,7 @@ enum Views {
             startedAt: row.status.startedAt, createdAt: row.createdAt)
         view.replica = row.replica
         view.incidents = incidents
+        view.containers = row.spec.otherContainers.isEmpty ? nil : row.spec.containerNames
         view.devices = row.devices.isEmpty ? nil : row.devices
         let isAwaited = row.goal == .run && row.status.state <= .running
         view.health = !isAwaited ? TaskHealth.none : health ?? (row.status.ready ? TaskHealth.none : .starting)

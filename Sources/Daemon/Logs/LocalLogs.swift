@@ -67,22 +67,30 @@ package struct LocalLogs: Sendable {
         _ choices: [LogSelection.Choice], _ selection: LogSelection, resume: [TaskID: Timestamp] = [:],
         read: @escaping @Sendable (TaskLogQuery) -> AsyncThrowingStream<TaskLogBatch, any Error>
     ) -> [LogSource] {
-        choices.map { choice in
+        choices.flatMap { choice -> [LogSource] in
             let known = resume[choice.task.id]
             var query = TaskLogQuery(
                 task: choice.task.id, tail: known == nil ? selection.tail : nil, since: known ?? selection.since,
                 follow: selection.follow)
             (query.until, query.pattern, query.containers) = (selection.until, selection.pattern, choice.containers)
             query.isEnding = choice.task.status.state == .stopping && choice.task.status.pid == nil
-            return source(query, of: choice.task, namesApp: selection.namesApps, read: read)
+            return selection.containers(of: choice.task).map { id, name in
+                var query = query
+                query.task = id
+                // The state does not say which container of a pod has restarted.
+                if id != choice.task.id, choice.containers == .last, choice.task.status.state == .running {
+                    query.containers = .beforeLast
+                }
+                return source(query, of: choice.task, named: name, namesApp: selection.namesApps, read: read)
+            }
         }
     }
 
     private static func source(
-        _ query: TaskLogQuery, of task: TaskRow, namesApp: Bool,
+        _ query: TaskLogQuery, of task: TaskRow, named name: String, namesApp: Bool,
         read: @escaping @Sendable (TaskLogQuery) -> AsyncThrowingStream<TaskLogBatch, any Error>
     ) -> LogSource {
-        var form = AppLogLine(task: task.id, service: task.service, at: task.createdAt, stream: .stdout, text: "")
+        var form = AppLogLine(task: task.id, service: name, at: task.createdAt, stream: .stdout, text: "")
         if namesApp { (form.app, form.namespace, form.replica) = (task.app.name, task.app.namespace, task.replica) }
         return LogSource(id: query.task.raw) { [form] in lines(read(query), like: form, namesApp: namesApp) }
     }

@@ -154,6 +154,18 @@ extension LogSelection {
         return shown.sorted { $0.sequence < $1.sequence }.map { Choice(task: $0, containers: .all) }
     }
 
+    /// The logs to read of a task, each with the name that its lines show as their service. A pod has one for each container, and a
+    /// target that names a container gets only that one.
+    func containers(of task: TaskRow) -> [(id: TaskID, name: String)] {
+        guard !task.spec.otherContainers.isEmpty else { return [(task.id, task.service)] }
+        let names = task.spec.containerNames
+        let wanted = targets.filter { $0.matches(task) }.map(\.service)
+        let isAll = wanted.isEmpty || wanted.contains { !names.contains($0 ?? "") }
+        return names.enumerated().filter { isAll || wanted.contains($0.element) }.map { index, name in
+            (index == 0 ? task.id : task.id.member(index - 1), name)
+        }
+    }
+
     private struct Service: Hashable {
         var app: ObjectKey
         var name: String
@@ -170,7 +182,7 @@ extension LogSelection {
                 live.filter { follow || $0.goal == .run || !successors.contains($0.replica ?? 0) }
             ).sorted { $0.sequence < $1.sequence }
         }
-        let ran = tasks.filter { $0.status.startedAt != nil || $0.status.restarts > 0 }
+        let ran = tasks.filter { $0.status.startedAt != nil || $0.status.restarts > 0 || $0.status.exitCode != nil }
         let release = ran.max { $0.sequence < $1.sequence }?.release
         return Dictionary(grouping: ran.filter { $0.release == release }) { $0.replica ?? 0 }.values
             .compactMap { $0.max { $0.sequence < $1.sequence } }
@@ -230,7 +242,8 @@ extension LogSelection.Target: CustomStringConvertible {
 
     package func matches(_ row: TaskRow) -> Bool {
         (app == nil || app == row.app.name)
-            && (service == nil || service == ReleaseCommand.service(ofTask: row.service) ?? row.service)
+            && (service == nil || service == ReleaseCommand.service(ofTask: row.service) ?? row.service
+                || row.spec.containerNames.contains(service ?? ""))
             && (replica == nil || replica == row.replica) && task.map { row.id.raw.hasPrefix($0) } ?? true
     }
 
@@ -240,7 +253,10 @@ extension LogSelection.Target: CustomStringConvertible {
         }
         return try view.apps(namespace: namespace).contains { row in
             guard row.key.name == app else { return false }
-            return try service == nil || view.services(of: row.key).contains { $0.name == service }
+            return try service == nil
+                || view.services(of: row.key).contains {
+                    $0.name == service || $0.spec.containerNames.contains(service ?? "")
+                }
         }
     }
 

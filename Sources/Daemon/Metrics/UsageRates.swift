@@ -71,6 +71,15 @@ package struct UsageRates: Sendable {
                 values[.taskRead] = rate(\.readBytes)
                 values[.taskWritten] = rate(\.writtenBytes)
                 return (reading.task, values)
-            }, uniquingKeysWith: { first, _ in first })
+            }, uniquingKeysWith: Self.sum)
+    }
+
+    /// Adds two containers of one pod. They share a network, which counts once.
+    private static func sum(_ one: MetricValues, _ other: MetricValues) -> MetricValues {
+        var sum = one
+        for metric in [Metric.taskMemory, .taskMemoryLimit, .taskProcesses, .taskCPU, .taskRead, .taskWritten] {
+            if let value = other[metric] { sum[metric] = (one[metric] ?? 0) + value }
+        }
+        return sum
     }
 }

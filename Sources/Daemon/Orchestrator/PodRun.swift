@@ -242,6 +242,13 @@ extension NodeReconciler.Local {
     }
 }
 
+extension Rollout {
+    /// Failures of an init container until its release fails; the pauses between them add up to about a minute.
+    static let initRestartsMax = 9
+    /// The time that init containers may take in a release, as in Kubernetes.
+    static let initMilliseconds: Int64 = 600_000
+}
+
 extension ServiceSpec {
     var hasInitContainers: Bool { otherContainers.contains { $0.role == .initial } }
 }

@@ -122,7 +122,10 @@ extension Rollout {
             return Failure(reason: reason, task: task)
         }
         let restarts = task.status.restarts - (task.reload?.restarts ?? 0)
-        guard !task.isPaused, restarts >= Self.restartsUntilCrashLoop, !hasProved(task),
+        // Init containers often wait for another app by failing, so they get about a minute.
+        let isInitializing = task.spec.hasInitContainers && task.status.state < .running
+        guard !task.isPaused, restarts >= (isInitializing ? Self.initRestartsMax : Self.restartsUntilCrashLoop),
+            !hasProved(task),
             !lacksCompany(task)
         else { return nil }
         let cause =
@@ -161,6 +164,7 @@ extension Rollout {
             let rules = rules(of: service)
             return (rules?.delayMilliseconds ?? 0) + (rules?.monitorMilliseconds ?? 0)
         }
-        return max(rollout.progressDeadlineMilliseconds, patience + 10_000) + (pauses.max() ?? 0)
+        let initializing = services.contains(where: \.spec.hasInitContainers) ? Self.initMilliseconds : 0
+        return max(rollout.progressDeadlineMilliseconds, patience + 10_000, initializing) + (pauses.max() ?? 0)
     }
 }

@@ -21,7 +21,7 @@ package enum SessionRoutes {
                 } else {
                     try request.permit(.write, .exec)
                 }
-                let task = try await backend.task(wanted.task)
+                let task = try await backend.task(TaskID(wanted.task).pod.raw)
                 guard request.isVisible(task.namespace) else {
                     throw Problem(.notFound, "no task \(Validation.shown(wanted.task))")
                 }
@@ -29,7 +29,8 @@ package enum SessionRoutes {
                 guard !isSingleRun || wanted.purpose == .attach else {
                     throw Problem(.badRequest, "`remove` goes with `attach` alone", hint: "leave it out")
                 }
-                var session = try await backend.openSession(wanted.purpose, in: task.id)
+                var session = try await backend.openSession(
+                    wanted.purpose, in: TaskID(wanted.task).memberIndex.map(task.id.member) ?? task.id)
                 if isSingleRun {
                     let key = ObjectKey(namespace: task.namespace, name: task.app)
                     session = SingleRunSession(session) {

@@ -211,7 +211,7 @@ struct LogShipment {
         }
         let task = reader.task
         let source = LineSource(
-            node: progress.node, task: id, app: task.app, service: task.service, replica: task.replica)
+            node: progress.node, task: id.pod, app: task.app, service: task.service, replica: task.replica)
         if page.isAfterGap {
             progress.lostLines += page.lostLines
             let count = page.lostLines > 0 ? "\(page.lostLines)" : "some"

@@ -313,6 +313,8 @@ public struct TaskView: Hashable, Codable, Sendable {
     public var incidents: [TaskIncident]?
     /// Devices of its node that it has for itself, as `nvidia.com/gpu=0`; left out when there are none.
     public var devices: [String]?
+    /// The names of the containers of a pod, the main one first; left out when there is only one.
+    public var containers: [String]?
 
     public init(
         id: TaskID, app: String, namespace: String, service: String, node: String, state: String, ready: Bool,
@@ -340,7 +342,7 @@ public struct TaskView: Hashable, Codable, Sendable {
 
     private enum CodingKeys: String, CodingKey {
         case id, app, namespace, service, node, state, ready, address, containerId, pid, restarts, exitCode, reason,
-            image, release, startedAt, createdAt, replica, health, incidents, devices
+            image, release, startedAt, createdAt, replica, health, incidents, devices, containers
     }
 
     /// Absent values are written as null: every name is always there.
@@ -354,6 +356,7 @@ public struct TaskView: Hashable, Codable, Sendable {
         try container.encodeIfPresent(health, forKey: .health)
         try container.encodeIfPresent(incidents, forKey: .incidents)
         try container.encodeIfPresent(devices, forKey: .devices)
+        try container.encodeIfPresent(containers, forKey: .containers)
         try container.encode(node, forKey: .node)
         try container.encode(state, forKey: .state)
         try container.encode(ready, forKey: .ready)

@@ -81,7 +81,7 @@ public enum SessionFrame: Hashable, Sendable {
 
 /// `POST /v1/sessions`
 public struct SessionRequest: Hashable, Codable, Sendable {
-    /// Id of a task.
+    /// Id of a task. `ID_N` names container N of its pod, where the main one is 0.
     public var task: String
     public var purpose: SessionPurpose
 

@@ -145,7 +145,7 @@ struct KubeWriter: Sendable {
         func plain(_ spec: JobSpec) throws(Problem) -> JobSpec {
             var spec = try Validation.job(spec, named: job.name)
             spec.after = nil
-            spec.service.imageDigest = nil
+            spec.service.forgetImageDigests()
             for kind in FileKind.allCases {
                 spec.service[kind] = spec.service[kind].map {
                     FileSpec(name: $0.name, target: $0.target, variable: $0.variable)

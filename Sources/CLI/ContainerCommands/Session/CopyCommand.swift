@@ -63,11 +63,11 @@ package struct CopyCommand: AsyncParsableCommand {
         }
         switch (try Side(source), try Side(destination)) {
         case (.here(let path), .there(let target, let inside)):
-            let task = try await target.one(client, terminal)
+            let task = try await target.container(client, terminal)
             try await send(path, inside, task.id, client, terminal)
             try tell(task)
         case (.there(let target, let inside), .here(let path)):
-            let task = try await target.one(client, terminal)
+            let task = try await target.container(client, terminal)
             try await fetch(inside, path, task.id, client, terminal)
             try tell(task)
         case (.here, .here):

@@ -65,7 +65,7 @@ package struct ExecCommand: AsyncParsableCommand {
                 hint: "write `hivemind exec \(target) -- ls`, or `hivemind shell \(target)`")
         }
         let client = global.client(namespace: scope.namespace)
-        let task = try await TaskTarget.named(target).one(client, terminal)
+        let task = try await TaskTarget.named(target).container(client, terminal)
         let isOfCompose = terminal.project != nil
         let hasInput = !detach && (interactive || isOfCompose || noTerminal)
         let wantsTerminal = tty || isOfCompose && !noTerminal && terminal.isInputTTY

@@ -104,14 +104,25 @@ extension StateView {
         try db.rows(
             """
             SELECT id, namespace, app, service, replica,
-                CASE WHEN state IN ('stopped', 'failed') THEN coalesce(ended_at, created_at) END AS ended
+                CASE WHEN state IN ('stopped', 'failed') THEN coalesce(ended_at, created_at) END AS ended,
+                (SELECT CASE WHEN instr(s.spec, '"pod":') > 0 THEN s.spec END FROM specs s
+                    WHERE s.namespace = tasks.namespace AND s.app = tasks.app AND s.service = tasks.service
+                        AND s.generation = tasks.generation) AS pod
             FROM tasks LEFT JOIN task_replicas ON task = id WHERE node = ? ORDER BY sequence
             """, [node.raw]
-        ).map { row in
-            LoggedTask(
+        ).flatMap { row -> [LoggedTask] in
+            let task = LoggedTask(
                 id: TaskID(row.text("id")), app: ObjectKey(namespace: row.text("namespace"), name: row.text("app")),
                 service: row.text("service"), replica: row.optionalInteger("replica"),
                 endedAt: row.optionalTime("ended"))
+            // Each container of a pod has a log of its own.
+            let others = try row.optionalText("pod").map { try decodeSpec($0).otherContainers } ?? []
+            return [task]
+                + others.enumerated().map { index, other in
+                    var member = task
+                    (member.id, member.service) = (task.id.member(index), other.spec.name)
+                    return member
+                }
         }
     }
 }

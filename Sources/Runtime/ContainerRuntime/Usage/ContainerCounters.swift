@@ -24,25 +24,24 @@ extension ContainerdRuntime {
     /// Of the clock of `ContainerCounters.at`.
     public static func monotonicNanoseconds() -> UInt64 { ProcessorReading.now() }
 
-    /// Of all running tasks, read once and without a wait: for whoever measures all the time. About 0.2 ms a task.
+    /// One for each running container, read once and without a wait: for whoever measures all the time. About 0.2 ms a task.
     public func counters() async -> [ContainerCounters] {
         let groups = groups
         return await Blocking.run {
             let machineBytes = Self.machineMemoryBytes()
             var stacked = StackedDevices()
-            let all = groups.running(nil).map { group in
+            return groups.running(nil).map { group in
                 let at = ProcessorReading.now()
                 let counters = groups.counters(of: group.container, isBrief: true) { stacked.contains($0) }
                 let network = Self.network(of: group)
                 return ContainerCounters(
-                    container: group.container, task: group.task, at: at, cpuNanoseconds: counters.cpuNanoseconds,
+                    container: group.container, task: group.task.pod, at: at, cpuNanoseconds: counters.cpuNanoseconds,
                     memoryBytes: counters.memoryBytes,
                     memoryLimitBytes: min(counters.memoryLimitBytes ?? machineBytes, machineBytes),
                     networkReceivedBytes: network.received, networkSentBytes: network.sent,
                     diskReadBytes: counters.disk.read, diskWrittenBytes: counters.disk.written,
                     processes: group.processes.count)
             }
-            return ContainerCounters.byPod(all, machineBytes: machineBytes)
         }
     }
 }

@@ -24,25 +24,3 @@ extension TaskUsage {
         }
     }
 }
-
-extension ContainerCounters {
-    /// A sum names all of its containers, so that a restart of any of them starts a new series.
-    /// - Parameter all: one for each container, sorted by task.
-    static func byPod(_ all: [ContainerCounters], machineBytes: Int64) -> [ContainerCounters] {
-        all.reduce(into: []) { pods, next in
-            guard var sum = pods.last, sum.task == next.task.pod else {
-                pods.append(next)
-                pods[pods.count - 1].task = next.task.pod
-                return
-            }
-            sum.container = ContainerID("\(sum.container)+\(next.container)")
-            sum.cpuNanoseconds += next.cpuNanoseconds
-            sum.memoryBytes += next.memoryBytes
-            sum.memoryLimitBytes = min(sum.memoryLimitBytes + next.memoryLimitBytes, machineBytes)
-            sum.diskReadBytes += next.diskReadBytes
-            sum.diskWrittenBytes += next.diskWrittenBytes
-            sum.processes += next.processes
-            pods[pods.count - 1] = sum
-        }
-    }
-}
