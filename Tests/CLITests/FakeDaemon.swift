@@ -51,7 +51,7 @@ final class FakeDaemon: Transport {
             state.requests.append(request)
             let key = state.script[whole] == nil ? "\(whole.prefix { $0 != "?" })?" : whole
             guard var queue = state.script[key], let reply = queue.first else {
-                return .problem(Problem(.notFound, "nothing is scripted for \(whole)"))
+                return .problem(Problem(.notFound, "there is nothing at this path: nothing is scripted for \(whole)"))
             }
             if queue.count > 1 {
                 queue.removeFirst()

@@ -43,6 +43,9 @@ import Testing
                 ("PUT", "/v1/apps/web?plan=\(id)", Self.spec("nginx:2"), 202),
                 ("POST", "/v1/apps/web/plan?plan=\(id)", Self.spec("nginx:3"), 412),
                 ("PUT", "/v1/apps/web?plan=\(id)", Self.spec("nginx:3"), 412),
+                ("POST", "/v1/apps/web/files", #"{"kind":"config","name":"web.a","data":"YQ=="}"#, 200),
+                ("POST", "/v1/apps/web/files", #"{"kind":"config","name":"web.a","data":"/w=="}"#, 400),
+                ("PUT", "/v1/apps/web", Self.spec("nginx:3", #""files":[{"kind":"config","name":"unused"}],"#), 422),
                 ("POST", "/v1/apps/web/plan", #"{"services":[]}"#, 422))
             try await rollOut(("POST", "/v1/apps/web/rollback", "", 202))
             try await rollOut(("POST", "/v1/apps/web/rollback", #"{"to":2}"#, 202))

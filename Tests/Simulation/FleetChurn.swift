@@ -59,7 +59,7 @@ extension Fleet {
         if number % 8 == 5 { mounts = [MountSpec(source: .volume("own-\(number)-{replica}"), target: "/data")] }
         let isGlobal = number % 40 == 10
         let name = "app-\(number)"
-        let spec = ServiceSpec(
+        var spec = ServiceSpec(
             name: name, image: "web:\(release)", imageDigest: "sha256:\(release)",
             replicas: isGlobal ? 1 : min(replicas, Self.replicasMax(number)), mounts: mounts,
             resources: Resources(
@@ -67,7 +67,11 @@ extension Fleet {
             placement: placement.isEmpty ? nil : placement, mode: isGlobal ? .global : nil,
             update: number % 6 == 2 ? Self.rules(number) : nil,
             beforeRelease: number % 10 == 8 ? ReleaseCommand(command: ["migrate"], timeoutMilliseconds: 60_000) : nil)
-        propose(.putApp(PutApp(spec: AppSpec(key: ObjectKey(name: name), services: [spec]))))
+        let file = number % 4 == 3 ? ReleaseFile(kind: .config, name: "\(name).conf", data: "\(release)") : nil
+        spec.configs = file.map { [FileSpec(name: $0.name, target: "/conf")] }
+        var deploy = PutApp(spec: AppSpec(key: ObjectKey(name: name), services: [spec]))
+        deploy.files = file.map { [$0] }
+        propose(.putApp(deploy))
     }
 
     /// As many apps as it takes.

@@ -80,6 +80,7 @@ import Testing
             .removeRegistryLogin(RegistryLoginChange(registry: "docker.io")),
             .stopApp(AppChange(app: key)), .startApp(AppChange(app: key)),
             .rollBackApp(RollBackApp(app: key, release: 3)),
+            .stageFile(StageFile(kind: .config, file: key, data: "text")),
             .beginVolumeMove(BeginVolumeMove(namespace: "team", volumes: ["ü"], to: NodeID("n"), totalBytes: 5)),
             .stepVolumeMove(StepVolumeMove(move: 3, from: .starting, to: .returning, reason: Reason(.exited, "x"))),
             .putVolumeBackup(

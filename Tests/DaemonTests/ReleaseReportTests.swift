@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+import APIModel
+import Model
+import Orchestrator
+import Store
+import Testing
+
+@testable import Backend
+@testable import HTTPAPI
+
+@Suite struct ReleaseReportTests {
+    @Test(arguments: [
+        ("shop", "team", false), ("other/shop", "team", false), ("team/shop", "team", true), ("shop", "default", true),
+    ])
+    func `a port conflict names only an app of the caller's namespace`(owner: String, namespace: String, isNamed: Bool)
+    {
+        let problem = Problem(.portConflict, "port 5432/tcp is published by app `\(owner)`").hidingNames(
+            outside: namespace)
+        #expect(problem.description.contains("shop") == isNamed && problem.detail.contains("5432/tcp"))
+    }
+
+    @Test func `an app in a crash loop is degraded and not ready while its process is up`() throws {
+        let state = try StateMachine(path: nil), key = ObjectKey(name: "web")
+        let now = Timestamp(milliseconds: 1_700_000_000_000)
+        var index: UInt64 = 0
+        func apply(_ change: Change) throws {
+            index += 1
+            _ = try state.apply([StateMachine.Input(index: index, term: 1, command: Command(at: now, change: change))])
+        }
+        let subnet = try #require(IPv4Subnet("10.210.0.0/24"))
+        try apply(
+            .putNode(
+                NodeRow(
+                    id: "n1", name: "n1", member: 1, address: "10.0.0.1", subnet: subnet, cpuMillis: 1000,
+                    memoryBytes: 1 << 30, version: "1")))
+        try apply(.putApp(PutApp(spec: AppSpec(key: key, services: [ServiceSpec(name: "web", image: "web")]))))
+        try apply(.endRollout(EndRollout(id: "deploy-2", outcome: .succeeded)))
+        let task = NewTask(id: "t1", app: key, service: "web", generation: 1, node: "n1", address: subnet[2])
+        try apply(.assignTasks(AssignTasks(tasks: [task])))
+        let status = TaskStatus(state: .running, ready: true, pid: 7, restarts: 6, startedAt: now + 40_000)
+        try apply(.recordTasks(RecordTasks(reports: [TaskReport(task: "t1", status: status)])))
+        let picture = try #require(try state.read { try AppPicture($0, key) })
+        let looping = Views.app(picture, placement: nil, now: now + 42_000)
+        #expect(looping.status == .degraded && looping.reason?.code == .crashLoop && looping.replicas.ready == 0)
+        let recovered = Views.app(picture, placement: nil, now: now + 51_000)
+        #expect(recovered.status == .running && recovered.reason == nil && recovered.replicas.ready == 1)
+    }
+
+    @Test func `a rollback names the secrets, host paths and routes that it did not restore`() throws {
+        var wanted = ServiceSpec(name: "web", image: "web")
+        wanted.secrets = ["db", "shop.key", "shop.same"].map { FileSpec(name: $0, target: "/\($0)", version: 1) }
+        var got = wanted
+        #expect(RollbackGaps.reasons(wanted: [wanted], got: [got], own: [], routes: []).isEmpty)
+        got.setVersions { file, version in file.name == "shop.same" ? version : 2 }
+        got.mounts = [MountSpec(source: .bind("/srv/nginx.conf"), target: "/conf")]
+        let messages = RollbackGaps.reasons(
+            wanted: [wanted], got: [got], own: [FileKey(.secret, "shop.key")],
+            routes: [try WebAddress("shop.example.com")]
+        ).map(\.message)
+        #expect(messages.count == 4)
+        for (message, text) in zip(
+            messages, ["`db`", "old content was deleted", "/srv/nginx.conf", "shop.example.com"])
+        {
+            #expect(message.contains(text))
+        }
+    }
+}

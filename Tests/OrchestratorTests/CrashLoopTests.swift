@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+import Model
+import Store
+import Testing
+
+@testable import Orchestrator
+
+@Suite struct CrashLoopTests {
+    /// An app of `api` and of `proxy`, which depends on it.
+    private struct Shop {
+        let key = ObjectKey(name: "shop")
+        var ground: Ground
+        private var restarts: [TaskID: Int] = [:]
+
+        init() throws {
+            ground = try Ground(nodes: 1)
+            try ground.apply(.raiseLevel(RaiseLevel(level: .newest)))
+            try deploy(api: 1, proxy: 1)
+            try assign("a1", "api", 1)
+            try assign("p1", "proxy", 1)
+            for task in ["a1", "p1"] as [TaskID] { try start(task) }
+            pass(11_000)
+            try succeed()
+        }
+
+        var picture: AppPicture {
+            get throws { try #require(try ground.state.read { try AppPicture($0, key) }) }
+        }
+
+        mutating func pass(_ milliseconds: Int64) { ground.now = ground.now + milliseconds }
+
+        mutating func succeed() throws {
+            let id = try #require(try picture.rollout?.id)
+            try ground.apply(.endRollout(EndRollout(id: id, outcome: .succeeded)))
+        }
+
+        mutating func deploy(api: Int, proxy: Int) throws {
+            pass(1_000)
+            let needs = [ServiceDependency(service: "api", condition: .started)]
+            try ground.deploy(
+                key,
+                [
+                    ServiceSpec(name: "api", image: "api:\(api)"),
+                    ServiceSpec(name: "proxy", image: "proxy:\(proxy)", dependsOn: needs),
+                ])
+        }
+
+        mutating func assign(_ id: TaskID, _ service: String, _ generation: Int) throws {
+            restarts[id] = 0
+            let task = NewTask(
+                id: id, app: key, service: service, generation: generation, node: "n1",
+                address: IPv4Address(value: UInt32(9 + restarts.count)))
+            try ground.apply(.assignTasks(AssignTasks(tasks: [task])))
+        }
+
+        mutating func start(_ id: TaskID) throws {
+            let status = TaskStatus(
+                state: .running, ready: true, pid: 7, restarts: restarts[id] ?? 0, startedAt: ground.now)
+            try ground.apply(.recordTasks(RecordTasks(reports: [TaskReport(task: id, status: status)])))
+        }
+
+        /// Its process starts and exits after `run` milliseconds, so many times.
+        mutating func crash(_ id: TaskID, times: Int, run: Int64 = 500, code: Int = 1) throws {
+            for _ in 0..<times {
+                let started = ground.now
+                pass(run)
+                restarts[id, default: 0] += 1
+                let reason = Reason(.exited, "exited with code \(code)")
+                let status = TaskStatus(
+                    state: .running, restarts: restarts[id] ?? 0, exitCode: code, reason: reason, startedAt: started)
+                let incident = code == 0 ? nil : TaskIncident(at: ground.now, exitCode: code, reason: reason)
+                try ground.apply(
+                    .recordTasks(RecordTasks(reports: [TaskReport(task: id, status: status, incident: incident)])))
+            }
+        }
+
+        func loop(_ id: TaskID) throws -> CrashLoop? {
+            let picture = try picture
+            return CrashLoop(try #require(picture.tasks.first { $0.id == id }), in: picture, now: ground.now)
+        }
+
+        /// Why the release fails now, and by which task.
+        func failure() throws -> (reason: Reason, task: TaskID?)? {
+            for change in Rollout.next(try picture, now: ground.now).changes {
+                if case .endRollout(let end) = change, case .failed(let reason, let task) = end.outcome {
+                    return (reason, task)
+                }
+            }
+            return nil
+        }
+    }
+
+    @Test(arguments: [(Int64(500), 1, Int64(10_000)), (30_000, 1, 60_000), (500, 0, 10_000)])
+    func `a task is in a crash loop also while its process is up, until it stays up`(
+        run: Int64, code: Int, recovery: Int64
+    ) throws {
+        var shop = try Shop()
+        try shop.crash("p1", times: 2, run: run, code: code)
+        #expect(try shop.loop("p1") == nil)
+        try shop.crash("p1", times: 2, run: run, code: code)
+        #expect(try shop.loop("p1") != nil)
+        try shop.start("p1")
+        shop.pass(recovery - 2_000)
+        #expect(try shop.loop("p1")?.reason.message.contains("service `proxy` is in a crash loop (4 restarts)") == true)
+        shop.pass(4_000)
+        #expect(try shop.loop("p1") == nil)
+    }
+
+    @Test func `rare crashes are no loop, nor are those before a release succeeded`() throws {
+        var shop = try Shop()
+        try shop.crash("a1", times: 5, run: 3_600_000)
+        #expect(try shop.loop("a1") == nil)
+        try shop.deploy(api: 1, proxy: 2)
+        try shop.assign("p2", "proxy", 2)
+        try shop.crash("p2", times: 3, run: 20_000)
+        try shop.start("p2")
+        shop.pass(10_000)
+        try shop.succeed()
+        #expect(try shop.loop("p2") == nil)
+    }
+
+    @Test func `a crash loop fails a release without waiting for the rolling update of its dependency`() throws {
+        var shop = try Shop()
+        try shop.deploy(api: 2, proxy: 2)
+        try shop.assign("a2", "api", 2)
+        try shop.assign("p2", "proxy", 2)
+        try shop.crash("p2", times: 4)
+        #expect(try shop.failure() == nil, "it may need the new api")
+        try shop.start("a2")
+        shop.pass(100)
+        try shop.crash("p2", times: 1)
+        let failure = try #require(try shop.failure())
+        #expect(failure.task == "p2" && failure.reason.message.contains("service `proxy`"))
+    }
+
+    @Test func `a task of a superseded release fails the next release too`() throws {
+        var shop = try Shop()
+        try shop.deploy(api: 1, proxy: 2)
+        try shop.assign("p2", "proxy", 2)
+        try shop.deploy(api: 2, proxy: 2)
+        try shop.crash("p2", times: 4)
+        #expect(try shop.failure() == nil, "the new api may be the fix")
+        try shop.assign("a2", "api", 2)
+        try shop.start("a2")
+        shop.pass(11_000)
+        #expect(try shop.failure() == nil, "it has not run since")
+        try shop.crash("p2", times: 1)
+        let failure = try #require(try shop.failure())
+        #expect(failure.task == "p2" && failure.reason.code == .crashLoop)
+        #expect(failure.reason.message.contains("service `proxy`"))
+    }
+}
