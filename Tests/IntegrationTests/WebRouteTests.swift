@@ -116,6 +116,15 @@ extension BlackBox {
                     ).checked().stdout
                     return said.contains(" shop.1") || said.contains(" shop.2")
                 }
+                // Nothing listens on port 9, so the proxy answers 503.
+                try await daemon.cli("route", "add", "shop.example.com/broken", "--app", "shop", "--port", "9")
+                    .checked()
+                try await eventually("an alert names the route that fails") {
+                    _ = try await Self.ask(
+                        daemon, "http://shop.example.com/broken?[1-12]", "-Z", "--parallel-immediate")
+                    return try await daemon.cli("alert", "ls").stdout.contains("shop.example.com/broken")
+                }
+                try await daemon.cli("route", "rm", "shop.example.com/broken", "--yes").checked()
                 try await shareWithNext(daemon, try await registry.push(.hello, tag: "2.0"))
                 try await eventually("there is a certificate") {
                     try await daemon.ask("/v1/routes").items.first?["certificate_source"].string == "local"
