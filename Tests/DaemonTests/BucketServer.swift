@@ -16,6 +16,8 @@ final class BucketServer: Sendable {
         case lose
         /// Half of the answer, and no more.
         case cut
+        /// Status 200 and the XML prolog, without doing what was asked.
+        case abort
     }
 
     struct Request: Sendable {
@@ -140,12 +142,13 @@ final class BucketServer: Sendable {
                 fault = state.faults.remove(at: first).fault
             }
             if case .answer(let status, let code) = fault { return .error(status, code) }
+            if case .abort = fault { return Answer(body: Array("<?xml version=\"1.0\"?>\n".utf8)) }
             if let refusal = Self.refusal(request, now: state.time) { return refusal }
             var answer = Self.carryOut(request, &state)
             switch fault {
             case .lose: return .error(500, "InternalError")
             case .cut: answer.sent = answer.body.count / 2
-            case .answer, nil: break
+            case .answer, .abort, nil: break
             }
             return answer
         }
@@ -250,7 +253,7 @@ final class BucketServer: Sendable {
         }
         state.objects[upload.key] = content
         state.uploads[id] = nil
-        return Answer(body: Array("<Result><ETag>x</ETag></Result>".utf8))
+        return Answer(body: Array("<CompleteMultipartUploadResult><ETag>x</ETag></CompleteMultipartUploadResult>".utf8))
     }
 
     // MARK: - HTTP

@@ -104,6 +104,18 @@ import Testing
         }
     }
 
+    @Test func `status 200 without a result does not complete an upload`() async throws {
+        try await withServer { server in
+            let content = Self.content(2_500), client = try server.client(pauses: BucketServer.Pauses())
+            for _ in 0..<BucketClient.triesMax { server.fail("POST upload", .abort) }
+            let problem = await #expect(throws: Problem.self) { try await upload(content, to: client) }
+            #expect(problem?.detail.contains("CompleteMultipartUploadResult") == true && server.objects.isEmpty)
+            server.fail("POST upload", .abort)
+            try await upload(content, to: client)
+            #expect(server.objects.values.first == content, "the request is repeated")
+        }
+    }
+
     @Test func `an upload that breaks leaves nothing, and one of a node that died goes with the next`() async throws {
         try await withServer { server in
             server.fail("PUT part 3", .answer(403, "AccessDenied"))

@@ -125,22 +125,43 @@ import Testing
         }
     }
 
-    /// As when the daemon is killed: its end of the socket is closed, and nobody tells restic that this was all.
     @Test(.enabled(if: isThere, "needs restic"))
-    func `what is cut off becomes no backup`() async throws {
+    func `what is cut off becomes no backup`() async throws { try await Self.cutOff(program: nil) }
+
+    @Test(.enabled(if: BackupTools.restic != nil, "needs scripts/setup backups"))
+    func `the empty snapshot of a current restic is no backup, and is pruned`() async throws {
+        try await Self.cutOff(program: BackupTools.restic)
+    }
+
+    /// As when the daemon is killed: its end of the socket is closed, and nobody tells restic that this was all.
+    private static func cutOff(program: String?) async throws {
         try await withTemporaryDirectory { directory in
             let repository = ResticRepository(
-                place: try ResticPlace("restic:\(directory.path)/r"), secret: Self.key, keys: try Self.secret("word")
-            )
+                place: try ResticPlace("restic:\(directory.path)/r"), secret: key, keys: try secret("word"),
+                program: program)
             try await repository.check(creates: true)
+            try await write([1, 2, 3], "c.tar", to: repository)
             let process = try repository.start(
-                ["backup", "--quiet", "--stdin", "--stdin-filename", "c.tar"], takesInput: true)
+                ["backup", "--quiet", "--tag", ResticRepository.tag, "--stdin", "--stdin-filename", "c.tar"],
+                takesInput: true)
             #expect(try await process.write([UInt8](repeating: 7, count: 100_000)))
             let null = open("/dev/null", O_RDWR | O_CLOEXEC)
             dup2(null, process.socket)
             close(null)
             #expect(try await process.end() != 0)
-            #expect(try await repository.snapshots().isEmpty)
+            #expect(try await read("c.tar", from: repository) == [1, 2, 3], "the complete snapshot counts")
+            try await repository.remove(["c.tar"])
+            #expect(try await Shell.run(["ls", "\(directory.path)/r/snapshots"]).checked().stdout.isEmpty)
         }
+    }
+
+    @Test func `a prune advances only when more than its clock changes`() {
+        var progress = ResticProgress()
+        let lines = [
+            "repacking packs\n", "[0:10] 2.50%  1 / 40 packs repacked\n", "[0:20] 2.50%  1 / 40 packs repacked\n",
+            "[25:00] 5.00%  2 / 40 packs repacked\n",
+        ]
+        let advances = lines.map { progress.advances(with: Array($0.utf8)) }
+        #expect(advances == [true, true, false, true])
     }
 }

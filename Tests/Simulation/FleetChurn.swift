@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Model
+internal import Orchestrator
 internal import Store
 internal import TestSupport
 
@@ -131,6 +132,7 @@ extension Fleet {
 
     func churn() throws {
         if size.jobs > 0, random.oneIn(20) { try changeLeader() }
+        try restoreLostVolume()
         let absent = machines.values.count { !$0.isRemoved && (!$0.isUp || !$0.isReachable) }
         switch Int.random(in: 0..<100, using: &random) {
         case 0..<8:
@@ -199,6 +201,22 @@ extension Fleet {
                 let observation = machine.exit(victim, code: 137, at: time)
             else { return }
             put(.observed(machine.id, life: machine.life, observation), after: 2)
+        }
+    }
+
+    /// People restore some of the lost volumes on another node, and wait for the node of the others.
+    private func restoreLostVolume() throws {
+        let now = time
+        let restore: (key: ObjectKey, node: NodeID)? = try state.read { state in
+            guard stops.isMultiple(of: 3), try state.meta().level >= .level6,
+                let key = try state.lostVolumes().first?.volume.key,
+                let node = try VolumeRecovery.target(for: key, preferred: nil, in: state, now: now)
+            else { return nil }
+            return (key, node.id)
+        }
+        guard let restore else { return }
+        for step in [RestoreVolume.Step.begin, .commit] {
+            propose(.restoreVolume(RestoreVolume(volume: restore.key, node: restore.node, step: step)))
         }
     }
 

@@ -95,7 +95,74 @@ import Testing
         try fixture.apply(.deleteVolume(VolumeChange(volume: Self.volume)))
         try fixture.apply(.removeVolume(VolumeChange(volume: Self.volume)))
         #expect(try proof() == nil)
-        #expect(
-            try fixture.refusal(.putBackupPlace(PutBackupPlace(volume: Self.volume, place: "/b")))?.code == .notFound)
+    }
+
+    private func schedule(_ place: String, _ fixture: StateFixture) throws {
+        let rule = VolumeBackupRule(
+            schedule: "@daily", directory: place, bucket: place == Self.place ? Self.access : nil)
+        try fixture.apply(
+            .putVolumeBackup(
+                PutVolumeBackup(volume: Self.volume, rule: rule, zoneRule: "UTC0", nextAt: fixture.now, place: place)))
+    }
+
+    private func schedules(_ fixture: StateFixture) throws -> [VolumeBackupRow] {
+        try fixture.state.read { try $0.volumeBackups(of: Self.volume) }
+    }
+
+    @Test func `a volume has one schedule for each target, and each is recorded and removed separately`() throws {
+        let fixture = try Self.fixture()
+        for place in ["/b", Self.place, "/c", "/b", Self.place] { try schedule(place, fixture) }
+        #expect(try schedules(fixture).map(\.rule.directory) == ["/b", "/c", Self.place])
+        let due = try #require(try schedules(fixture).last?.nextAt)
+        let end = RecordVolumeBackup.End(at: due, next: due + 1, files: [Self.file(1)], reason: nil)
+        try fixture.apply(
+            .recordVolumeBackup(RecordVolumeBackup(volume: Self.volume, due: due, end: end, place: Self.place)))
+        #expect(try schedules(fixture).map(\.files.count) == [0, 0, 1])
+
+        func off(_ place: String?) -> Change {
+            .putVolumeBackup(PutVolumeBackup(volume: Self.volume, rule: nil, place: place))
+        }
+        try fixture.apply(off("/b"))
+        #expect(try fixture.refusal(off("/b"))?.hint?.contains("`/c`") == true)
+        try schedule("/c", fixture)
+        #expect(try schedules(fixture).map(\.rule.directory) == ["/c", Self.place])
+        for number in 1...6 { try schedule("/more/\(number)", fixture) }
+        try? schedule("/ninth", fixture)
+        #expect(try schedules(fixture).count == 8)
+        try fixture.apply(off(nil))
+        #expect(try schedules(fixture).isEmpty)
+        #expect(try fixture.state.read { try $0.knownBackups(of: Self.volume) } == [Self.file(1)])
+    }
+
+    @Test func `targets outlive their volume, and its schedules wait for a restore`() throws {
+        let fixture = try Self.fixture()
+        try schedule(Self.place, fixture)
+        try fixture.apply(.deleteVolume(VolumeChange(volume: Self.volume)))
+        try fixture.apply(.removeVolume(VolumeChange(volume: Self.volume)))
+        #expect(try places(fixture).map(\.bucket) == [Self.access])
+        try fixture.apply(.putVolume(PutVolume(volume: Self.volume, node: fixture.node)))
+        #expect(try schedules(fixture).map(\.nextAt) == [nil], "backups of the empty volume would push out real ones")
+        try fixture.apply(.restoreVolume(RestoreVolume(volume: Self.volume, node: fixture.node, step: .resumeBackups)))
+        #expect(try schedules(fixture).first?.nextAt != nil)
+        try fixture.apply(.putVolumeBackup(PutVolumeBackup(volume: Self.volume, rule: nil, forgets: true)))
+        #expect(try places(fixture).isEmpty && schedules(fixture).isEmpty)
+    }
+
+    @Test func `a volume can take the name of a deleted one that had the same target`() throws {
+        let fixture = try Self.fixture(), other = ObjectKey(name: "other")
+        try schedule("/b", fixture)
+        try fixture.apply(.putBackupPlace(PutBackupPlace(volume: other, place: "/b")))
+        try fixture.apply(.renameVolume(RenameVolume(volume: Self.volume, name: other.name)))
+        #expect(try fixture.state.read { try $0.volumeBackups(of: other) }.count == 1)
+    }
+
+    @Test func `a namespace remembers the targets of a limited number of deleted volumes`() throws {
+        let fixture = try Self.fixture()
+        try schedule("/b", fixture)
+        for number in 1...205 {
+            try fixture.apply(.putBackupPlace(PutBackupPlace(volume: ObjectKey(name: "gone-\(number)"), place: "/b")))
+        }
+        let known = try fixture.state.read { try $0.volumesWithBackups() }
+        #expect(known.count == 201 && known.contains(Self.volume))
     }
 }

@@ -24,6 +24,7 @@ public struct VolumeConformance: Sendable {
         try await checkUsedBytes()
         try await checkReplacement()
         try await checkRename()
+        try await checkSetAside()
         try await checkHostileNames()
     }
 
@@ -138,6 +139,23 @@ public struct VolumeConformance: Sendable {
             try require(try FileManager.default.contentsOfDirectory(atPath: second) == files, "files did not come back")
             try Data().write(to: URL(fileURLWithPath: try await volumes.ensure(other).path + "/other"))
             try await requireRefusal("rename to one with files") { try await volumes.rename(other, to: key.name) }
+        }
+    }
+
+    public func checkSetAside() async throws {
+        try await withVolumes("aside") { key, copy in
+            func files(_ key: ObjectKey) async throws -> [String] {
+                try FileManager.default.contentsOfDirectory(atPath: try await volumes.ensure(key).path)
+            }
+            for name in ["old", "new"] {
+                try Data().write(to: URL(fileURLWithPath: try await volumes.ensure(key).path + "/\(name)"))
+                try await volumes.setAside(key, as: copy.name)
+            }
+            try require(try await files(copy) == ["old"], "the copy lacks the old files")
+            try require(try await files(key) == ["new"], "a second call took the newer volume")
+            for each in [key, copy] { try await volumes.delete(each) }
+            try await volumes.setAside(key, as: copy.name)
+            try require(try await volumes.usedBytes(copy) != nil, "the copy of an absent volume was not created")
         }
     }
 

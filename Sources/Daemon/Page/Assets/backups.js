@@ -85,7 +85,9 @@ const schedule = (volume, rule) => open({
   body: form => [place(form), h('div.fields', field('When', input(form, 'schedule', { class: 'mono' }), 'As in a crontab: `0 3 * * *` is every night at three.'), field('Kept', input(form, 'keep', { inputmode: 'numeric' }), 'The newest ones.'))],
   submit: async form => {
     const order = await target(volume, form);
-    await ask('PUT', at('volumes', volume, 'backups'), { query: { namespace: volume.namespace }, body: { ...rule, ...order, schedule: form.schedule.trim(), keep: Number(form.keep) || undefined } });
+    const saved = await ask('PUT', at('volumes', volume, 'backups'), { query: { namespace: volume.namespace }, body: { ...rule, ...order, schedule: form.schedule.trim(), keep: Number(form.keep) || undefined } });
+    // Another target adds a schedule, and this form changes one.
+    if (rule && !saved.replaced) await ask('DELETE', at('volumes', volume, 'backups'), { query: { namespace: volume.namespace, to: rule.directory } });
     renew(key(volume));
     tell(`\`${volume.name}\` is backed up regularly.`);
   },
@@ -128,6 +130,7 @@ export function backups(volume) {
   return h('section', { 'data-test': 'backups' }, h('header.split', h('h3', 'Backups'), canAct && h('div.tools', button(rule ? 'Change the schedule' : 'Regularly', { kind: 'quiet', 'data-test': 'schedule-backups', onclick: () => schedule(volume, rule) }), button('Back up now', { icon: 'save', 'data-test': 'back-up', onclick: () => backUp(volume, rule) }))),
     now && note('busy', h('p', { role: 'status' }, now)), refused(found.error), refused(faults.get(key(volume))), why(reason, 'bad'), silent.map(fault => why(fault)),
     rule && facts([['When', h('code', rule.schedule)], ['To', h('code', rule.directory)], next && ['Next', when(next)], last && ['Last', when(last)]]),
+    (found.value?.schedules ?? []).slice(1).map(other => [why(other.reason, 'bad'), facts([['When', h('code', other.rule.schedule)], ['To', h('code', other.rule.directory)], other.next_at && ['Next', when(other.next_at)], other.last_at && ['Last', when(other.last_at)]])]),
     files.length ? small(['Made', 'File', 'Size', ''], files.map(file => ({ key: file.path, cells: [when(file.at), [h('code', file.path), file.node && h('small', file.node)], bytes(file.bytes), canAct && button('Restore', { kind: 'quiet', 'data-test': 'restore', onclick: () => restore(volume, file) })] })), { label: 'Backups' })
       : found.value && h('p.dim', prose('None are known. A copy on another disk outlives this one.')));
 }

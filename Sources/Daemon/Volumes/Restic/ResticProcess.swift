@@ -30,13 +30,12 @@ final class ResticProcess: Sendable {
     /// - Parameter takesInput: it ends well only after `endInput`. If this daemon dies, restic saves no snapshot or an
     ///   empty one, never a part of the file.
     /// - Throws: `Problem` when there is no such program.
-    init(_ arguments: [String], _ variables: [String: String], takesInput: Bool) throws(Problem) {
-        guard let folder = Self.folders.first(where: { access("\($0)/restic", X_OK) == 0 }) else {
+    init(_ arguments: [String], _ variables: [String: String], takesInput: Bool, program: String?) throws(Problem) {
+        guard let path = program ?? Self.folders.map({ "\($0)/restic" }).first(where: { access($0, X_OK) == 0 }) else {
             throw Problem(
                 .conflict, "`restic` is not installed on the node of the volume (package restic is missing)",
                 hint: "apt-get install restic there")
         }
-        let path = "\(folder)/restic"
         var ends: [Int32] = [-1, -1], said: [Int32] = [-1, -1]
         guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &ends) == 0 else {
             throw Self.failure("open a socket for `restic`", errno)

@@ -20,6 +20,8 @@ struct ResticRepository: Sendable {
     let place: ResticPlace
     let secret: ObjectKey
     let keys: ResticSecret
+    /// The path of restic; nil for the node's own.
+    var program: String?
 
     struct Snapshot: Decodable, Hashable, Sendable {
         struct Summary: Decodable, Hashable, Sendable {
@@ -121,7 +123,7 @@ struct ResticRepository: Sendable {
         var variables = keys.variables(for: place)
         // Without a terminal restic prints no progress unless it is asked to: here once in ten seconds.
         if arguments.first == "forget" { variables["RESTIC_PROGRESS_FPS"] = "0.1" }
-        return try ResticProcess([cache] + arguments, variables, takesInput: takesInput)
+        return try ResticProcess([cache] + arguments, variables, takesInput: takesInput, program: program)
     }
 
     /// - Parameter patience: for others who have locked the repository.
