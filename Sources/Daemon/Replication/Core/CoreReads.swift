@@ -59,9 +59,19 @@ extension CoreOwner {
         }
     }
 
+    /// A node that reaches the leader but is far behind gets up to a minute: its tasks may have been replaced meanwhile.
+    private func catchUpAtStart() async -> UInt64? {
+        for _ in 0..<12 {
+            do { return try await readBarrier(deadline: .milliseconds(Self.noLeaderMilliseconds)) } catch {
+                guard (error as? Problem)?.code == .timeout else { break }
+            }
+        }
+        return nil
+    }
+
     /// Lets the node act once its state is current; without a leader, after a while, on what it knows.
     package func becomeCurrent() async {
-        var index = try? await readBarrier(deadline: .milliseconds(Self.noLeaderMilliseconds))
+        var index = await catchUpAtStart()
         // With an empty state it would remove every container that runs here.
         while index == nil, proposals.appliedIndex == 0, !Task.isCancelled {
             index = try? await readBarrier(deadline: .milliseconds(Self.noLeaderMilliseconds))
