@@ -11,7 +11,8 @@ extension StateMachine {
     /// Hashes and sealed keys: what only admins may see by other ways, too.
     static let secretTables = [
         "api_tokens", "join_tokens", "authorities", "certificates", "registry_logins", "secret_versions",
-        "web_certificates", "hub_tokens", "api_token_limits", "notify_targets", "notify_jobs", "notify_alerts",
+        "staged_files", "web_certificates", "hub_tokens", "api_token_limits", "notify_targets", "notify_jobs",
+        "notify_alerts",
         "log_targets", "audit_records", "timeline", "requests", "web_certificate_renewals",
     ]
 

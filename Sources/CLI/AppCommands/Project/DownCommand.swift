@@ -90,7 +90,12 @@ package struct DownCommand: AsyncParsableCommand {
             for name in own { _ = try await client.send(VolumeAPI.delete, name) }
         }
         // Secrets and configs that were made of the file's; one that another app has stays, as does one with a name of its own.
-        for file in plan.files + plan.unreadFiles where file.name.hasPrefix("\(plan.app).") {
+        let named = Set(plan.services.flatMap(\.fileKeys))
+        // The Compose file may have lost some since they were deployed.
+        let dropped = Set((current?.services ?? []).flatMap(\.fileKeys)).subtracting(named).sorted().map {
+            ProjectPlan.GivenFile(kind: $0.kind, name: $0.name, content: SecretBytes([]))
+        }
+        for file in plan.files + plan.unreadFiles + dropped where file.name.hasPrefix("\(plan.app).") {
             _ = try await file.remove(client)
         }
         if let reply { try output.show(json: reply.body, names: [plan.app]) { _ in "app `\(plan.app)` is deleted\n" } }

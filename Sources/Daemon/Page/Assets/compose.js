@@ -43,6 +43,8 @@ async function write({ kind, name, data, is_shared: isShared }, query) {
   if (isShared ? !old : old?.data !== data) await ask('PUT', at(`${kind}s`, name), { query, body: { data } });
 }
 
+const upload = ({ kind, name, data, is_shared: shared }) => ({ kind, name, shared, data: btoa(Array.from(new TextEncoder().encode(data), byte => String.fromCharCode(byte)).join('')) });
+
 const deploy = () => step(async say => {
   const { plan } = draft, namespace = spaceOf(), query = { namespace };
   say('Looking for the app');
@@ -51,14 +53,16 @@ const deploy = () => step(async say => {
     keep('app', old);
     throw new Error(`There is an app \`${plan.app}\` already. Look at what is said of it, and go on.`);
   }
-  for (const [index, file] of plan.files.entries()) {
+  // From feature level 6 on, the files are part of the release.
+  const files = plan.files.length && (await get('/v1/cluster')).feature_level >= 6 ? plan.files.map(upload) : undefined;
+  for (const [index, file] of files ? [] : plan.files.entries()) {
     say(`Writing ${file.kind} ${index + 1} of ${plan.files.length}`);
     await write(file, query);
   }
   say('Looking for the images');
   // What a profile has brought up goes on.
   const others = (old?.services ?? []).filter(service => plan.left_out.includes(service.name) && !plan.services.some(other => other.name === service.name));
-  const app = await ask('PUT', at('apps', plan.app), { query, headers: old ? { 'If-Match': `"${old.version}"` } : { 'If-None-Match': '*' }, body: { services: [...plan.services, ...others.map(service => service.spec)] } });
+  const app = await ask('PUT', at('apps', plan.app), { query, headers: old ? { 'If-Match': `"${old.version}"` } : { 'If-None-Match': '*' }, body: { services: [...plan.services, ...others.map(service => service.spec)], files } });
   keep('app', app);
   draft.plan = null;
   tell(`\`${plan.app}\` is on its way.`);

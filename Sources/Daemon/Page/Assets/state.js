@@ -130,6 +130,13 @@ async function refreshApps() {
   refreshApps();
 }
 
+// No event marks the end of a crash loop: the process only stays up.
+setInterval(() => {
+  if (document.hidden || known.link.state !== 'live') return;
+  for (const app of all('app')) if (app.reason?.code === 'crash_loop') dirty.add(keyOf(app));
+  refreshApps();
+}, 5000);
+
 let position, heardAt = 0, stream, turn = 0;
 
 /** What the stream tells beside events. A node has hundreds of open pages: none asks for it. Benchmarks/page.py does the same. */
