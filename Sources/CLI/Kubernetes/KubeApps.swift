@@ -98,69 +98,13 @@ enum KubeApps {
         return names
     }
 
-    /// All containers of a pod, those first that have to end before the others begin.
+    /// A pod is one service.
     static func services(
         _ pod: KubePod, restart: RestartPolicy, _ draft: inout KubeDraft
     ) -> (specs: [ServiceSpec], ports: [KubeApp.Port], main: Int)? {
-        let first = pod.spec["initContainers"]?.items ?? [], others = pod.spec["containers"]?.items ?? []
-        guard !others.isEmpty else {
-            draft.say(.refused, pod.spec, "it has no containers")
-            return nil
-        }
-        var specs: [ServiceSpec] = [], ports: [KubeApp.Port] = [], needs: [ServiceDependency] = []
-        for (index, container) in (first + others).enumerated() {
-            let isFirst = index < first.count
-            let isAlone = !isFirst && others.count == 1
-            let written = isAlone ? pod.app : container["name"]?.text ?? "\(pod.app)-\(index)"
-            // The name of an only one stays free for it.
-            let taken = Set(specs.map(\.name)).union(others.count == 1 && isFirst ? [pod.app] : [])
-            let name = ObjectName.make(written, besides: taken)
-            var spec = KubeContainer.service(container, named: name, pod, &draft)
-            spec.restart = restart
-            if !needs.isEmpty { spec.dependsOn = needs }
-            if isFirst {
-                spec.ports = []
-                if container["restartPolicy"]?.text == "Always" {
-                    spec.restart = .always
-                    needs.append(ServiceDependency(service: name, condition: .started))
-                } else {
-                    spec.restart = .onFailure
-                    if !spec.isGlobal, !spec.hasReplicaVolumes { spec.replicas = 1 }
-                    spec.health = nil
-                    needs.append(ServiceDependency(service: name, condition: .completed))
-                    draft.say(
-                        .changed, container["name"] ?? container,
-                        "service `\(name)` runs to its end before a release begins, not before every replica")
-                }
-            }
-            var owner = index
-            if index > first.count {
-                let main = specs[first.count]
-                if restart == .always, main.isInCluster, spec.isInCluster, !main.hasReplicaVolumes,
-                    !spec.hasReplicaVolumes
-                {
-                    // What comes to the pod comes to its first container, whose network the others have.
-                    var options = spec.options ?? ContainerOptions()
-                    options.networkOf = main.name
-                    spec.options = options
-                    spec.dependsOn = needs + [ServiceDependency(service: main.name, restart: true)]
-                    specs[first.count].ports += spec.ports
-                    spec.ports = []
-                    owner = first.count
-                } else if spec.isInCluster {
-                    draft.say(
-                        .changed, container["name"] ?? container,
-                        "service `\(name)` of the app: containers that end, or have a volume for each replica, do not "
-                            + "share localhost; use the name")
-                }
-            }
-            for port in container["ports"]?.items ?? [] {
-                guard let number = port["containerPort"]?.integer.flatMap({ UInt16(exactly: $0) }) else { continue }
-                ports.append(KubeApp.Port(name: port["name"]?.text, number: number, service: owner))
-            }
-            specs.append(spec)
-        }
-        return (specs, ports, first.count)
+        guard var spec = pod.service(&draft) else { return nil }
+        spec.restart = restart
+        return ([spec], pod.ports, 0)
     }
 }
 

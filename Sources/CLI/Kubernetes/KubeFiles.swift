@@ -1,37 +1,34 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Compose
-internal import Console
 internal import Model
 internal import Projects
 
 /// `volumeMounts` of one container.
 enum KubeFiles {
+    /// - Parameter spec: has its environment already.
     static func mount(_ mount: KubeNode, in spec: inout ServiceSpec, _ pod: KubePod, _ draft: inout KubeDraft) {
         guard let name = mount["name"]?.text, let target = mount["mountPath"]?.text else {
             return draft.say(.refused, mount, "it has no \(mount["name"] == nil ? "name" : "mountPath")")
         }
-        let isReadOnly = mount["readOnly"]?.isTrue == true
-        func add(_ source: MountSpec.Source, readOnly: Bool = false) {
-            spec.mounts.append(MountSpec(source: source, target: target, readOnly: readOnly || isReadOnly))
+        var entry = MountSpec(
+            source: .tmpfs(sizeBytes: nil), target: target, readOnly: mount["readOnly"]?.isTrue == true)
+        guard readSubPath(of: mount, into: &entry, spec, &draft) else { return }
+        func add(_ source: MountSpec.Source, readOnly: KubeNode? = nil) {
+            entry.source = source
+            if readOnly?.isTrue == true { entry.readOnly = true }
+            spec.mounts.append(entry)
         }
-        func wholeVolume(_ volume: String, readOnly: Bool = false) {
-            if let part = mount["subPath"], part.text?.isEmpty == false {
-                return draft.say(.refused, part, "a part of a volume cannot be mounted by itself")
-            }
-            add(.volume(volume), readOnly: readOnly)
-        }
-        if let volume = pod.templates[name] { return wholeVolume(volume) }
+        if let volume = pod.templates[name] { return add(.volume(volume)) }
         guard let volume = pod.volume(name) else {
             return draft.say(.refused, mount, "the pod has no volume `\(name)`")
         }
         if let claim = volume["persistentVolumeClaim"] {
-            wholeVolume(ObjectName.make(claim["claimName"]?.text ?? name), readOnly: claim["readOnly"]?.isTrue == true)
+            add(.volume(ObjectName.make(claim["claimName"]?.text ?? name)), readOnly: claim["readOnly"])
         } else if let nfs = volume["nfs"] {
             var export = NFSExport(source: "\(nfs["server"]?.text ?? ""):/")
             export.path = nfs["path"]?.text ?? ""
             if let fault = export.fault { return draft.say(.refused, nfs, fault) }
-            if let part = mount["subPath"]?.text { export.path = AbsolutePath.normalized("\(export.path)/\(part)") }
-            add(.nfs(export), readOnly: nfs["readOnly"]?.isTrue == true)
+            add(.nfs(export), readOnly: nfs["readOnly"])
         } else if let path = volume["hostPath"] {
             guard let source = path["path"]?.text else { return draft.say(.refused, path, "it has no path") }
             if source.hasSuffix("/docker.sock") || source.hasSuffix("/containerd.sock") {
@@ -40,21 +37,65 @@ enum KubeFiles {
             if ["DirectoryOrCreate", "FileOrCreate"].contains(path["type"]?.text) {
                 draft.say(.changed, path, "make it on the nodes first")
             }
-            add(.bind(mount["subPath"]?.text.map { "\(source)/\($0)" } ?? source))
-        } else if let empty = volume["emptyDir"] ?? (volume.entries.count == 1 ? volume : nil) {
-            if pod.isShared(name) {
-                let shared = ObjectName.make("\(pod.app)-\(name)", most: 35) + "-\(ReplicaVolumes.placeholder)"
-                draft.say(.changed, empty, "containers share it as volume `\(shared)`, which stays")
-                return wholeVolume(shared)
-            }
-            if empty["medium"]?.text != "Memory" {
-                draft.say(.changed, empty, "it is in memory, and empty after every start")
-            }
-            add(.tmpfs(sizeBytes: KubeQuantity.whole(empty["sizeLimit"])))
+            add(.bind(source))
+        } else if volume["emptyDir"] != nil || volume.entries.count == 1 {
+            add(.emptyDirectory(emptyDirectory(name, volume["emptyDir"], &draft)))
+        } else if let expression = mount["subPathExpr"], entry.subPathExpression != nil {
+            draft.say(.refused, expression, "files are chosen at the import, before this variable has a value")
         } else {
-            give(files(of: volume, pod, &draft), at: mount, target, to: &spec, &draft)
+            give(files(of: volume, name, pod, &draft), at: mount, entry, to: &spec, pod, &draft)
         }
     }
+
+    /// An expression whose variables are all known now becomes a plain subpath.
+    /// - Returns: false when it is refused.
+    private static func readSubPath(
+        of mount: KubeNode, into entry: inout MountSpec, _ spec: ServiceSpec, _ draft: inout KubeDraft
+    ) -> Bool {
+        let given = [mount["subPath"], mount["subPathExpr"]].compactMap(\.self).filter { $0.text?.isEmpty == false }
+        guard let node = given.last, var path = node.text else { return true }
+        func refuse(_ message: String) -> Bool {
+            draft.say(.refused, node, message)
+            return false
+        }
+        guard given.count == 1 else { return refuse("write either subPath or subPathExpr") }
+        var isLate = false
+        if mount["subPathExpr"]?.text == path {
+            let late = Array((spec.options?.facts ?? [:]).keys) + spec[.secret].compactMap(\.variable)
+            var variables = spec.environment
+            for name in late { variables[name] = "$(\(name))" }
+            guard let expanded = SubPath.expanded(path, with: variables) else {
+                return refuse("it uses a variable that the container does not have, or that is empty")
+            }
+            isLate = late.contains { expanded.contains("$(\($0))") }
+            if !isLate { path = expanded }
+        }
+        if let fault = SubPath.fault(path) { return refuse("it \(fault): name a path inside the volume") }
+        let names = SubPath.names(path)
+        if isLate {
+            entry.subPathExpression = path
+        } else if !names.isEmpty {
+            entry.subPath = names.joined(separator: "/")
+        }
+        return true
+    }
+
+    private static func emptyDirectory(_ name: String, _ node: KubeNode?, _ draft: inout KubeDraft) -> EmptyDirectory {
+        var directory = EmptyDirectory(
+            name: ObjectName.make(name, most: 63), isInMemory: node?["medium"]?.text == "Memory")
+        if let medium = node?["medium"], !["", "Memory"].contains(medium.text) {
+            draft.say(.refused, medium, "an emptyDir is on disk, or in memory with `medium: Memory`")
+        }
+        guard let limit = node?["sizeLimit"], let bytes = KubeQuantity.whole(limit), bytes > 0 else { return directory }
+        if directory.isInMemory {
+            directory.sizeBytes = max(4096, bytes)
+        } else {
+            draft.say(.changed, limit, "it is not enforced on disk: the pod can fill its node's disk")
+        }
+        return directory
+    }
+
+    // MARK: - ConfigMaps, Secrets and the downward API
 
     private struct Item {
         var path: String
@@ -63,25 +104,36 @@ enum KubeFiles {
         /// As the volume says, or the file itself.
         var mode: KubeNode?
 
-        /// Who may read it goes by groups there that are not here: every user may.
-        func spec(at target: String) -> FileSpec {
-            let runs = UInt16(truncatingIfNeeded: mode?.integer ?? 0) & 0o111
-            return FileSpec(name: name, target: target, mode: FileSpec.mode(0o444 | runs))
+        /// As in Kubernetes, root owns the file, and the pod's `fsGroup` may always read it.
+        func spec(at target: String, group: UInt32?) -> FileSpec {
+            let bits = UInt16(truncatingIfNeeded: mode?.integer ?? 0o644) | (group == nil ? 0 : 0o440)
+            var file = FileSpec(name: name, target: target, mode: FileSpec.mode(bits))
+            file.owner = "0:\(group ?? 0)"
+            return file
         }
     }
 
-    /// Of a volume that is made of ConfigMaps and Secrets.
-    private static func files(of volume: KubeNode, _ pod: KubePod, _ draft: inout KubeDraft) -> [Item] {
+    /// The files of a volume. Of two with one path, the later one counts.
+    private static func files(
+        of volume: KubeNode, _ name: String, _ pod: KubePod, _ draft: inout KubeDraft
+    ) -> [Item] {
         var found: [Item] = []
-        let parts = [volume] + (volume["projected"]?["sources"]?.items ?? [])
-        for part in parts {
-            for (key, kind) in [("configMap", FileKind.config), ("secret", .secret)] {
+        for part in [volume] + (volume["projected"]?["sources"]?.items ?? []) {
+            for (key, kind) in [("configMap", FileKind.config), ("secret", .secret), ("downwardAPI", nil)] {
                 guard let source = part[key] else { continue }
-                let mode = source["defaultMode"] ?? volume["projected"]?["defaultMode"]
-                found += files(of: source, kind, pod, &draft).map { item in
-                    var item = item
-                    item.mode = item.mode ?? mode
-                    return item
+                let items = kind.map { files(of: source, $0, pod, &draft) } ?? facts(of: source, name, pod, &draft)
+                for var item in items {
+                    item.mode = item.mode ?? source["defaultMode"] ?? volume["projected"]?["defaultMode"]
+                    if let mode = item.mode, !(0...0o777).contains(mode.integer ?? 0) {
+                        draft.say(.refused, mode, "it is not in 0...0777 (511): octal numbers start with 0")
+                    }
+                    if let fault = SubPath.fault(item.path) {
+                        draft.say(.refused, source, "the path `\(item.path)` \(fault)")
+                        continue
+                    }
+                    item.path = SubPath.names(item.path).joined(separator: "/")
+                    found.removeAll { $0.path == item.path }
+                    found.append(item)
                 }
             }
         }
@@ -121,29 +173,56 @@ enum KubeFiles {
         }
     }
 
-    private static func give(
-        _ files: [Item], at mount: KubeNode, _ target: String, to spec: inout ServiceSpec, _ draft: inout KubeDraft
-    ) {
-        guard let part = mount["subPath"]?.text, !part.isEmpty else {
-            for file in files {
-                spec[file.kind].append(file.spec(at: joined(target, file.path)))
+    /// Files of the downward API become configs, so they can hold only what is the same for all replicas.
+    private static func facts(of source: KubeNode, _ volume: String, _ pod: KubePod, _ draft: inout KubeDraft) -> [Item]
+    {
+        (source["items"]?.items ?? []).compactMap { item in
+            guard let path = item["path"]?.text else {
+                draft.say(.refused, item, "it has no path")
+                return nil
             }
-            if !files.isEmpty {
-                draft.say(.changed, mount, "files that the image has in the directory stay there, too")
+            let field = item["fieldRef"]?["fieldPath"]?.text ?? ""
+            let pairs = ["metadata.labels": pod.labels, "metadata.annotations": pod.annotations][field]
+            let lines = pairs?.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value.debugDescription)" }
+            guard let text = lines?.joined(separator: "\n") ?? pod.fact(field) else {
+                draft.say(
+                    .refused, item,
+                    "files can hold the namespace, labels and annotations only: use an environment variable for this")
+                return nil
             }
-            return
-        }
-        let chosen = files.filter { $0.path == part || $0.path.hasPrefix("\(part)/") }
-        if chosen.isEmpty, !files.isEmpty {
-            draft.say(.refused, mount["subPath"] ?? mount, "the volume has no `\(part)`")
-        }
-        for file in chosen {
-            let rest = String(file.path.dropFirst(part.count).drop { $0 == "/" })
-            spec[file.kind].append(file.spec(at: rest.isEmpty ? target : joined(target, rest)))
+            let name = KubeData.name(
+                .config, "\(pod.app)-\(ObjectName.make(volume))", ObjectName.make(field, most: 100))
+            let file = ProjectPlan.GivenFile(kind: .config, name: name, content: SecretBytes(Array(text.utf8)))
+            draft.give([file], in: pod.namespace)
+            return Item(path: path, kind: .config, name: name, mode: item["mode"])
         }
     }
 
-    private static func joined(_ directory: String, _ path: String) -> String {
-        directory.hasSuffix("/") ? directory + path : "\(directory)/\(path)"
+    /// - Parameter entry: has the target and the subpath.
+    private static func give(
+        _ files: [Item], at mount: KubeNode, _ entry: MountSpec, to spec: inout ServiceSpec, _ pod: KubePod,
+        _ draft: inout KubeDraft
+    ) {
+        let part = SubPath.names(entry.subPath ?? "")
+        let chosen = files.filter { SubPath.names($0.path).starts(with: part) }
+        if chosen.isEmpty, let path = entry.subPath {
+            guard !files.isEmpty else { return }
+            return draft.say(.refused, mount["subPath"] ?? mount["subPathExpr"] ?? mount, "the volume has no `\(path)`")
+        }
+        let isDirectory = !chosen.contains { $0.path == entry.subPath }
+        // The directory hides what the image has there, and is read-only.
+        if isDirectory {
+            spec.mounts.append(
+                MountSpec(source: .tmpfs(sizeBytes: nil), target: entry.target, readOnly: true, mode: "755"))
+        }
+        for file in chosen {
+            let names = SubPath.names(entry.target) + SubPath.names(file.path).dropFirst(part.count)
+            let target = "/" + names.joined(separator: "/")
+            // A file that is mounted by itself covers the one of a directory, whichever comes first.
+            let isTaken = FileKind.allCases.contains { spec[$0].contains { $0.target == target } }
+            if isTaken, isDirectory { continue }
+            for kind in FileKind.allCases { spec[kind].removeAll { $0.target == target } }
+            spec[file.kind].append(file.spec(at: target, group: pod.fileGroup))
+        }
     }
 }

@@ -18,8 +18,6 @@ struct KubePod: Sendable {
     let templates: [String: String]
     /// By name.
     private let volumes: [String: KubeNode]
-    /// Those that several containers mount.
-    private let shared: Set<String>
 
     init(
         app: String, namespace: String?, space: String, replicas: Int, mode: ServiceMode?, template: KubeNode,
@@ -37,16 +35,12 @@ struct KubePod: Sendable {
         volumes = Dictionary(
             (spec["volumes"]?.items ?? []).compactMap { volume in volume["name"]?.text.map { ($0, volume) } },
             uniquingKeysWith: { first, _ in first })
-        var users: [String: Int] = [:]
-        for container in (spec["initContainers"]?.items ?? []) + (spec["containers"]?.items ?? []) {
-            let names = Set((container["volumeMounts"]?.items ?? []).compactMap { $0["name"]?.text })
-            for name in names { users[name, default: 0] += 1 }
-        }
-        shared = Set(users.filter { $0.value > 1 }.keys)
     }
 
     func volume(_ name: String) -> KubeNode? { volumes[name] }
-    func isShared(_ volume: String) -> Bool { shared.contains(volume) }
+
+    /// `fsGroup`
+    var fileGroup: UInt32? { spec["securityContext"]?["fsGroup"]?.integer.flatMap { UInt32(exactly: $0) } }
 
     /// What `fieldRef` asks for, where it is known before the pod runs.
     func fact(_ path: String) -> String? {

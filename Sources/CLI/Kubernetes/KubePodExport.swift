@@ -6,7 +6,9 @@ internal import Projects
 
 /// One service as the pod that runs it.
 struct KubePodExport: Sendable {
-    private let service: ServiceSpec
+    private let whole: ServiceSpec
+    /// The container that is being written; else the main one.
+    private var service: ServiceSpec
     private(set) var losses: [String] = []
     /// Keys of ConfigMaps and Secrets that it reads, by their names.
     private(set) var keys: [FileKind: [String: Set<String>]] = [:]
@@ -16,7 +18,7 @@ struct KubePodExport: Sendable {
     private var volumes: [JSONValue] = []
     private var mounts: [JSONValue] = []
 
-    init(_ service: ServiceSpec) { self.service = service }
+    init(_ service: ServiceSpec) { (whole, self.service) = (service, service.mainContainer) }
 
     private static func map(_ pairs: [String: JSONValue?]) -> JSONValue? {
         let kept = pairs.compactMapValues(\.self)
@@ -34,10 +36,9 @@ struct KubePodExport: Sendable {
 
     mutating func spec() -> JSONValue {
         let options = service.options ?? ContainerOptions()
-        addMounts(options)
-        let container = container(options)
+        let (initial, regular) = containers()
         var pod: [String: JSONValue?] = [
-            "containers": [container], "volumes": Self.list(volumes),
+            "initContainers": Self.list(initial), "containers": .array(regular), "volumes": Self.list(volumes),
             "terminationGracePeriodSeconds": Self.seconds(Int64(service.stopTimeoutMilliseconds)),
             // As here: no variables for services, and nobody to log in to.
             "enableServiceLinks": false, "automountServiceAccountToken": false,
@@ -57,7 +58,8 @@ struct KubePodExport: Sendable {
                 }
                 return ["ip": .text(host.address), "hostnames": [.text(host.name)]]
             })
-        let groups = (options.groupAdd ?? []).compactMap { group in
+        let fileGroup = whole.pod?.fileGroup
+        let groups = (options.groupAdd ?? []).filter { $0 != fileGroup?.description }.compactMap { group in
             if Int64(group) == nil { lose("it is not in the group `\(group)`: write its number") }
             return Int64(group).map { JSONValue.integer($0) }
         }
@@ -66,6 +68,7 @@ struct KubePodExport: Sendable {
         }
         pod["securityContext"] = Self.map([
             "supplementalGroups": Self.list(groups), "sysctls": Self.list(settings),
+            "fsGroup": fileGroup.map { Self.number($0) },
         ])
         place(&pod)
         if options.ulimits != nil { lose("ulimits") }
@@ -84,7 +87,26 @@ struct KubePodExport: Sendable {
 
     private mutating func lose(_ what: String) { losses.append(what) }
 
-    private mutating func container(_ options: ContainerOptions) -> JSONValue {
+    private mutating func containers() -> (initial: [JSONValue], regular: [JSONValue]) {
+        let main = service
+        defer { service = main }
+        var (initial, regular): ([JSONValue], [JSONValue]) = ([], [container(whole.containerNames[0], .regular)])
+        for other in whole.otherContainers {
+            service = whole.container(other)
+            if other.role == .initial { service.health = nil }
+            if service.options?.groupAdd != main.options?.groupAdd {
+                lose("the groups of container `\(other.spec.name)`: a pod has one list")
+            }
+            let written = container(other.spec.name, other.role)
+            if other.role == .regular { regular.append(written) } else { initial.append(written) }
+        }
+        return (initial, regular)
+    }
+
+    private mutating func container(_ name: String, _ role: PodContainer.Role) -> JSONValue {
+        let options = service.options ?? ContainerOptions()
+        mounts = []
+        addMounts(options)
         var variables: [JSONValue] = service.environment.sorted { $0.key < $1.key }.map {
             ["name": .text($0.key), "value": Self.literal($0.value)]
         }
@@ -112,7 +134,7 @@ struct KubePodExport: Sendable {
             ])
         }
         var container: [String: JSONValue?] = [
-            "name": .text(service.name), "image": .text(service.image),
+            "name": .text(name), "image": .text(service.image), "restartPolicy": role == .sidecar ? "Always" : nil,
             "command": service.entrypoint.flatMap { Self.list($0.map(Self.literal)) },
             "args": service.command.flatMap { Self.list($0.map(Self.literal)) },
             "workingDir": service.workingDirectory.map { .text($0) }, "env": Self.list(variables),
@@ -162,8 +184,11 @@ struct KubePodExport: Sendable {
         func bare(_ names: [String]) -> JSONValue? {
             Self.list(names.map { .text($0.hasPrefix("CAP_") ? String($0.dropFirst(4)) : $0) })
         }
-        let user = (service.user ?? "").split(separator: ":").map { Int64($0) }
-        if user.contains(nil) { lose("the user \(service.user ?? ""): write its number") }
+        let names = (service.user ?? "").split(separator: ":", omittingEmptySubsequences: false)
+        let user = names.map { Int64($0) }
+        if names.contains(where: { !$0.isEmpty && Int64($0) == nil }) {
+            lose("the user \(service.user ?? ""): write its number")
+        }
         func profile(_ confinement: Confinement) -> JSONValue? {
             options.unconfined?.contains(confinement) == true ? .object(["type": .text("Unconfined")]) : nil
         }
@@ -209,56 +234,81 @@ struct KubePodExport: Sendable {
         return (object, key)
     }
 
-    private mutating func add(
-        _ source: [String: JSONValue], at target: String, readOnly: Bool = false, part: String? = nil
-    ) {
-        let name = "volume-\(volumes.count + 1)"
-        volumes.append(.object(source.merging(["name": .text(name)]) { $1 }))
-        mount(name, at: target, readOnly: readOnly, part: part)
+    /// Adds a volume to the pod, unless it has one of that name.
+    private mutating func add(_ source: [String: JSONValue], named given: String? = nil, _ entry: MountSpec) {
+        var name = given ?? "volume-\(volumes.count + 1)"
+        while given == nil, whole.mounts.contains(where: { $0.emptyDirectory?.name == name }) { name += "x" }
+        let volume = JSONValue.object(source.merging(["name": .text(name)]) { $1 })
+        if !volumes.contains(volume) { volumes.append(volume) }
+        mount(name, entry)
     }
 
-    private mutating func mount(_ name: String, at target: String, readOnly: Bool, part: String? = nil) {
+    private mutating func mount(_ name: String, _ entry: MountSpec) {
         let mount = Self.map([
-            "name": .text(name), "mountPath": .text(target), "readOnly": readOnly ? true : nil,
-            "subPath": part.map { .text($0) },
+            "name": .text(name), "mountPath": .text(entry.target), "readOnly": entry.readOnly ? true : nil,
+            "subPath": entry.subPath.map { .text($0) }, "subPathExpr": entry.subPathExpression.map { .text($0) },
         ])
         if let mount { mounts.append(mount) }
     }
 
     private mutating func addMounts(_ options: ContainerOptions) {
+        var files = FileKind.allCases.flatMap { kind in service[kind].filter { $0.target != nil }.map { (kind, $0) } }
         for entry in service.mounts {
             switch entry.source {
             case .volume(let name) where ReplicaVolumes.isOwn(name):
                 let template = ObjectName.make(name.replacing(ReplicaVolumes.placeholder, with: ""))
                 if !templates.contains(template) { templates.append(template) }
-                mount(template, at: entry.target, readOnly: entry.readOnly)
+                mount(template, entry)
             case .volume(let name):
-                claims.append(name)
-                add(["persistentVolumeClaim": ["claimName": .text(name)]], at: entry.target, readOnly: entry.readOnly)
-            case .bind(let path): add(["hostPath": ["path": .text(path)]], at: entry.target, readOnly: entry.readOnly)
+                if !claims.contains(name) { claims.append(name) }
+                add(["persistentVolumeClaim": ["claimName": .text(name)]], entry)
+            case .bind(let path): add(["hostPath": ["path": .text(path)]], entry)
             case .nfs(let export):
                 if !export.options.isEmpty { lose("it mounts `\(export.source)` without its options") }
-                let source: JSONValue = ["server": .text(export.server), "path": .text(export.path)]
-                add(["nfs": source], at: entry.target, readOnly: entry.readOnly)
+                add(["nfs": ["server": .text(export.server), "path": .text(export.path)]], entry)
             case .emptyDirectory(let directory):
                 let medium = directory.isInMemory ? Self.memory(directory.sizeBytes) : .object([:])
-                add(["emptyDir": medium], at: entry.target, readOnly: entry.readOnly)
-            case .tmpfs(let size): add(["emptyDir": Self.memory(size)], at: entry.target, readOnly: entry.readOnly)
+                add(["emptyDir": medium], named: directory.name, entry)
+            case .tmpfs where entry.readOnly:
+                // A directory that holds only the files below it.
+                let top = SubPath.names(entry.target)
+                var sources: [JSONValue] = []
+                for (kind, file) in files {
+                    let names = SubPath.names(file.target ?? "")
+                    guard names.starts(with: top) else { continue }
+                    let path = names.dropFirst(top.count).joined(separator: "/")
+                    sources.append(.object(source(kind, file, path: path, nameKey: "name")))
+                }
+                files.removeAll { SubPath.names($0.1.target ?? "").starts(with: top) }
+                add(["projected": ["sources": .array(sources)]], entry)
+            case .tmpfs(let size): add(["emptyDir": Self.memory(size)], entry)
             }
         }
-        if let size = options.shmSize { add(["emptyDir": Self.memory(size)], at: "/dev/shm") }
-        for kind in FileKind.allCases {
-            for file in service[kind] {
-                guard let target = file.target else { continue }
-                let (name, key) = reference(kind, file.name)
-                // A key that is named can be had where the Secret itself is not among the manifests.
-                let item: JSONValue = ["key": .text(key), "path": .text(key)]
-                let source: [String: JSONValue] =
-                    kind == .secret
-                    ? ["secret": ["secretName": .text(name), "items": [item]]] : ["configMap": ["name": .text(name)]]
-                add(source, at: target, readOnly: true, part: key)
-            }
+        if let size = options.shmSize {
+            add(["emptyDir": Self.memory(size)], MountSpec(source: .tmpfs(sizeBytes: size), target: "/dev/shm"))
         }
+        for (kind, file) in files {
+            var entry = MountSpec(source: .tmpfs(sizeBytes: nil), target: file.target ?? "", readOnly: true)
+            let key = reference(kind, file.name).key
+            entry.subPath = key
+            add(source(kind, file, path: key, nameKey: kind == .secret ? "secretName" : "name"), entry)
+        }
+    }
+
+    /// One file as a volume, or as a source of a projected one. A key that is named can be had where the Secret itself is not among
+    /// the manifests.
+    private mutating func source(_ kind: FileKind, _ file: FileSpec, path: String, nameKey: String) -> [String:
+        JSONValue]
+    {
+        let (name, key) = reference(kind, file.name)
+        var item: [String: JSONValue] = ["key": .text(key), "path": .text(path)]
+        if file.owner != nil || file.mode != nil, file.permissions != 0o644 {
+            item["mode"] = Self.number(file.permissions)
+        }
+        if file.owner == nil, file.permissions & 0o004 == 0 {
+            lose("the owner of `\(file.target ?? file.name)`: it belongs to root, so set an fsGroup")
+        }
+        return [kind == .secret ? "secret" : "configMap": .object([nameKey: .text(name), "items": [.object(item)]])]
     }
 
     private static func memory(_ size: Int64?) -> JSONValue {

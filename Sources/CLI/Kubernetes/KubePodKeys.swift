@@ -56,7 +56,7 @@ extension KubeSection {
 
     static let mountKeys: [String: KubeKey] = [
         "name": .done(.text), "mountPath": .done(.text), "subPath": .done(.text), "readOnly": .done(.flag),
-        "subPathExpr": .refused("name a volume for each replica: data-{replica}"),
+        "subPathExpr": .done(.text),
         "recursiveReadOnly": .ignored("readOnly counts"),
         "mountPropagation": .changed("mounts of a container stay in it"),
     ]
@@ -81,7 +81,7 @@ extension KubeSection {
     static let podSecurityKeys: [String: KubeKey] = securityKeys.merging(
         [
             "fsGroup": .done(.number), "supplementalGroups": .done(.any), "sysctls": .done(.list(.setting)),
-            "fsGroupChangePolicy": .ignored("owners of files stay"),
+            "fsGroupChangePolicy": .done(.text),
             "supplementalGroupsPolicy": .ignored("groups of the image count, too"),
             "seLinuxChangePolicy": .ignored("the node's own rules count"),
         ], uniquingKeysWith: { $1 })
@@ -94,7 +94,7 @@ extension KubeSection {
             "emptyDir": .done(.map(.emptyDirectory)), "persistentVolumeClaim": .done(.map(.claimVolume)),
             "hostPath": .done(.map(.hostPath)), "projected": .done(.map(.projected)),
             "nfs": .done(.map(.nfs)),
-            "downwardAPI": .refused("containers are not told of themselves by files"),
+            "downwardAPI": .done(.map(.downwardVolume)),
             "ephemeral": .refused("use emptyDir, or a persistentVolumeClaim"),
             "image": .refused("copy the files in an init container, or into the image"),
             "gitRepo": .refused("clone it in an init container"),

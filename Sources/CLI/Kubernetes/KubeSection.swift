@@ -8,7 +8,7 @@ enum KubeSection: Sendable {
     case resources, mount, probe, httpGet, socket, exec, lifecycle, security, podSecurity, capabilities, profile,
         setting
     case volume, configVolume, secretVolume, item, emptyDirectory, claimVolume, hostPath, projected, projectedSource
-    case nfs
+    case nfs, downwardVolume, downwardItem
     case toleration, spread, hostAlias
     case service, servicePort, ingress, ingressMetadata, tls, rule, paths, path, backend, ingressService, backendPort
     case autoscaler, scaleTarget, metric, resourceMetric, metricTarget
@@ -123,6 +123,12 @@ enum KubeSection: Sendable {
                 "optional": .done(.flag),
             ]
         case .item: ["key": .done(.text), "path": .done(.text), "mode": .done(.number)]
+        case .downwardVolume: ["items": .done(.list(.downwardItem)), "defaultMode": .done(.number)]
+        case .downwardItem:
+            [
+                "path": .done(.text), "mode": .done(.number), "fieldRef": .done(.map(.field)),
+                "resourceFieldRef": .done(.map(.resourceField)),
+            ]
         case .emptyDirectory: ["medium": .done(.text), "sizeLimit": .done(.quantity)]
         case .claimVolume: ["claimName": .done(.text), "readOnly": .done(.flag)]
         case .nfs: ["server": .done(.text), "path": .done(.text), "readOnly": .done(.flag)]
@@ -131,7 +137,7 @@ enum KubeSection: Sendable {
         case .projectedSource:
             [
                 "configMap": .done(.map(.configVolume)), "secret": .done(.map(.configVolume)),
-                "downwardAPI": .refused("containers are not told of themselves by files"),
+                "downwardAPI": .done(.map(.downwardVolume)),
                 "serviceAccountToken": .refused("there is no Kubernetes to log in to"),
                 "clusterTrustBundle": .refused("put the certificates into a ConfigMap"),
                 "podCertificate": .refused("put the certificate into a Secret"),

@@ -16,8 +16,8 @@ enum KubeSecurity {
         let group = value("runAsGroup")
         if let user = value("runAsUser")?.integer {
             spec.user = "\(user)" + (group?.integer.map { ":\($0)" } ?? "")
-        } else if let group {
-            draft.say(.changed, group, "it goes with runAsUser alone")
+        } else if let number = group?.integer {
+            spec.user = ":\(number)"
         }
         if let wanted = value("runAsNonRoot"), wanted.isTrue, value("runAsUser")?.integer == nil {
             draft.say(.changed, wanted, "nobody looks whether the image's user is root: write runAsUser")
@@ -32,8 +32,11 @@ enum KubeSecurity {
         }
         var groups = (pod?["supplementalGroups"]?.value.list ?? []).compactMap(\.integer).map { "\($0)" }
         if let owner = pod?["fsGroup"], let number = owner.integer {
-            groups.append("\(number)")
-            draft.say(.changed, owner, "containers are in the group, but files of volumes keep their owners")
+            if !groups.contains("\(number)") { groups.append("\(number)") }
+            if UInt32(exactly: number) == nil { draft.say(.refused, owner, "it is not the number of a group") }
+        }
+        if let policy = pod?["fsGroupChangePolicy"], policy.text != "OnRootMismatch" {
+            draft.say(.changed, policy, "files change their group only when the volume's top directory has another one")
         }
         if !groups.isEmpty { options.groupAdd = groups }
         let settings = (pod?["sysctls"]?.items ?? []).compactMap { setting in
