@@ -51,7 +51,10 @@ extension Responder.Answer {
         writing: for _ in hosts {
             let host = hosts[index]
             index = index + 1 == hosts.count ? 0 : index + 1
-            let name: [UInt8] = vip == nil ? Table.replicaName(host, of: service) : service
+            let name: [UInt8] =
+                vip == nil
+                ? addresses.service.hostName(at: IPv4Address(value: host)) ?? Table.replicaName(host, of: service)
+                : service
             // Priority, weight, port, and the name with its root.
             let length = 6 + name.count + 1
             for port in ports {

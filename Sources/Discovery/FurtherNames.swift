@@ -27,6 +27,7 @@ extension Table {
 
     /// The same for a bare name. Nil when nothing of ours is behind it.
     func findBelowService(_ name: [UInt8], client: UInt32?, key: inout [UInt8]) -> Further? {
+        if Self.isKubeDNS(name) { return .nameServer }
         if let ports = findPorts(name, client: client, key: &key) { return ports }
         return findReplica(name, client: client, key: &key)
     }
@@ -38,7 +39,12 @@ extension Table {
         }
         switch find(question.service, client: client, key: &key) {
         case .service(let addresses, let tasks):
-            let ports = question.select(from: addresses.ports)
+            let named = (addresses.service.discovery?.ports ?? []).first {
+                $0.name != nil && $0.name == question.port && $0.outer.protocol == question.protocol
+            }
+            let ports =
+                named.map { [addresses.vip == nil || tasks ? $0.inner : $0.outer] }
+                ?? question.select(from: addresses.ports)
             return further(ports, .ports(ports, addresses, tasks: tasks))
         case .external(let external):
             return further(question.select(from: external.port.map { [$0] } ?? []), .external(external))
@@ -46,19 +52,20 @@ extension Table {
         }
     }
 
-    /// `2.web` or `10-210-0-5.web`. Nil for one that is not there: `360.shop` may be somebody's domain.
+    /// `2.web`, `web-1.web` or `10-210-0-5.web`. Nil for one that is not there: `360.shop` may be somebody's domain.
     private func findReplica(_ name: [UInt8], client: UInt32?, key: inout [UInt8]) -> Further? {
         guard let first = DNSName.split(name[...]) else { return nil }
-        // Most names end here.
-        guard let digit = first.label.first, digit &- UInt8(ascii: "0") < 10 else { return nil }
         guard case .service(let addresses, _) = find(Array(first.rest), client: client, key: &key) else { return nil }
         let text = String(decoding: first.label, as: UTF8.self)
+        if let host = addresses.service.hosts[text] { return .replica(host.value) }
         if let number = Int(text), String(number) == text {
             guard let replica = addresses.service.replicas[number] else { return nil }
             return .replica(replica.value)
         }
         guard let address = Self.replicaAddress(first.label) else { return nil }
-        return addresses.endpoints.contains(address) ? .replica(address) : nil
+        let isReplica =
+            addresses.endpoints.contains(address) || addresses.service.replicas.values.contains { $0.value == address }
+        return isReplica ? .replica(address) : nil
     }
 
     // MARK: - Names as they are written out

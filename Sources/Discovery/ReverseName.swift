@@ -39,6 +39,7 @@ extension Table {
     private func name(of address: IPv4Address) -> [UInt8]? {
         for service in services {
             if service.vip == address { return Self.fullName(of: service) }
+            if let name = service.hostName(at: address) { return name }
             if let replica = service.replicas.first(where: { $0.value == address }) {
                 return Self.fullName(of: service, prefix: [String(replica.key)])
             }

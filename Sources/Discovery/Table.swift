@@ -81,6 +81,21 @@ final class Table: Sendable {
                 }
             }
         }
+        let headless = Self.headless(table.services)
+        for service in table.services {
+            guard let discovery = service.discovery, let label = Self.label(service.service),
+                let app = Self.label(service.app.name), let namespace = Self.label(service.app.namespace)
+            else { continue }
+            for alias in (discovery.headless ?? []) + (discovery.unready ?? []) {
+                guard let name = DNSName(alias)?.wire,
+                    let addresses = headless[ObjectKey(namespace: service.app.namespace, name: alias)]
+                else { continue }
+                for suffix in [app + namespace, namespace] { aliases[name + suffix] = addresses }
+                // A service's own names are found before aliases.
+                if name == label { nodes[label + app + namespace] = .service(addresses) }
+                if name == app, service.isAppDefault { nodes[app + namespace] = .service(addresses) }
+            }
+        }
         for external in table.externals {
             guard let label = Self.label(external.key.name), let namespace = Self.label(external.key.namespace),
                 let record = ExternalRecord(external, at: label + namespace)
@@ -133,7 +148,13 @@ final class Table: Sendable {
         }
         if let found = bare(name[...], asker, &key) { return .service(found, tasks: false) }
         if hasExternals, let found = external(name[...], asker, &key) { return .external(found) }
-        return .foreign
+        guard let short = Self.clusterLocal(name) else { return .foreign }
+        if let found = alias(short, [], &key) { return .service(found, tasks: false) }
+        switch node(short, [], &key) {
+        case .service(let found): return .service(found, tasks: false)
+        case .external(let found): return .external(found)
+        case .parent, nil: return .foreign
+        }
     }
 
     /// `name` of the asker's namespace, then `name.namespace`.

@@ -39,6 +39,14 @@ extension Validation {
             faults.add("\(field).log_size", "\(size) bytes are not between 64 KiB and 10 GiB", hint: "write one as 50m")
         }
         checkResolver(&options, field, &faults)
+        checkHostNames(&options, field, &faults)
+        options.expand = options.expand.flatMap { $0.isEmpty ? nil : Set($0).sorted() }
+        for name in options.expand ?? []
+        where !(1...256).contains(name.utf8.count)
+            || name.unicodeScalars.contains(where: { $0 == "=" || isControl($0) })
+        {
+            faults.add("\(field).expand", "\(shown(name)) is not a variable")
+        }
         for host in options.extraHosts ?? [] {
             let isAddress =
                 host.address == ExtraHost.gateway || IPv4Address(host.address) != nil
@@ -78,7 +86,7 @@ extension Validation {
         }
         let counts = [
             options.facts?.count, options.sysctls?.count, options.extraHosts?.count, options.groupAdd?.count,
-            options.devices?.count,
+            options.devices?.count, options.expand?.count,
         ]
         if counts.contains(where: { $0 ?? 0 > 200 }) { faults.add(field, "has a list of more than 200 entries") }
         // Empty and absent are one spec.

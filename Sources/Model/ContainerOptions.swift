@@ -37,6 +37,12 @@ public struct ContainerOptions: Hashable, Codable, Sendable {
     public var dnsOptions: [String]?
     /// What it runs without; one that is privileged is without all of them.
     public var unconfined: [Confinement]?
+    /// Numbered host names, in place of `hostname`.
+    public var ordinals: Ordinals?
+    /// Follows the host name in `/etc/hosts`. The host name then also resolves below each name of the service.
+    public var domainName: String?
+    /// Variables whose `$(NAME)` the node replaces in the command, the environment and probe commands.
+    public var expand: [String]?
 
     public init(
         sysctls: [String: String]? = nil, ulimits: [String: ResourceLimit]? = nil, shmSize: Int64? = nil,
@@ -95,6 +101,19 @@ public enum ContainerFact: String, Hashable, Codable, Sendable, CaseIterable {
     case address
     /// The name of its node.
     case node
+    /// An address at which the container reaches its node.
+    case nodeAddress = "node-address"
+    /// Its replica's number, counted from 0 or from the start of `ordinals`.
+    case ordinal
+    /// The id of its task.
+    case task
+}
+
+extension ContainerOptions {
+    var hasPodIdentity: Bool {
+        ordinals != nil || domainName != nil || expand != nil
+            || (facts ?? [:]).values.contains { ![.hostname, .address, .node].contains($0) }
+    }
 }
 
 public enum ContainerNetworkMode: String, Hashable, Codable, Sendable, CaseIterable {

@@ -1,17 +1,39 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// How a node finds out whether a container is well. In JSON one of `command`, `http`, `tcp` and `disabled`, then the times:
+/// How a node finds out whether a container is well. In JSON one of `command`, `http`, `tcp`, `grpc` and `disabled`, then the times:
 /// `{"http": {"path": "/healthz", "port": 8080}, "interval": "10s", "timeout": "5s", "retries": 3, "start_period": "1m"}`.
 public struct HealthCheck: Hashable, Sendable {
     public enum Probe: Hashable, Sendable {
         /// Runs in the container, with its user, directory and variables; well with exit code 0.
         case command([String])
         /// GET at the container's address; well with a status from 200 to 399. No port means its first one.
-        case http(path: String, port: UInt16?)
+        /// With `https` the certificate is not verified.
+        case http(path: String, port: UInt16?, https: Bool = false, headers: [Header] = [])
         /// Well when a connection is taken.
         case tcp(port: UInt16?)
         /// Nobody asks, whatever the image says.
         case disabled
+        /// `grpc.health.v1.Health/Check` without TLS; passes with `SERVING`. An empty service means the whole server.
+        case grpc(port: UInt16, service: String)
+
+        /// The TCP port that it names.
+        public var port: UInt16? {
+            switch self {
+            case .http(_, let port, _, _), .tcp(let port): port
+            case .grpc(let port, _): port
+            case .command, .disabled: nil
+            }
+        }
+    }
+
+    public struct Header: Hashable, Codable, Sendable {
+        public var name: String
+        public var value: String
+
+        public init(name: String, value: String) {
+            self.name = name
+            self.value = value
+        }
     }
 
     public var probe: Probe
@@ -23,11 +45,30 @@ public struct HealthCheck: Hashable, Sendable {
     public var retries: Int
     /// A new release fails when one of its tasks is not well after this, `retries` intervals and one `timeout`.
     public var startPeriodMilliseconds: Int64
+    /// Nil when this one check decides about both traffic and restarts.
+    public var separate: SeparateProbes?
+
+    /// Whether any probe runs.
+    public var isActive: Bool { probe != .disabled || separate != nil }
+
+    var needsLevel6: Bool {
+        switch probe {
+        case .grpc: true
+        case .http(_, _, let https, let headers): https || !headers.isEmpty || separate != nil
+        case .command, .tcp, .disabled: separate != nil
+        }
+    }
 
     /// After its start, for a container that has never been well. The last probe may take its time: on a busy machine, and
     /// for a checker that is slow itself, the first pass is known so much later.
     public var patienceMilliseconds: Int64 {
-        startPeriodMilliseconds + Int64(retries) * intervalMilliseconds + timeoutMilliseconds
+        guard let separate else {
+            return startPeriodMilliseconds + Int64(retries) * intervalMilliseconds + timeoutMilliseconds
+        }
+        let start = max(
+            startPeriodMilliseconds, separate.initialDelayMilliseconds, separate.startup?.patienceMilliseconds ?? 0,
+            separate.liveness?.patienceMilliseconds ?? 0)
+        return start + Int64(max(retries, separate.successes)) * intervalMilliseconds + timeoutMilliseconds
     }
 
     /// Where nobody said anything of times; with an interval or retries given it is 0, as in Docker.
@@ -38,75 +79,14 @@ public struct HealthCheck: Hashable, Sendable {
 
     public init(
         _ probe: Probe, intervalMilliseconds: Int64 = 10_000, timeoutMilliseconds: Int64 = 5_000, retries: Int = 3,
-        startPeriodMilliseconds: Int64 = startPeriodStandard
+        startPeriodMilliseconds: Int64 = startPeriodStandard, separate: SeparateProbes? = nil
     ) {
         self.probe = probe
         self.intervalMilliseconds = intervalMilliseconds
         self.timeoutMilliseconds = timeoutMilliseconds
         self.retries = retries
         self.startPeriodMilliseconds = startPeriodMilliseconds
-    }
-}
-
-extension HealthCheck: Codable {
-    private enum CodingKeys: String, CodingKey {
-        case command, http, tcp, disabled, interval, timeout, retries, startPeriod
-    }
-    private struct HTTP: Codable {
-        var path: String?
-        var port: UInt16?
-    }
-    private struct TCP: Codable { var port: UInt16? }
-
-    public init(from decoder: any Decoder) throws {
-        let container = try decoder.container(keyedBy: CodingKeys.self)
-        let given = [CodingKeys.command, .http, .tcp, .disabled].filter { container.contains($0) }
-        guard given.count == 1, let kind = given.first else {
-            throw DecodingError.dataCorrupted(
-                .init(
-                    codingPath: decoder.codingPath,
-                    debugDescription: "a health check has one of `command`, `http`, `tcp` and `disabled`"))
-        }
-        switch kind {
-        case .http:
-            let http = try container.decode(HTTP.self, forKey: .http)
-            self.init(.http(path: http.path ?? "/", port: http.port))
-        case .tcp: self.init(.tcp(port: try container.decode(TCP.self, forKey: .tcp).port))
-        case .disabled: self.init(.disabled)
-        default:
-            // A line is one for the shell, as in Compose files.
-            if let line = try? container.decode(String.self, forKey: .command) {
-                self.init(.command(["/bin/sh", "-c", line]))
-            } else {
-                self.init(.command(try container.decode([String].self, forKey: .command)))
-            }
-        }
-        func duration(_ key: CodingKeys) throws -> Int64? {
-            guard let text = try container.decodeIfPresent(String.self, forKey: key) else { return nil }
-            do { return try DurationText.milliseconds(text) } catch {
-                throw DecodingError.dataCorruptedError(
-                    forKey: key, in: container, debugDescription: "`\(text)` \(error.why): write it as 10s or 1m30s")
-            }
-        }
-        if let value = try duration(.interval) { intervalMilliseconds = value }
-        if let value = try duration(.timeout) { timeoutMilliseconds = value }
-        if let value = try container.decodeIfPresent(Int.self, forKey: .retries) { retries = value }
-        if container.contains(.interval) || container.contains(.retries) { startPeriodMilliseconds = 0 }
-        if let value = try duration(.startPeriod) { startPeriodMilliseconds = value }
-    }
-
-    public func encode(to encoder: any Encoder) throws {
-        var container = encoder.container(keyedBy: CodingKeys.self)
-        switch probe {
-        case .command(let words): try container.encode(words, forKey: .command)
-        case .http(let path, let port): try container.encode(HTTP(path: path, port: port), forKey: .http)
-        case .tcp(let port): try container.encode(TCP(port: port), forKey: .tcp)
-        case .disabled: return try container.encode(true, forKey: .disabled)
-        }
-        try container.encode(DurationText.text(milliseconds: intervalMilliseconds), forKey: .interval)
-        try container.encode(DurationText.text(milliseconds: timeoutMilliseconds), forKey: .timeout)
-        try container.encode(retries, forKey: .retries)
-        try container.encode(DurationText.text(milliseconds: startPeriodMilliseconds), forKey: .startPeriod)
+        self.separate = separate
     }
 }
 

@@ -49,7 +49,7 @@ extension ServiceSpec {
         spec.health = HealthCheck(.disabled)
         spec.ports = []
         spec.resources.reservedDevices = nil
-        (spec.aliases, spec.dependsOn) = (nil, nil)
+        (spec.aliases, spec.discovery, spec.dependsOn) = (nil, nil, nil)
         (spec.update, spec.rollback, spec.beforeRelease) = (nil, nil, nil)
         spec.placement?.maxReplicasPerNode = nil
         if spec.placement?.isEmpty == true { spec.placement = nil }

@@ -98,7 +98,15 @@ extension ServiceSpec {
         if spec.environment[ReplicaVolumes.variable] == nil {
             spec.environment[ReplicaVolumes.variable] = "\(number)"
         }
+        if let ordinals = options?.ordinals { spec.hostname = ordinals.hostname(of: number) }
+        let ordinal = options?.ordinals?.ordinal(of: number) ?? number - 1
+        spec.setOrdinal(ordinal)
+        for index in otherContainers.indices { spec.pod?.containers?[index].spec.setOrdinal(ordinal) }
         return spec
+    }
+
+    private mutating func setOrdinal(_ ordinal: Int) {
+        for (name, fact) in options?.facts ?? [:] where fact == .ordinal { environment[name] = "\(ordinal)" }
     }
 
     /// Names of all volumes that these replicas mount.

@@ -27,7 +27,7 @@ public struct RunOf: Hashable, Sendable {
         (spec.replicas, spec.mode, spec.restart, spec.attach) = (1, nil, .no, nil)
         spec.health = HealthCheck(.disabled)
         spec.ports = []
-        (spec.aliases, spec.dependsOn) = (nil, nil)
+        (spec.aliases, spec.discovery, spec.dependsOn) = (nil, nil, nil)
         (spec.update, spec.rollback, spec.beforeRelease) = (nil, nil, nil)
         spec.placement?.maxReplicasPerNode = nil
         if spec.placement?.isEmpty == true { spec.placement = nil }

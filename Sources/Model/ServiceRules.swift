@@ -83,6 +83,7 @@ extension Validation {
         spec.options = options(spec.options, field("options"), &faults)
         checkNetwork(of: spec, field("ports"), &faults)
         spec.aliases = aliases(spec.aliases, field("aliases"), &faults)
+        spec.discovery = discovery(spec.discovery, field("discovery"), &faults)
         spec.dependsOn = spec.dependsOn?.map { dependency in
             ServiceDependency(
                 service: dependency.service, condition: dependency.condition,
@@ -96,40 +97,6 @@ extension Validation {
         spec.rollback = update(spec.rollback, of: spec, field("rollback"), isWayBack: true, &faults)
         spec.beforeRelease = releaseCommand(spec.beforeRelease, of: spec, field("before_release"), &faults)
         return spec
-    }
-
-    /// With the port that is asked, where the service has one.
-    private static func health(
-        _ check: HealthCheck, _ ports: [PortSpec], _ field: String, _ faults: inout SpecFaults
-    ) -> HealthCheck {
-        var check = check
-        let first = ports.first { $0.protocol == .tcp }?.containerPort
-        switch check.probe {
-        case .disabled: return HealthCheck(.disabled)
-        case .command(let words):
-            if words.isEmpty { faults.add("\(field).command", "is empty") }
-            checkArguments(words, "\(field).command", &faults)
-        case .http(let path, let port):
-            if !path.hasPrefix("/") || path.utf8.count > 2000
-                || path.unicodeScalars.contains(where: { $0.properties.isWhitespace || isControl($0) })
-            {
-                faults.add("\(field).http.path", "\(shown(path)) is not a path", hint: "write it as /healthz")
-            }
-            if port == 0 { faults.add("\(field).http.port", "is not in 1...65535") }
-            check.probe = .http(path: path, port: port ?? first)
-        case .tcp(let port):
-            if port == 0 { faults.add("\(field).tcp.port", "is not in 1...65535") }
-            check.probe = .tcp(port: port ?? first)
-        }
-        for (name, value, least) in [
-            ("interval", check.intervalMilliseconds, Int64(100)), ("timeout", check.timeoutMilliseconds, 10),
-            ("start_period", check.startPeriodMilliseconds, 0),
-        ] where !(least...86_400_000).contains(value) {
-            faults.add(
-                "\(field).\(name)", "\(DurationText.text(milliseconds: value)) is not within \(least) ms to a day")
-        }
-        if !(1...1000).contains(check.retries) { faults.add("\(field).retries", "\(check.retries) is not in 1...1000") }
-        return check
     }
 
     /// Only what no registry could mean; the runtime parses it fully.
@@ -194,7 +161,7 @@ extension Validation {
         return nil
     }
 
-    private static func hostnameFault(_ text: String) -> String? {
+    static func hostnameFault(_ text: String) -> String? {
         if text.isEmpty || text.utf8.count > 63 { return "\(shown(text)) does not have 1 to 63 characters" }
         for label in text.split(separator: ".", omittingEmptySubsequences: false) {
             if let fault = labelFault(label.lowercased(), max: 63) {

@@ -14,7 +14,7 @@ public struct AppSpec: Hashable, Codable, Sendable {
 
 /// One service of an app: what every replica of it is.
 ///
-/// A task is replaced when anything here changes but `replicas`, `endpointMode`, `aliases`, `dependsOn`, `networks`,
+/// A task is replaced when anything here changes but `replicas`, `endpointMode`, `aliases`, `discovery`, `dependsOn`, `networks`,
 /// `confined`, `update`, `rollback`, `beforeRelease`, `balance`, `reloadSignal` and ports in ingress mode (`taskFields`).
 public struct ServiceSpec: Hashable, Codable, Sendable {
     public var name: String
@@ -83,6 +83,8 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
     public var beforeRelease: ReleaseCommand?
     /// Nil for one replica after the other.
     public var balance: BalanceMode?
+    /// Headless names and forwarded ports; nil for none.
+    public var discovery: ServiceDiscovery?
     /// Nil for tasks with one container and no file group.
     public var pod: PodSpec?
 
@@ -175,6 +177,7 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
         copy.reloadSignal = nil
         copy.endpointMode = .vip
         copy.aliases = nil
+        copy.discovery = nil
         copy.dependsOn = nil
         copy.networks = nil
         copy.confined = nil
@@ -248,6 +251,7 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
         configs = try c.decodeIfPresent([FileSpec].self, forKey: .configs)
         options = try c.decodeIfPresent(ContainerOptions.self, forKey: .options)
         aliases = try c.decodeIfPresent([String].self, forKey: .aliases)
+        discovery = try c.decodeIfPresent(ServiceDiscovery.self, forKey: .discovery)
         dependsOn = try c.decodeIfPresent([ServiceDependency].self, forKey: .dependsOn)
         networks = try c.decodeIfPresent([String].self, forKey: .networks)
         confined = try c.decodeIfPresent(Bool.self, forKey: .confined)

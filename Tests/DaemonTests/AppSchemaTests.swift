@@ -43,6 +43,11 @@ import Testing
             networkOf: "db", facts: ["NODE": .node], hostProcesses: true, logSize: 1 << 20, dns: ["192.0.2.53"],
             dnsSearch: ["lan"], dnsOptions: ["ndots:2"], unconfined: [.seccomp])
         spec.aliases = ["front"]
+        spec.options?.ordinals = Ordinals(prefix: "web", start: 1)
+        spec.options?.domainName = "peers"
+        spec.options?.expand = ["NODE"]
+        spec.discovery = ServiceDiscovery(
+            headless: ["a"], unready: ["b"], ports: [.init(name: "dns", port: 53, containerPort: 5353, protocol: .udp)])
         spec.dependsOn = [ServiceDependency(service: "db", condition: .healthy, restart: true)]
         spec.networks = ["shop_back"]
         spec.confined = true
@@ -58,7 +63,8 @@ import Testing
     }
 
     private static let probes: [HealthCheck.Probe] = [
-        .http(path: "/", port: 80), .command(["a"]), .tcp(port: 1), .disabled,
+        .http(path: "/", port: 80), .command(["a"]), .tcp(port: 1), .disabled, .grpc(port: 1, service: "a"),
+        .http(path: "/", port: 443, https: true, headers: [.init(name: "Host", value: "a")]),
     ]
 
     /// A reader of the words that the schema uses, which also notes the fields it saw.
@@ -137,7 +143,8 @@ import Testing
         var reader = Reader(definitions: definitions)
         let specs = Self.probes.map { probe in
             var spec = Self.full
-            spec.health = HealthCheck(probe)
+            let other = probe == .disabled ? nil : RestartProbe(probe)
+            spec.health = HealthCheck(probe, separate: SeparateProbes(liveness: other, startup: other))
             return spec
         }
         #expect(reader.faults(try Self.value(specs), schema, at: "app") == [])

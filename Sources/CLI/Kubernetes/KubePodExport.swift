@@ -111,7 +111,8 @@ struct KubePodExport: Sendable {
             ["name": .text($0.key), "value": Self.literal($0.value)]
         }
         let paths: [ContainerFact: String] = [
-            .hostname: "metadata.name", .address: "status.podIP", .node: "spec.nodeName",
+            .hostname: "metadata.name", .address: "status.podIP", .node: "spec.nodeName", .nodeAddress: "status.hostIP",
+            .task: "metadata.uid", .ordinal: "metadata.labels['apps.kubernetes.io/pod-index']",
         ]
         for (name, fact) in (options.facts ?? [:]).sorted(by: { $0.key < $1.key }) {
             variables.append([
@@ -141,11 +142,12 @@ struct KubePodExport: Sendable {
             "ports": Self.list(ports), "volumeMounts": Self.list(mounts), "resources": amounts(options),
             "securityContext": security(options),
         ]
-        if let check = service.health, let probe = probe(check) {
-            let patience = max(1, check.patienceMilliseconds / max(1, check.intervalMilliseconds))
-            container["readinessProbe"] = .object(probe)
-            container["livenessProbe"] = .object(probe)
-            container["startupProbe"] = .object(probe.merging(["failureThreshold": .integer(patience)]) { $1 })
+        if let check = service.health {
+            if let probes = KubeProbes.export(check) {
+                for (key, probe) in probes { container[key] = probe }
+            } else {
+                lose("its health check, which names no port")
+            }
         }
         return Self.map(container) ?? .object([:])
     }
@@ -204,23 +206,6 @@ struct KubePodExport: Sendable {
             "privileged": options.privileged == true ? true : nil,
             "capabilities": Self.map(["add": bare(service.capabilitiesAdd), "drop": bare(service.capabilitiesDrop)]),
         ])
-    }
-
-    private mutating func probe(_ check: HealthCheck) -> [String: JSONValue]? {
-        var probe: [String: JSONValue] = [
-            "periodSeconds": Self.seconds(check.intervalMilliseconds),
-            "timeoutSeconds": Self.seconds(check.timeoutMilliseconds), "failureThreshold": Self.number(check.retries),
-        ]
-        switch check.probe {
-        case .disabled: return nil
-        case .command(let words): probe["exec"] = ["command": .array(words.map { .text($0) })]
-        case .http(let path, let port?): probe["httpGet"] = ["path": .text(path), "port": Self.number(port)]
-        case .tcp(let port?): probe["tcpSocket"] = ["port": Self.number(port)]
-        case .http, .tcp:
-            lose("its health check, which names no port")
-            return nil
-        }
-        return probe
     }
 
     // MARK: - Files

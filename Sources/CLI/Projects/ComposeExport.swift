@@ -39,6 +39,10 @@ package struct ComposeExport: Sendable {
             for name in (spec.options?.facts ?? [:]).keys.sorted() {
                 losses.append("`\(spec.name)`: the variable \(name), which says where it runs")
             }
+            if spec.health?.separate != nil { losses.append("`\(spec.name)`: separate liveness and startup probes") }
+            if spec.discovery != nil { losses.append("`\(spec.name)`: headless names and forwarded ports") }
+            if spec.options?.ordinals != nil { losses.append("`\(spec.name)`: numbered host names") }
+            for name in spec.options?.expand ?? [] { losses.append("`\(spec.name)`: the expansion of $(\(name))") }
             if let role = spec.identity { losses.append("`\(spec.name)`: that it may use the API as \(role.rawValue)") }
             if spec.placement?.tolerations.isEmpty == false { losses.append("`\(spec.name)`: tolerations") }
             var entry = Self.service(spec, names).compactMapValues(\.self)
@@ -276,9 +280,14 @@ package struct ComposeExport: Sendable {
         case .disabled: return .object(["disable": .bool(true)])
         case .command(let command): words = ["CMD"] + command
         // Docker asks inside of the container alone. Here the key of `ReleaseMapping` counts, which needs no program there.
-        case .http(let path, let port):
+        case .http(let path, let port, true, _):
+            words = [
+                "CMD", "wget", "--no-check-certificate", "-qO", "/dev/null",
+                "https://127.0.0.1:\(port ?? first)\(path)",
+            ]
+        case .http(let path, let port, false, _):
             words = ["CMD", "wget", "-qO", "/dev/null", "http://127.0.0.1:\(port ?? first)\(path)"]
-        case .tcp(let port): words = ["CMD-SHELL", "nc -z 127.0.0.1 \(port ?? first)"]
+        case .tcp, .grpc: words = ["CMD-SHELL", "nc -z 127.0.0.1 \(check.probe.port ?? first)"]
         }
         return .object([
             "test": .array(words.map { .text(literal($0)) }), "interval": duration(check.intervalMilliseconds),

@@ -141,12 +141,13 @@ struct ReleaseMapping: Sendable {
         entries["reload_signal"] = spec.reloadSignal.map { .text($0) }
         if let check = spec.health {
             switch check.probe {
-            case .http(let path, let port):
+            case .http(let path, let port, false, _):
                 let start: String = port.map { "\($0)" } ?? ""
                 entries["health_http"] = JSONValue.text(start + path.replacingBytes("$", with: "$$"))
             case .tcp(let port):
                 entries["health_tcp"] = port.map { JSONValue.integer(Int64($0)) } ?? JSONValue.bool(true)
-            case .command, .disabled: break
+            case .grpc(let port, _), .http(_, let port?, true, _): entries["health_tcp"] = .integer(Int64(port))
+            case .command, .disabled, .http: break
             }
         }
         return entries

@@ -97,7 +97,7 @@ extension NodeBackend {
         _ place: PolicyCaller, in namespace: String, _ members: [Reachability.Member], _ state: StateView
     ) throws -> Bool {
         switch place {
-        case .clients: return true
+        case .clients, .allNamespaces: return true
         case .namespace(let name): return members.contains { $0.app.namespace == name }
         case .app(let name, let service):
             let key = ObjectKey(namespace: namespace, name: name)

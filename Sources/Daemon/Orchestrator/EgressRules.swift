@@ -90,6 +90,7 @@ extension PolicyCaller {
         switch self {
         case .app(let app, let service):
             member.app == ObjectKey(namespace: namespace, name: app) && (service ?? member.service) == member.service
+        case .allNamespaces: true
         case .namespace(let name): member.app.namespace == name
         case .clients: false
         }

@@ -45,6 +45,8 @@ struct Health: Hashable, Sendable {
     private var answersAwaited = 0
     /// Of the next question; nil when there is nothing left to ask.
     private var due: Timestamp?
+    /// Takes over for a check with separate probes; `due` is nil then.
+    private var schedule: ProbeSchedule?
 
     /// - Parameter isKnownReady: it was ready when somebody looked last.
     init(_ readiness: Readiness, startedAt: Timestamp, isKnownReady: Bool, now: Timestamp) {
@@ -59,8 +61,12 @@ struct Health: Hashable, Sendable {
             // Not all at once after a start of the daemon.
             let offset = startedAt.milliseconds % Self.calmPauseMilliseconds
             due = isKnownReady ? now + (Self.calmPauseMilliseconds + offset) : now
-        case .healthy:
-            (isReady, due) = (isKnownReady, now)
+        case .healthy(let check):
+            let schedule = check.separate.map {
+                ProbeSchedule(check, $0, startedAt: startedAt, isKnownReady: isKnownReady, now: now)
+            }
+            self.schedule = schedule
+            (isReady, due) = (schedule?.isReady ?? isKnownReady, schedule == nil ? now : nil)
         }
         hasAnswered = isReady
     }
@@ -72,10 +78,16 @@ struct Health: Hashable, Sendable {
     }
 
     /// When to ask; nil while a question is under way or none is left.
-    var wakeAt: Timestamp? { isAsking ? nil : due }
+    var wakeAt: Timestamp? { schedule?.wakeAt ?? (isAsking ? nil : due) }
+
+    var hasSeparateProbes: Bool { schedule != nil }
+
+    /// Its startup probe has passed, or it has none.
+    var hasStarted: Bool { schedule?.hasStarted ?? true }
 
     /// What to ask now, if it is time.
     mutating func question(now: Timestamp) -> (ProbeRequest.Question, timeoutMilliseconds: Int64)? {
+        if let question = schedule?.question(now: now) { return question }
         guard let due, !isAsking, now >= due else { return nil }
         switch readiness {
         case .running: return nil
@@ -96,6 +108,7 @@ struct Health: Hashable, Sendable {
         refusedAt = refusedAt.map { $0 + -milliseconds }
         due = due.map { $0 + -milliseconds }
         breaker.clockWasSetBack(by: milliseconds)
+        schedule?.clockWasSetBack(by: milliseconds)
     }
 
     /// It was changed, and has not been asked since.
@@ -118,9 +131,18 @@ struct Health: Hashable, Sendable {
     }
 
     /// Its answer does not count; it is asked again.
-    mutating func forgetQuestion() { isAsking = false }
+    mutating func forgetQuestion() {
+        isAsking = false
+        schedule?.forgetQuestion()
+    }
 
     mutating func observe(_ result: ProbeResult, now: Timestamp) -> Verdict {
+        if var schedule {
+            let before = (isReady, reason), lost = schedule.observe(result, now: now)
+            self.schedule = schedule
+            (isReady, hasAnswered, reason) = (schedule.isReady && lost == nil, schedule.hasBeenReady, schedule.reason)
+            return lost.map(Verdict.lost) ?? (before == (isReady, reason) ? .same : .changed)
+        }
         guard isAsking else { return .same }
         isAsking = false
         answersAwaited = max(0, answersAwaited - 1)

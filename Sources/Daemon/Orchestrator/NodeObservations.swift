@@ -188,10 +188,15 @@ extension NodeReconciler {
         let verdict = health.observe(result, now: now)
         local.health = health
         if verdict != .same { local.showHealth() }
-        // A task that is not restarted would be lost.
-        guard case .lost(let reason) = verdict, local.row.goal == .run, local.row.spec.restart != .no else { return [] }
-        local.replacing = reason
-        local.status.reason = Reason(reason.code, "\(reason.message); it is being replaced", hint: reason.hint)
+        guard case .lost(let reason) = verdict, local.row.goal == .run else { return [] }
+        if local.row.spec.restart != .no {
+            local.replacing = reason
+            local.status.reason = Reason(reason.code, "\(reason.message); it is being replaced", hint: reason.hint)
+        } else {
+            // A task that is not restarted would be lost. Only a liveness or startup probe asks for that.
+            guard health.hasSeparateProbes else { return [] }
+            local.status.reason = reason
+        }
         return [
             .stop(
                 task, container, signal: local.row.spec.stopSignal,

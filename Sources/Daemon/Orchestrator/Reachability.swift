@@ -189,6 +189,7 @@ public struct Reachability: Sendable {
                 case .app(let name, _):
                     let key = ObjectKey(namespace: callee.app.namespace, name: name)
                     candidates.formUnion((byApp[key] ?? []) + (byJob[key] ?? []))
+                case .allNamespaces: candidates.formUnion(members.indices)
                 case .namespace(let name): candidates.formUnion(byNamespace[name] ?? [])
                 case .clients: break
                 }
@@ -223,6 +224,7 @@ public struct Reachability: Sendable {
                 switch goal.place {
                 case .app(let name, _):
                     candidates.formUnion(byApp[ObjectKey(namespace: policy.key.namespace, name: name)] ?? [])
+                case .allNamespaces: candidates.formUnion(members.indices)
                 case .namespace(let name): candidates.formUnion(byNamespace[name] ?? [])
                 case .clients: break
                 }
@@ -250,18 +252,22 @@ public struct Reachability: Sendable {
 
     /// Others that get through, in words: `shop/web`. Of another namespace that is its name alone: who asks may see no more of it.
     public func admissions(of callee: Member) -> [String]? {
-        callers(of: callee).map { Self.others($0.map(\.caller), than: callee) }
+        let isForAll = policies(for: callee).contains { $0.spec.from.contains(.allNamespaces) }
+        return callers(of: callee).map { Self.others($0.map(\.caller), than: callee, isForAll: isForAll) }
     }
 
     /// The same of those that a service may call.
     public func openings(of caller: Member) -> [String]? {
-        goals(of: caller).map { Self.others($0.map(\.callee), than: caller) }
+        let isForAll = egressPolicies(for: caller).contains { $0.spec.to.contains { $0.place == .allNamespaces } }
+        return goals(of: caller).map { Self.others($0.map(\.callee), than: caller, isForAll: isForAll) }
     }
 
-    private static func others(_ members: [Member], than own: Member) -> [String] {
+    /// - Parameter isForAll: a policy names all namespaces, which must not reveal their names.
+    private static func others(_ members: [Member], than own: Member, isForAll: Bool) -> [String] {
         var seen: Set<String> = []
         return members.filter { $0.app != own.app || $0.service != own.service }.map {
-            $0.app.namespace == own.app.namespace ? "`\($0.app)/\($0.service)`" : "namespace `\($0.app.namespace)`"
+            $0.app.namespace == own.app.namespace
+                ? "`\($0.app)/\($0.service)`" : isForAll ? "other namespaces" : "namespace `\($0.app.namespace)`"
         }.filter { seen.insert($0).inserted }
     }
 
@@ -284,6 +290,7 @@ extension NetworkPolicyRow {
             case .app(let app, let service):
                 [caller.app, job].contains(ObjectKey(namespace: key.namespace, name: app))
                     && (service ?? caller.service) == caller.service
+            case .allNamespaces: true
             case .namespace(let name): caller.app.namespace == name
             case .clients: false
             }

@@ -57,6 +57,8 @@ public enum Tables {
     static func ailing(_ tasks: [TaskRow], _ state: StateView) throws -> Set<TaskID> {
         let down = tasks.filter {
             $0.goal == .run && !$0.status.ready && !$0.isPaused && !$0.isQuiet && $0.status.pid != nil
+                // A failing readiness probe means no traffic, even when no other replica is left.
+                && $0.spec.health?.separate == nil
         }
         // Most of the time there are none.
         guard let app = down.first?.app else { return [] }
@@ -111,6 +113,9 @@ public enum Tables {
                 vip: service.spec.endpointMode == .vip ? service.vip : nil, endpoints: ready,
                 aliases: service.removed ? [] : service.spec.aliases ?? [], ports: listening(service.spec))
             name.replicas = replicas(own, silent: silent)
+            name.hosts = hosts(service.spec, name.replicas)
+            name.domainName = service.spec.options?.domainName
+            name.discovery = service.removed ? nil : service.spec.discovery
             named.append(name)
             for former in aliases[service.app] ?? [] {
                 named += formerly(former, name, siblings: Set(siblings.map(\.name)))
@@ -121,7 +126,7 @@ public enum Tables {
                     BalancedService(
                         vip: vip, endpoints: canary?.slots(ready, of: own) ?? ready,
                         ports: (published[key] ?? []).map { service.spec.addressed($0.port) }.sorted(),
-                        balance: service.spec.balance))
+                        balance: service.spec.balance, forwarded: service.spec.discovery?.forwarded))
             }
         }
         let pinned = tasks.filter { $0.node == node && isEndpoint($0) }.flatMap { task in
@@ -158,15 +163,21 @@ public enum Tables {
         return holders.mapValues { (task: TaskRow) -> IPv4Address in task.address }
     }
 
+    private static func hosts(_ spec: ServiceSpec, _ replicas: [Int: IPv4Address]) -> [String: IPv4Address] {
+        guard let options = spec.options, options.ordinals != nil || options.domainName != nil else { return [:] }
+        var hosts: [String: IPv4Address] = [:]
+        for (number, address) in replicas.sorted(by: { $0.key > $1.key }) {
+            if let name = options.ordinals?.hostname(of: number) ?? spec.hostname { hosts[name.lowercased()] = address }
+        }
+        return hosts
+    }
+
     /// What is published of a service, and where its health is asked for. What its image declares the state does not tell.
     private static func listening(_ spec: ServiceSpec) -> [HostPort] {
         var ports: Set<HostPort> = []
         for port in spec.ports { ports.insert(HostPort(port.containerPort, protocol: port.protocol)) }
-        switch spec.health?.probe {
-        case .http(_, let port?): ports.insert(HostPort(port, protocol: .tcp))
-        case .tcp(let port?): ports.insert(HostPort(port, protocol: .tcp))
-        default: break
-        }
+        if let port = spec.health?.probe.port { ports.insert(HostPort(port, protocol: .tcp)) }
+        for port in spec.discovery?.ports ?? [] { ports.insert(port.inner) }
         return ports.sorted()
     }
 
@@ -174,7 +185,7 @@ public enum Tables {
     private static func formerly(_ former: String, _ name: NamedService, siblings: Set<String>) -> [NamedService] {
         var alias = name
         alias.app.name = former
-        alias.aliases = []
+        (alias.aliases, alias.discovery) = ([], nil)
         alias.isAppDefault = name.service == former || siblings == [name.service]
         // It was named like the app, and still is.
         guard name.service == name.app.name, !siblings.contains(former) else { return [alias] }

@@ -289,7 +289,7 @@ package final class SimulatedRuntime: Runtime {
 
     /// There are no ports to listen at: only checks count.
     private static func readiness(_ service: ServiceSpec) -> Readiness {
-        guard let check = service.health, check.probe != .disabled else { return .running }
+        guard let check = service.health, check.isActive else { return .running }
         return .healthy(check)
     }
 

@@ -58,6 +58,11 @@ public struct NamedService: Hashable, Codable, Sendable {
     public var ports: [HostPort]
     /// By their numbers, also while they are not ready: those of a database get ready by finding one another.
     public var replicas: [Int: IPv4Address] = [:]
+    /// Replicas by their host names, ready or not, in a service with ordinals or a domain name.
+    public var hosts: [String: IPv4Address] = [:]
+    /// Follows those host names in answers to reverse queries.
+    public var domainName: String?
+    public var discovery: ServiceDiscovery?
 
     public init(
         app: ObjectKey, service: String, isAppDefault: Bool, vip: IPv4Address?, endpoints: [IPv4Address],

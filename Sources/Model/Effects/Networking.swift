@@ -283,10 +283,14 @@ public struct BalancedService: Hashable, Codable, Sendable {
     public var ports: [PublishedPort]
     /// Nil for one after the other.
     public var balance: BalanceMode?
+    /// Ports of the VIP that are forwarded to other container ports; nil for none.
+    public var forwarded: [ServiceDiscovery.Port]?
 
     public init(
-        vip: IPv4Address, endpoints: [IPv4Address], ports: [PublishedPort], balance: BalanceMode? = nil
+        vip: IPv4Address, endpoints: [IPv4Address], ports: [PublishedPort], balance: BalanceMode? = nil,
+        forwarded: [ServiceDiscovery.Port]? = nil
     ) {
+        self.forwarded = forwarded
         self.vip = vip
         self.endpoints = endpoints
         self.ports = ports

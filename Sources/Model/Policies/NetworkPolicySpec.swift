@@ -69,15 +69,19 @@ public struct PolicyTarget: Hashable, Sendable, CustomStringConvertible {
 public enum PolicyCaller: Hashable, Sendable, CustomStringConvertible {
     /// Of the policy's namespace; without a service all of the app.
     case app(String, service: String?)
-    /// Every app of it.
+    /// Every app of it; `*` means every namespace.
     case namespace(String)
     /// Clients outside of the cluster, through published ports.
     case clients(IPSubnet)
 
     static let namespacePrefix = "namespace:"
+    /// Every app of the cluster. Needs feature level 6.
+    public static let allNamespaces = Self.namespace("*")
 
     public init(_ text: String) throws(Problem) {
-        if text.hasPrefix(Self.namespacePrefix) {
+        if text == Self.allNamespaces.description {
+            self = .allNamespaces
+        } else if text.hasPrefix(Self.namespacePrefix) {
             let name = String(text.dropFirst(Self.namespacePrefix.count))
             try Validation.name(name, kind: "namespace")
             self = .namespace(name)

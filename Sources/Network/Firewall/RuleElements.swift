@@ -11,6 +11,10 @@ struct RuleElements: Equatable, Sendable {
         case svc
         /// VIP . slot : endpoint
         case ep
+        /// VIP . protocol . port : chain, for ports that are forwarded to another container port
+        case svc_port
+        /// VIP . port . slot : endpoint . port
+        case ep_tcp, ep_udp
         /// Protocol . port : chain
         case hostport
         /// Port . slot : endpoint . port
@@ -54,7 +58,7 @@ struct RuleElements: Equatable, Sendable {
 
         var isSet: Bool {
             switch self {
-            case .svc, .ep, .hostport, .hp_tcp, .hp_udp, .bound, .guards, .limits: false
+            case .svc, .ep, .svc_port, .ep_tcp, .ep_udp, .hostport, .hp_tcp, .hp_udp, .bound, .guards, .limits: false
             case .hp_none, .bound_none, .port_led, .port_refused, .hairpin, .antispoof, .callers, .port_callers,
                 .clients, .port_clients, .confined, .goals, .port_goals, .ranges, .port_ranges:
                 true
@@ -62,7 +66,7 @@ struct RuleElements: Equatable, Sendable {
         }
         /// Looked up by the rules of a chain some verdict led to. Ranges are too, but may not overlap meanwhile.
         var isBehindVerdict: Bool {
-            [.ep, .hp_tcp, .hp_udp, .callers, .port_callers, .goals, .port_goals].contains(self)
+            [.ep, .ep_tcp, .ep_udp, .hp_tcp, .hp_udp, .callers, .port_callers, .goals, .port_goals].contains(self)
         }
     }
 
@@ -104,6 +108,16 @@ struct RuleElements: Equatable, Sendable {
             let vip = family.text(service.vip)
             add(.svc, vip, "goto \(chain)")
             for (slot, endpoint) in endpoints.enumerated() { add(.ep, "\(vip) . \(slot)", family.text(endpoint)) }
+            for port in service.forwarded ?? [] {
+                let chain = use(
+                    .forwarded, endpoints.count, spreadBy: service.vip.value &+ UInt32(port.port), service.balance)
+                add(.svc_port, "\(vip) . \(Self.element(port.outer))", "goto \(chain)")
+                for (slot, endpoint) in endpoints.enumerated() {
+                    add(
+                        port.outer.protocol == .tcp ? .ep_tcp : .ep_udp, "\(vip) . \(port.port) . \(slot)",
+                        "\(family.text(endpoint)) . \(port.containerPort)")
+                }
+            }
         }
         for port in service.ports { add(port, endpoints, service.balance) }
     }
@@ -249,6 +263,7 @@ struct BalanceChain: Hashable, Comparable, Sendable, CustomStringConvertible {
         case virtual = "rr", published = "hp", guarded = "gd", limited = "lm"
         case randomVirtual = "rv", randomPublished = "rp"
         case sourceVirtual = "sv", sourcePublished = "sp"
+        case forwarded = "fw", randomForwarded = "rf", sourceForwarded = "sf"
     }
 
     let kind: Kind
@@ -295,6 +310,9 @@ struct BalanceChain: Hashable, Comparable, Sendable, CustomStringConvertible {
         case .published: publishedRules("numgen inc mod \(endpoints)")
         case .randomPublished: publishedRules("numgen random mod \(endpoints)")
         case .sourcePublished: publishedRules(bySource(.v4))
+        case .forwarded: forwardedRules(family, "numgen inc mod \(endpoints)")
+        case .randomForwarded: forwardedRules(family, "numgen random mod \(endpoints)")
+        case .sourceForwarded: forwardedRules(family, bySource(family))
         case .guarded: guardRules(family)
         case .limited: limitRules(family)
         }
@@ -307,6 +325,12 @@ struct BalanceChain: Hashable, Comparable, Sendable, CustomStringConvertible {
 
     private func virtualRules(_ family: RuleFamily, _ slot: String) -> [String] {
         ["dnat \(family.header) to \(family.header) daddr . \(slot) map @ep"]
+    }
+
+    private func forwardedRules(_ family: RuleFamily, _ slot: String) -> [String] {
+        PortProtocol.allCases.map(\.rawValue).map { name in
+            "meta l4proto \(name) dnat \(family.header) to \(family.header) daddr . \(name) dport . \(slot) map @ep_\(name)"
+        }
     }
 
     /// Only the first packet of a connection comes here.
@@ -364,6 +388,8 @@ extension BalanceChain.Kind {
         case (.virtual, .source): .sourceVirtual
         case (.published, .random): .randomPublished
         case (.published, .source): .sourcePublished
+        case (.forwarded, .random): .randomForwarded
+        case (.forwarded, .source): .sourceForwarded
         default: self
         }
     }

@@ -192,6 +192,9 @@ struct Ruleset: Hashable, Sendable {
         """
         map svc { type ipv4_addr : verdict; }
         map ep { typeof ip daddr . numgen inc mod 1024 : ip daddr; }
+        map svc_port { type ipv4_addr . inet_proto . inet_service : verdict; }
+        map ep_tcp { typeof ip daddr . tcp dport . numgen inc mod 1024 : ip daddr . tcp dport; }
+        map ep_udp { typeof ip daddr . udp dport . numgen inc mod 1024 : ip daddr . udp dport; }
         map hostport { type inet_proto . inet_service : verdict; }
         map hp_tcp { typeof tcp dport . numgen inc mod 1024 : ip daddr . tcp dport; }
         map hp_udp { typeof udp dport . numgen inc mod 1024 : ip daddr . udp dport; }
@@ -218,6 +221,7 @@ struct Ruleset: Hashable, Sendable {
         \(patience.sets)
         \(patience.chain)
         chain balance {
+            ip daddr . meta l4proto . th dport vmap @svc_port
             ip daddr vmap @svc
             fib daddr type local ip daddr . meta l4proto . th dport vmap @bound
             ip daddr != \(PortReservations.exempt) fib daddr type local meta l4proto . th dport vmap @hostport

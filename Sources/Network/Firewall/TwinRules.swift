@@ -19,6 +19,9 @@ struct TwinRules {
         return """
             map svc { type ipv6_addr : verdict; }
             map ep { typeof ip6 daddr . numgen inc mod 1024 : ip6 daddr; }
+            map svc_port { type ipv6_addr . inet_proto . inet_service : verdict; }
+            map ep_tcp { typeof ip6 daddr . tcp dport . numgen inc mod 1024 : ip6 daddr . tcp dport; }
+            map ep_udp { typeof ip6 daddr . udp dport . numgen inc mod 1024 : ip6 daddr . udp dport; }
             set hairpin { type ipv6_addr . ipv6_addr; }
             set antispoof { type ifname . ipv6_addr; }
             map guards { type ipv6_addr : verdict; }
@@ -34,6 +37,7 @@ struct TwinRules {
             \(patience.sets)
             \(patience.chain)
             chain balance {
+                ip6 daddr . meta l4proto . th dport vmap @svc_port
                 ip6 daddr vmap @svc
             }
             chain nat_prerouting {

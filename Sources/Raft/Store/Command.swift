@@ -138,6 +138,8 @@ public enum Change: Hashable, Sendable {
         case .putBackupPlace, .putVolumeProof: .level5
         case .putJob(let body): max(.level5, body.spec.service.level)
         case .putCron(let body): max(.level5, body.spec.service.level)
+        case .putNetworkPolicy(let body) where body.spec.from.contains(.allNamespaces): .level6
+        case .changeEgress(.put(_, let spec)) where spec.to.contains(where: { $0.place == .allNamespaces }): .level6
         case .startJob, .endJob, .removeJob, .setCron, .deleteCron, .fireCron, .recordActs: .level5
         case .changeAlerts, .answerAlert, .switchAlertRule, .putNotifyTarget, .removeNotifyTarget: .level5
         case .putWebRoute, .removeWebRoute, .putAutoscaler: .level5

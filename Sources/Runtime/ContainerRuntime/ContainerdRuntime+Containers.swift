@@ -23,6 +23,8 @@ enum ContainerLabel {
     static let boot = "hivemind/boot"
     /// The task whose network it has.
     static let networkOf = "hivemind/network-of"
+    /// Variables to expand in probe commands, one on each line.
+    static let expand = "hivemind/expand"
 }
 
 extension ContainerdRuntime {

@@ -98,16 +98,28 @@ package enum Format {
 
     /// `GET / at port 80, every 30s, 3 tries`
     package static func health(_ check: HealthCheck) -> String {
-        let port = { (port: UInt16?) in port.map { " at port \($0)" } ?? "" }
+        let own = probe(check.probe, every: check.intervalMilliseconds, tries: check.retries)
+        guard let separate = check.separate else { return own }
+        func delay(_ time: Int64) -> String { time == 0 ? "" : ", after \(DurationText.text(milliseconds: time))" }
+        var parts = ["readiness: \(own)\(delay(separate.initialDelayMilliseconds))"]
+        for case (let name, let other?) in [("liveness", separate.liveness), ("startup", separate.startup)] {
+            let text = probe(other.probe, every: other.intervalMilliseconds, tries: other.retries)
+            parts.append("\(name): \(text)\(delay(other.initialDelayMilliseconds))")
+        }
+        return parts.joined(separator: "; ")
+    }
+
+    private static func probe(_ probe: HealthCheck.Probe, every interval: Int64, tries: Int) -> String {
         let question: String
-        switch check.probe {
+        switch probe {
         case .disabled: return "none"
         case .command(let words): question = words.joined(separator: " ")
-        case .http(let path, let number): question = "GET \(path)\(port(number))"
-        case .tcp(let number): question = "a connection\(port(number))"
+        case .http(let path, _, let https, _): question = "GET \(path)\(https ? " over TLS" : "")"
+        case .tcp: question = "a connection"
+        case .grpc(_, let service): question = "gRPC health check\(service.isEmpty ? "" : " of \(service)")"
         }
-        return
-            "\(question), every \(DurationText.text(milliseconds: check.intervalMilliseconds)), \(check.retries) tries"
+        let port = probe.port.map { " at port \($0)" } ?? ""
+        return "\(question)\(port), every \(DurationText.text(milliseconds: interval)), \(tries) tries"
     }
 
     package static func reason(_ reason: Reason?) -> String? { reason.map { "\($0.message)" } }

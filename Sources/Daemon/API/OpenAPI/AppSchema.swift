@@ -37,6 +37,8 @@ package enum AppSchema {
         case service, mount, port, resources, placement, health, http, tcp, file, options, ulimit, host, device,
             dependency, rules, reservation
         case releaseCommand = "release_command"
+        case probe, grpc, header, discovery, ordinals
+        case servicePort = "service_port"
         case pod
         case podContainer = "pod_container"
     }
@@ -140,23 +142,63 @@ package enum AppSchema {
             ]
         case .health:
             [
+                Field("disabled", .flag, "Nobody asks, whatever the image says."),
+                Field("successes", .number(1...1000), "Readiness probes that must pass in a row."),
+                Field("liveness", .object(.probe), "Restarts the container; the check itself then only stops traffic."),
+                Field("startup", .object(.probe), "Holds back the other probes until it passes."),
+                Field(
+                    "start_period", .text(pattern: duration), "For its first answer, beside the retries; at most 1d."),
+            ] + fields(of: .probe)
+        case .probe:
+            [
                 Field(
                     "command", .either(.list(.text()), .text()),
                     "Runs in the container; a text is a line for the shell."),
                 Field("http", .object(.http), "GET at the container; well with a status from 200 to 399."),
                 Field("tcp", .object(.tcp), "Well when a connection is taken."),
-                Field("disabled", .flag, "Nobody asks, whatever the image says."),
+                Field("grpc", .object(.grpc), "Calls grpc.health.v1; passes with SERVING."),
                 Field("interval", .text(pattern: duration), "From one check to the next, 100ms to 1d; 10s without it."),
                 Field(
                     "timeout", .text(pattern: duration),
                     "A check that takes longer has failed, 10ms to 1d; 5s without it."),
                 Field("retries", .number(1...1000), "So many failures in a row replace a container."),
+                Field("initial_delay", .text(pattern: duration), "From the container's start to the first probe."),
+            ]
+        case .grpc:
+            [
+                Field("port", .number(port), "The container's port.", isRequired: true),
+                Field("service", .text(most: 1000), "The service to check; the whole server without it."),
+            ]
+        case .header:
+            [
+                Field("name", .text(most: 200), "The header's name.", isRequired: true),
+                Field("value", .text(most: 8192), "The header's value.", isRequired: true),
+            ]
+        case .discovery:
+            [
+                Field("headless", .list(.text(most: 200), most: 50), "Names that resolve to the ready replicas."),
+                Field("unready", .list(.text(most: 200), most: 50), "Names that resolve to all replicas."),
                 Field(
-                    "start_period", .text(pattern: duration), "For its first answer, beside the retries; at most 1d."),
+                    "ports", .list(.object(.servicePort), most: ServiceDiscovery.portsMax),
+                    "Ports at the service's virtual address."),
+            ]
+        case .servicePort:
+            [
+                Field("name", .text(most: 63), "For SRV queries."),
+                Field("port", .number(port), "The port that clients connect to.", isRequired: true),
+                Field("container_port", .number(port), "The port that it is forwarded to.", isRequired: true),
+                Field("protocol", words(PortProtocol.self), "tcp without it."),
+            ]
+        case .ordinals:
+            [
+                Field("prefix", .text(most: 59), "Host names are PREFIX-0, PREFIX-1, and so on.", isRequired: true),
+                Field("start", .number(0...Int64(Ordinals.startMax)), "The first ordinal; 0 without it."),
             ]
         case .http:
             [
                 Field("path", .text(pattern: path, most: 2000), "What is asked for; / without it."),
+                Field("https", .flag, "Uses TLS, and does not verify the certificate."),
+                Field("headers", .list(.object(.header), most: Validation.probeHeadersMax), "Request headers."),
                 Field("port", .number(port), "The first TCP port without it."),
             ]
         case .tcp: [Field("port", .number(port), "The first TCP port without it.")]
@@ -267,6 +309,7 @@ package enum AppSchema {
         Field("secrets", .list(.object(.file), most: 100), "Secrets it is given."),
         Field("configs", .list(.object(.file), most: 100), "Configs it is given as files."),
         Field("ports", .list(.object(.port), most: 200), "Ports that are published."),
+        Field("discovery", .object(.discovery), "Headless names and forwarded ports."),
         Field(
             "endpoint_mode", words(EndpointMode.self),
             "Its name leads to one stable address, or to those of its replicas."),
@@ -317,6 +360,11 @@ package enum AppSchema {
         Field("dns_search", .list(.text(), most: 16), "Where short names are looked for."),
         Field("dns_options", .list(.text(), most: 16), "Of its resolver, as ndots:2."),
         Field("unconfined", .list(words(Confinement.self), most: 3), "What it runs without."),
+        Field("ordinals", .object(.ordinals), "Numbered host names for the replicas."),
+        Field("domain_name", .text(most: 200), "Follows the host name in /etc/hosts."),
+        Field(
+            "expand", .list(.text(most: 256), most: 200),
+            "Variables whose $(NAME) the node replaces in commands and variables."),
     ]
 }
 
@@ -362,7 +410,7 @@ extension AppSchema {
         switch object {
         case .health:
             result["oneOf"] = .array(
-                ["command", "http", "tcp", "disabled"].map { .object(["required": .array([.text($0)])]) })
+                ["command", "http", "tcp", "grpc", "disabled"].map { .object(["required": .array([.text($0)])]) })
         case .mount:
             result["if"] = .object(["properties": .object(["type": .object(["const": "tmpfs"])])])
             result["else"] = .object(["required": .array(["source"])])

@@ -59,7 +59,7 @@ struct OCISpec {
             annotations: [
                 ContainerLabel.stopSignal: service.stopSignal ?? image.stopSignal ?? "SIGTERM",
                 ContainerLabel.stopTimeout: "\(service.stopTimeoutMilliseconds)",
-            ]
+            ].merging(service.options?.expand.map { [ContainerLabel.expand: $0.joined(separator: "\n")] } ?? [:]) { $1 }
         )
     }
 
@@ -79,7 +79,8 @@ struct OCISpec {
                 .commandNotFound, "neither image `\(service.image)` nor service `\(service.name)` names a command",
                 hint: "give one after `--`")
         }
-        return arguments
+        guard let names = service.options?.expand else { return arguments }
+        return arguments.map(VariableReferences(names, environment: environment()).expand)
     }
 
     /// Among the devices, where nothing of the image is.
@@ -122,11 +123,21 @@ struct OCISpec {
             case .address where container.service.options?.network != nil: set("\(name)=")
             case .address: set("\(name)=\(container.address?.description ?? "")")
             case .node: set("\(name)=\(node)")
+            case .nodeAddress: set("\(name)=\(container.nodeAddress?.description ?? "")")
+            case .task: set("\(name)=\(container.task.pod.raw)")
+            // `ServiceSpec.replica` has put it into the environment.
+            case .ordinal: break
             }
         }
         for file in container.files {
             guard let variable = file.spec.variable else { continue }
             set("\(variable)=\(String(decoding: file.content.bytes, as: UTF8.self))")
+        }
+        if let wanted = container.service.options?.expand {
+            let references = VariableReferences(wanted, environment: Array(lines.values))
+            for (name, value) in container.service.environment where lines[name] == "\(name)=\(value)" {
+                lines[name] = "\(name)=\(references.expand(value))"
+            }
         }
         return names.compactMap { lines[$0] }
     }

@@ -110,10 +110,11 @@ struct TaskFiles: Sendable {
             ff02::2\tip6-allrouters
 
             """
-        if let address = container.address { text += "\(address)\t\(container.hostname)\n" }
+        // `hostname -f` prints the first name of the line.
+        let full = container.service.options?.domainName.map { "\(container.hostname).\($0) " } ?? ""
+        if let address = container.address { text += "\(address)\t\(full)\(container.hostname)\n" }
         for host in container.service.options?.extraHosts ?? [] {
-            // The first address of its subnet is the node's own.
-            let gateway = container.address.map { "\(IPv4Address(value: $0.value & 0xffff_ff00 | 1))" }
+            let gateway = container.nodeAddress?.description
             guard let address = host.address == ExtraHost.gateway ? gateway : host.address else { continue }
             text += "\(address)\t\(host.name)\n"
         }
@@ -174,4 +175,9 @@ extension ContainerSpec {
     func mode(of mount: ContainerMount) -> String {
         service.mounts.first { $0.target == mount.target }?.mode ?? "1777"
     }
+}
+
+extension ContainerSpec {
+    /// The first address of its subnet is the node's own.
+    var nodeAddress: IPv4Address? { address.map { IPv4Address(value: $0.value & 0xffff_ff00 | 1) } }
 }

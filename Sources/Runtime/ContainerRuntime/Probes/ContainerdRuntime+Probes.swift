@@ -28,9 +28,12 @@ extension ContainerdRuntime {
             guard let port = await portToAsk(port, of: request) else { return Self.noPort }
             return await PortCheck.connect(
                 to: request.address, port: port, timeoutMilliseconds: request.timeoutMilliseconds)
-        case .check(.http(let path, let port)):
+        case .check(.http(let path, let port, let https, let headers)):
             guard let port = await portToAsk(port, of: request) else { return Self.noPort }
-            return await get(path, port, request)
+            return await get(path, port, https: https, headers: headers, request)
+        case .check(.grpc(let port, let service)):
+            return await GRPCHealthCheck.call(
+                request.address, port: port, service: service, timeoutMilliseconds: request.timeoutMilliseconds)
         }
     }
 
@@ -64,14 +67,18 @@ extension ContainerdRuntime {
         return ListeningPorts(sockets, [.tcp], pid: request.pid).reachable.map(\.number).min()
     }
 
-    private func get(_ path: String, _ port: UInt16, _ request: ProbeRequest) async -> ProbeResult {
+    private func get(
+        _ path: String, _ port: UInt16, https: Bool, headers: [HealthCheck.Header], _ request: ProbeRequest
+    ) async -> ProbeResult {
+        var fields = HTTPHeaders()
+        for header in headers { fields.add(header.name, header.value) }
         let limit = Duration.milliseconds(request.timeoutMilliseconds)
         do {
             let answer = try await checkClient.stream(
                 HTTPRequest(
-                    url: "http://\(request.address):\(port)\(path)",
+                    url: "\(https ? "https" : "http")://\(request.address):\(port)\(path)", headers: fields,
                     limits: HTTPLimits(connect: limit, total: limit, stall: nil, bodyBytesMax: 0),
-                    followsRedirects: false))
+                    followsRedirects: false, trust: https ? .unverified : .system))
             return (200..<400).contains(answer.status)
                 ? ProbeResult(.passed) : ProbeResult(.failed, "GET \(path) was answered with \(answer.status)")
         } catch {
@@ -87,8 +94,10 @@ extension ContainerdRuntime {
         var get = Containerd_Services_Containers_V1_GetContainerRequest()
         get.id = request.container.raw
         let record = try await client.unary.containers.get(get).container
-        var process = try JSONDecoder().decode(ProcessOf.self, from: record.spec.value).process
-        process.args = words
+        let document = try JSONDecoder().decode(ProcessOf.self, from: record.spec.value)
+        var process = document.process
+        let names = (document.annotations?[ContainerLabel.expand] ?? "").split(separator: "\n").map(String.init)
+        process.args = words.map(VariableReferences(names, environment: process.env).expand)
         process.terminal = false
 
         let name = "check-\(UInt32.random(in: 0 ... .max))"
@@ -120,7 +129,10 @@ extension ContainerdRuntime {
         }
     }
 
-    private struct ProcessOf: Decodable { var process: OCIDocument.Process }
+    private struct ProcessOf: Decodable {
+        var process: OCIDocument.Process
+        var annotations: [String: String]?
+    }
 
     /// - Returns: nil when it did not end in time; nothing of it is left in any case.
     private func exitCode(of exec: String, in container: ContainerID, within limit: Duration) async throws -> Int? {
