@@ -10,6 +10,8 @@ extension ServiceSpec {
             var spec = spec
             for kind in FileKind.allCases {
                 for (place, file) in spec[kind].enumerated() where file.target != nil && !file.isExecutable {
+                    // Only a start writes it into its volume.
+                    if file.copied == true { continue }
                     spec[kind][place].version = nil
                 }
             }

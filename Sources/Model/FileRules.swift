@@ -50,6 +50,7 @@ extension Validation {
                     faults.add(field, error.detail, hint: error.hint)
                 }
             }
+            if file.copied == false { file.copied = nil }
             file.mode = mode(of: file, field, &faults)
             if let owner = file.owner, file.ownerIDs == nil {
                 faults.add(field, "owner \(shown(owner)) of \(shown(file.name)) is not UID:GID")
@@ -104,6 +105,7 @@ extension Validation {
     /// No two things can be in one place. Of a service whose paths are normalised.
     static func checkPlaces(of spec: ServiceSpec, _ field: String, _ faults: inout SpecFaults) {
         let files = spec[.secret] + spec[.config]
+        checkCopiedFiles(of: spec, field, &faults)
         let targets = files.compactMap(\.target)
         var taken = Set(spec.mounts.map(\.target)), variables: Set<String> = []
         for target in targets {

@@ -20,6 +20,9 @@ public struct FileSpec: Hashable, Codable, Sendable {
     public var owner: String?
     /// The container of the pod that gets it; nil for the main one.
     public var container: String?
+    /// True for a file that is not mounted: each start writes it into the volume that is mounted above `target`, where the
+    /// container can change it. Nil otherwise.
+    public var copied: Bool?
 
     public init(
         name: String, target: String? = nil, variable: String? = nil, version: UInt64? = nil, mode: String? = nil

@@ -123,8 +123,12 @@ extension ContainerdRuntime {
     /// Makes snapshot and container record. The first container of an image has to look into it for its users, and so
     /// does one with another program or a fresh volume; all others need not wait for the snapshot.
     private func makeRecord(_ container: ContainerSpec, image: UnpackedImage) async throws -> [Containerd_Types_Mount] {
+        // As with a bind mount, the copied files take the place of those in the image.
+        let delivered = FileDelivery.all(of: container).map(\.directory)
         let seeds = container.mounts.compactMap { mount -> ImageRoot.Seed? in
-            guard mount.seedsFromImage, case .bind(let source) = mount.kind else { return nil }
+            guard mount.seedsFromImage, case .bind(let source) = mount.kind, !delivered.contains(source) else {
+                return nil
+            }
             return ImageRoot.Seed(volume: source, target: mount.target)
         }
         let program = try OCISpec(container: container, image: image.config, host: host, filesDirectory: "", node: "")
@@ -191,6 +195,7 @@ extension ContainerdRuntime {
             if !user.additionalGids.contains(gid) { user.additionalGids.append(gid) }
         }
         try memory.write(container, for: user)
+        try await deliverFiles(of: container, for: user)
         let edits = try NamedDevices.edits(for: service, user: user, in: configuration.deviceDirectories)
         user.additionalGids += edits.groups.filter { !user.additionalGids.contains($0) }
         let document = try OCISpec(
@@ -229,6 +234,17 @@ extension ContainerdRuntime {
         request.container.spec.typeURL = "types.containerd.io/opencontainers/runtime-spec/1/Spec"
         request.container.spec.value = try encoder.encode(document)
         _ = try await client.unary.containers.create(request)
+    }
+
+    private func deliverFiles(of container: ContainerSpec, for user: OCIDocument.User) async throws {
+        for delivery in FileDelivery.all(of: container) {
+            let result = await Blocking.run { Result { () throws(RuntimeError) in try delivery.run(for: user) } }
+            for path in try result.get() {
+                log.warning(
+                    "a file that a container changed was kept; its new version ends in \(FileDelivery.conflictSuffix)",
+                    metadata: ["app": "\(container.app)", "file": "\(delivery.directory)/\(path)"])
+            }
+        }
     }
 
     private func logURI(_ container: ContainerSpec) -> String {

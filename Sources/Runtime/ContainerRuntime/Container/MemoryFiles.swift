@@ -22,7 +22,9 @@ final class MemoryFiles: Sendable {
     /// Named by their places in `container.files`. As in Docker every user of the container may read them: many programs give
     /// up their rights before they do. Secrets belong to `user`, as some ask for that, and so does what has a mode of its own.
     func write(_ container: ContainerSpec, for user: OCIDocument.User) throws(RuntimeError) {
-        let files = container.files.enumerated().filter { $0.element.spec.target != nil }
+        let files = container.files.enumerated().filter {
+            $0.element.spec.target != nil && $0.element.spec.copied != true
+        }
         guard !files.isEmpty else { return }
         try mounting.withLock { _ throws(RuntimeError) in try mount() }
         // Left by a start that a crash interrupted.

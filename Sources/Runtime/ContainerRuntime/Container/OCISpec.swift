@@ -193,7 +193,7 @@ struct OCISpec {
                 .init(destination: Self.initPath, type: "bind", source: program, options: ["bind", "rprivate", "ro"]))
         }
         for (place, file) in container.files.enumerated() {
-            guard let target = file.spec.target else { continue }
+            guard let target = file.spec.target, file.spec.copied != true else { continue }
             mounts.removeAll { $0.destination == target }
             mounts.append(
                 .init(
