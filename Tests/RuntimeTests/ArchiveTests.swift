@@ -236,9 +236,9 @@ import Threads
                 + none + [32, 0, 0, 0] + none
         }
         let given = [
-            ("a/file", FileAttribute(name: "user.100%=ü", value: [0, 10, 61, 255])),
-            ("a/file", FileAttribute(name: "system.posix_acl_access", value: list(4))),
-            ("a/sub", FileAttribute(name: "system.posix_acl_default", value: list(6))),
+            ("a/file", FileAttribute(name: Array("user.100%=ü".utf8), value: [0, 10, 61, 255])),
+            ("a/file", FileAttribute(name: Array("system.posix_acl_access".utf8), value: list(4))),
+            ("a/sub", FileAttribute(name: Array("system.posix_acl_default".utf8), value: list(6))),
         ]
         for (path, attribute) in given { try attribute.set(on: FilePath(path), in: root, FilePath(path)) }
         func found(_ path: String) throws -> [FileAttribute] {
@@ -249,8 +249,8 @@ import Threads
         let bytes = try stream("/a", in: directory.path)
         try unpack(bytes, to: "/to", in: directory.path, .init(keepsOwner: true))
         for path in ["a", "a/file", "a/sub"] { #expect(try found("to/\(path)") == found(path), "\(path)") }
-        #expect(there.isEmpty || there.map(\.name) == ["system.posix_acl_access", "user.100%=ü"])
-        let label = FileAttribute(key: "SCHILY.xattr.security.selinux", value: [1])
+        #expect(there.isEmpty || there.map { FilePath($0.name).text } == ["system.posix_acl_access", "user.100%=ü"])
+        let label = FileAttribute(key: Array("SCHILY.xattr.security.selinux".utf8), value: [1])
         #expect(label == nil, "another program may have written what belongs to its machine")
         try shell("[ $(stat -c %a to/a/file) = $(stat -c %a a/file) ]", in: directory.path)
 

@@ -25,12 +25,12 @@ struct TarBlockTests {
         #expect(failure(stream) == "the tar stream has a damaged pax header")
     }
 
-    @Test func `a name may have 4096 bytes`() {
+    @Test func `a name may have 256 KiB`() {
         func stream(_ count: Int) -> [UInt8] {
             TestTar.pax(["path": String(repeating: "a", count: count)]) + TestTar.entry("a")
         }
-        #expect(failure(stream(4096)) == nil)
-        #expect(failure(stream(4097)) == "the tar stream has a name of 4097 bytes")
+        #expect(failure(stream(262_144)) == nil)
+        #expect(failure(stream(262_145)) == "the tar stream has a name of 262145 bytes")
     }
 
     @Test func `the extensions of one member are limited in total`() {

@@ -10,7 +10,9 @@ internal import VolumeData
 extension NodeBackend {
     /// Opens a two-way stream into a running task.
     /// - Throws: `notFound`, `conflict` for a task that does not run, `invalidSpec` for a program that cannot be run there.
-    package func openSession(_ purpose: SessionPurpose, in id: TaskID) async throws -> any ContainerSession {
+    package func openSession(_ purpose: SessionPurpose, in id: TaskID, sparse: Bool? = nil) async throws
+        -> any ContainerSession
+    {
         let (task, nodes, meta) = try await state.read { (try $0.task(id.pod), try $0.nodes(), try $0.meta()) }
         guard let task, (id.memberIndex ?? -1) < task.spec.otherContainers.count else {
             throw Problem(.notFound, "no task `\(id)`", hint: "`hivemind ps --all` lists them")
@@ -27,7 +29,8 @@ extension NodeBackend {
                 .conflict, "task `\(id)` does not run: it is \(task.status.state.rawValue)",
                 hint: "see why: hivemind why task \(id)")
         }
-        let spec = SessionSpec(container: container, pid: pid, address: task.address, purpose: purpose)
+        var spec = SessionSpec(container: container, pid: pid, address: task.address, purpose: purpose)
+        spec.sparse = sparse
         if task.node == identity.id {
             do { return try await effects.runtime.open(spec) } catch { throw problem(for: error, absent: .notFound) }
         }

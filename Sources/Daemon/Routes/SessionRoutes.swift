@@ -30,7 +30,8 @@ package enum SessionRoutes {
                     throw Problem(.badRequest, "`remove` goes with `attach` alone", hint: "leave it out")
                 }
                 var session = try await backend.openSession(
-                    wanted.purpose, in: TaskID(wanted.task).memberIndex.map(task.id.member) ?? task.id)
+                    wanted.purpose, in: TaskID(wanted.task).memberIndex.map(task.id.member) ?? task.id,
+                    sparse: wanted.sparse)
                 if isSingleRun {
                     let key = ObjectKey(namespace: task.namespace, name: task.app)
                     session = SingleRunSession(session) {

@@ -311,7 +311,9 @@ package final class SimulatedRuntime: Runtime {
         return SimulatedProgram(program)
     }
 
-    package func openFiles(below directory: String, _ purpose: FilePurpose) async throws -> any ContainerSession {
+    package func openFiles(below directory: String, _ purpose: FilePurpose, sparse: Bool) async throws
+        -> any ContainerSession
+    {
         throw SimulatedError(.startFailed, "a simulated node does not copy files")
     }
 

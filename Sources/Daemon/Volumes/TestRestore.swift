@@ -99,7 +99,7 @@ struct TestRestore: Sendable {
     }
 
     private func readBack(_ directory: String, complaint: String) async throws -> SummarizedSession {
-        let session = SummarizedSession(try await runtime.openFiles(below: directory, .read))
+        let session = SummarizedSession(try await runtime.openFiles(below: directory, .read, sparse: true))
         let result: Result<VolumeStream.Outcome, any Error>
         do {
             result = .success(try await VolumeStream.outcome(of: session))

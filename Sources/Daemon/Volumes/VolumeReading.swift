@@ -13,7 +13,10 @@ struct VolumeReading: Sendable {
     ///   files.
     func open(_ key: ObjectKey, _ purpose: FilePurpose) async throws -> any ContainerSession {
         try await check(key)
-        let session = try await runtime.openFiles(below: try await volumes.ensure(key).path, purpose)
+        // Below level 6 the stream may go to a node that cannot read sparse files.
+        let sparse = try await state.read { try $0.meta().level } >= .level6
+        let path = try await volumes.ensure(key).path
+        let session = try await runtime.openFiles(below: path, purpose, sparse: sparse)
         // This node deletes nothing before its state says so: what is open now was never empty for that.
         do { try await check(key) } catch {
             await session.close()

@@ -84,8 +84,11 @@ public struct SessionRequest: Hashable, Codable, Sendable {
     /// Id of a task. `ID_N` names container N of its pod, where the main one is 0.
     public var task: String
     public var purpose: SessionPurpose
+    /// With `readFiles`: leave holes out of the tar stream, in GNU tar's sparse format 1.0.
+    public var sparse: Bool?
 
-    public init(task: String, purpose: SessionPurpose) {
+    public init(task: String, purpose: SessionPurpose, sparse: Bool? = nil) {
+        self.sparse = sparse
         self.task = task
         self.purpose = purpose
     }

@@ -74,7 +74,8 @@ public protocol Runtime: Sendable {
     func open(_ session: SessionSpec) async throws -> any ContainerSession
 
     /// All that is in a directory of the node as a tar stream, with owners, or a stream that becomes its files.
-    func openFiles(below directory: String, _ purpose: FilePurpose) async throws -> any ContainerSession
+    /// - Parameter sparse: a stream that is read leaves holes out. Nodes of version 0.2.0 reject such a stream.
+    func openFiles(below directory: String, _ purpose: FilePurpose, sparse: Bool) async throws -> any ContainerSession
 
     /// Sends the stop signal, SIGKILL after the timeout, and returns when the process is gone. No error when it is
     /// gone already. The container's record stays until `remove`.

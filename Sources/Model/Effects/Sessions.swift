@@ -154,6 +154,13 @@ public enum FilePurpose: String, Codable, Sendable, CaseIterable {
     public static let firstCopy = ".hivemind-first-copy"
 }
 
+extension Runtime {
+    /// Opens a stream that every version can read.
+    public func openFiles(below directory: String, _ purpose: FilePurpose) async throws -> any ContainerSession {
+        try await openFiles(below: directory, purpose, sparse: false)
+    }
+}
+
 /// Where copied files go, as `cp` understands it: into a directory that is there, else to that very name.
 public struct FileTarget: Hashable, Codable, Sendable {
     /// Absolute.
@@ -184,6 +191,8 @@ public struct SessionSpec: Hashable, Codable, Sendable {
     /// Nil where there is no network.
     public var address: IPv4Address?
     public var purpose: SessionPurpose
+    /// With `readFiles`: the client can read sparse files in the tar stream.
+    public var sparse: Bool?
 
     public init(container: ContainerID, pid: Int32, address: IPv4Address?, purpose: SessionPurpose) {
         self.container = container

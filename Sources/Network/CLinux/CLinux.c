@@ -74,6 +74,15 @@ int hm_open_in_root(int root, const char *path, int flags, unsigned int mode) {
 
 int hm_open_beneath(int root, const char *path, int flags) { return open_resolving(root, path, flags, 0, 0x08); }
 
+int hm_is_mount_point(int directory, const char *name) {
+    // RESOLVE_NO_XDEV also stops at a bind mount from the same file system, which st_dev does not show.
+    struct { uint64_t flags, mode, resolve; } how = {O_PATH | O_NOFOLLOW | O_CLOEXEC, 0, 0x01};
+    long fd = syscall(437, directory, name, &how, sizeof how);
+    if (fd < 0) return errno == EXDEV;
+    close((int)fd);
+    return 0;
+}
+
 int hm_pidfd_open(int pid) {
     long fd = syscall(434, pid, 0);
     return fd < 0 ? -errno : (int)fd;

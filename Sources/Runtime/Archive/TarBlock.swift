@@ -37,9 +37,13 @@ public struct TarBlock: Sendable {
 
     /// The member's name as written. The caller must check it for `..` and zero bytes.
     public func name(_ more: TarExtension) throws(TarFault) -> [UInt8] {
+        try name(more, bytesMax: Self.nameBytesMax)
+    }
+
+    func name(_ more: TarExtension, bytesMax: Int) throws(TarFault) -> [UInt8] {
         let prefix = bytes[257..<263].elementsEqual("ustar\0".utf8) ? text(345..<500) : []
         let name = more.fields["path"] ?? (prefix.isEmpty ? text(0..<100) : prefix + "/".utf8 + text(0..<100))
-        guard name.count <= Self.nameBytesMax else { throw .nameTooLong(name.count) }
+        guard name.count <= bytesMax else { throw .nameTooLong(name.count) }
         return name
     }
 
@@ -53,7 +57,16 @@ public struct TarBlock: Sendable {
 
     /// Reads a field of octal text, or of big-endian binary after a first byte of 0x80 (GNU).
     func number(_ range: Range<Int>) throws(TarFault) -> Int64 {
-        let field = bytes[range]
+        try Self.number(bytes[range])
+    }
+
+    /// Also reads a negative binary number (first byte 0xff), which GNU tar writes for times before 1970.
+    func signedNumber(_ range: Range<Int>) throws(TarFault) -> Int64 {
+        guard bytes[range].dropLast(8).allSatisfy({ $0 == 0xff }) else { return try number(range) }
+        return bytes[range].suffix(8).reduce(0) { $0 << 8 | Int64($1) }
+    }
+
+    static func number(_ field: ArraySlice<UInt8>) throws(TarFault) -> Int64 {
         var value: Int64 = 0
         if let first = field.first, first & 0x80 != 0 {
             let digits = field.dropFirst()

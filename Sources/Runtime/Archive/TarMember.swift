@@ -4,8 +4,11 @@
 public enum TarMember {
     /// - Parameter path: relative.
     public static func head(_ path: String, sizeBytes: Int64) -> [UInt8] {
-        TarHeader(kind: .file, path: FilePath(path), mode: 0o644, user: 0, group: 0, size: sizeBytes, modifiedAt: 0)
-            .encoded
+        TarHeader(
+            kind: .file, path: FilePath(path), mode: 0o644, user: 0, group: 0, size: sizeBytes,
+            modifiedAt: FileTime(seconds: 0)
+        )
+        .encoded
     }
 
     /// After the content.

@@ -17,8 +17,14 @@ public struct TarReader {
         public var keepsOwner: Bool
         /// Nobody uses what is there: what is replaced goes first, and never takes room beside the new file.
         public var isScratch: Bool
+        /// Without `keepsOwner`, keeps file capabilities and the set-id bits of root's own files. False where the stream comes from a
+        /// container and the files go to the host.
+        public var keepsPrivileges: Bool
 
-        public init(isContent: Bool = false, keepsOwner: Bool = false, isScratch: Bool = false) {
+        public init(
+            isContent: Bool = false, keepsOwner: Bool = false, isScratch: Bool = false, keepsPrivileges: Bool = false
+        ) {
+            self.keepsPrivileges = keepsPrivileges
             self.isContent = isContent
             self.keepsOwner = keepsOwner
             self.isScratch = isScratch
@@ -26,6 +32,9 @@ public struct TarReader {
     }
 
     private static let chunkBytes = 1 << 18
+    /// The smallest hole that common file systems can hold.
+    private static let holeBytes = 4096
+    private static let depthMax = 2048
 
     private let input: Input
     private let root: Int32
@@ -117,7 +126,7 @@ public struct TarReader {
         let name = path.parts.last ?? FilePath(".")
         let isNew = mkdirat(parent, name.c, 0o755) == 0
         guard isNew || errno == EEXIST else { throw .system("make", path.text) }
-        let made = hm_open_in_root(root, path.c, O_RDONLY | O_DIRECTORY, 0)
+        let made = path.open(in: root, O_RDONLY | O_DIRECTORY)
         guard made >= 0 else { throw .system("copy to", path.text, -made) }
         // Some file systems keep no modes.
         if isNew { _ = fchmod(made, 0o755) }
@@ -146,8 +155,13 @@ public struct TarReader {
                 try ArchiveError.parsing({ () throws(TarFault) in try more.take(block, content: content) })
                 continue
             }
-            if let header = try ArchiveError.parsing({ () throws(TarFault) in try TarHeader(block, more) }) {
-                try make(header)
+            if var header = try ArchiveError.parsing({ () throws(TarFault) in try TarHeader(block, more) }) {
+                if header.kind == .file, var parser = try SparseMap.Parser(header: bytes, block, more) {
+                    while parser.needsBlock { try parser.take(try exactly(TarBlock.byteCount)) }
+                    let map = try parser.map()
+                    (header.sparse, header.size) = (map, map.dataBytes)
+                }
+                try make(options.keepsOwner ? header : withoutOwner(header))
             } else {
                 try skip(block.contentSize(more))
             }
@@ -162,6 +176,17 @@ public struct TarReader {
             let result = chunk.withUnsafeMutableBytes { all in Result { () throws(ArchiveError) in try input(all) } }
             count = try result.get()
         }
+    }
+
+    /// A set-id bit must not give the rights of the user who copies the file to a program that had those of another user.
+    private func withoutOwner(_ header: TarHeader) -> TarHeader {
+        var header = header
+        if !options.keepsPrivileges || header.user != 0 { header.mode &= ~S_ISUID }
+        if !options.keepsPrivileges || header.group != 0 { header.mode &= ~S_ISGID }
+        header.attributes = header.attributes.filter {
+            FileAttribute.isUnprivileged($0.name) || options.keepsPrivileges && FileAttribute.isCapability($0.name)
+        }
+        return header
     }
 
     // MARK: - The stream
@@ -205,6 +230,9 @@ public struct TarReader {
         guard !parts.contains(FilePath("..")), !path.bytes.contains(0) else {
             throw ArchiveError("the tar stream has a name that leads out of it: `\(path.text)`")
         }
+        guard parts.count <= Self.depthMax else {
+            throw ArchiveError("the tar stream has a name that is nested deeper than \(Self.depthMax) directories")
+        }
         if let name, let own = parts.first {
             if first == nil { first = own }
             if own == first { parts[0] = name }
@@ -224,7 +252,7 @@ public struct TarReader {
         var parts = path.parts
         let name = parts.popLast() ?? FilePath(".")
         let inner = FilePath(joining: parts)
-        let found = hm_open_in_root(root, full(inner).c, O_RDONLY | O_DIRECTORY, 0)
+        let found = full(inner).open(in: root, O_RDONLY | O_DIRECTORY)
         if found >= 0 { return (found, name) }
         guard found == -ENOENT, !inner.isEmpty else { throw fault("copy to", inner, -found) }
         let above = try parent(of: inner)
@@ -252,13 +280,15 @@ public struct TarReader {
             if isThere, !isDirectory { throw ArchiveError("`\(full(path).text)` is there and is not a directory") }
             if !isThere, mkdirat(parent, name.c, 0o700) != 0 { throw fault("make", path) }
             if !isThere || options.keepsOwner { try own(parent, name, header, path) }
-            if !isThere { directories.append((path, header)) }
+            if !isThere || options.isScratch { directories.append((path, header)) }
             return
         }
         guard !isDirectory else { throw ArchiveError("`\(full(path).text)` is there and is a directory") }
         // Only root may make them, and a copy keeps its owner only where that is wanted.
         if !options.keepsOwner, [.characterDevice, .blockDevice].contains(header.kind) { return }
         guard isThere else { return try create(parent, name, header, path) }
+        // A rename from outside the container would succeed, and detach the mount.
+        if hm_is_mount_point(parent, name.c) == 1 { return try writeThroughMount(parent, name, old, header, path) }
         if old.st_mode & S_IFMT == S_IFLNK, header.kind == .file, path == self.name, let file = try behindLink(path) {
             defer { close(file) }
             return try overwrite(file, beside: parent, header, path)
@@ -294,16 +324,7 @@ public struct TarReader {
         // Also where both are links to the same file: then the kernel leaves them as they are.
         defer { unlinkat(parent, beside.c, 0) }
         try create(parent, beside, header, path)
-        if renameat(parent, beside.c, parent, name.c) == 0 { return }
-        // A file that something is mounted on keeps its place, and gets the content.
-        guard errno == EBUSY, header.kind == .file else { throw fault("replace", path) }
-        let source = openat(parent, beside.c, O_RDONLY | O_NOFOLLOW | O_CLOEXEC)
-        guard source >= 0 else { throw fault("replace", path) }
-        defer { close(source) }
-        let file = openat(parent, name.c, O_WRONLY | O_NOFOLLOW | O_CLOEXEC)
-        guard file >= 0 else { throw fault("write", path) }
-        defer { close(file) }
-        try refill(file, from: source, header, path)
+        guard renameat(parent, beside.c, parent, name.c) == 0 else { throw fault("replace", path) }
     }
 
     /// The directory itself. It becomes like the one that was copied when it is new, or where owners count.
@@ -324,7 +345,14 @@ public struct TarReader {
         let target = try target(header.target)
         let (from, source) = try self.parent(of: target)
         defer { close(from) }
-        guard linkat(from, source.c, parent, name.c, 0) == 0 else { throw fault("link", path) }
+        if linkat(from, source.c, parent, name.c, 0) == 0 { return }
+        // No link can cross a mount, so the second name gets a copy.
+        guard errno == EXDEV else { throw fault("link", path) }
+        let file = openat(parent, name.c, O_WRONLY | O_NOFOLLOW | O_CLOEXEC | O_CREAT | O_EXCL, 0o600)
+        guard file >= 0 else { throw fault("write", path) }
+        defer { close(file) }
+        try refill(file, fromTargetOf: header, path)
+        guard fchmod(file, header.mode) == 0 else { throw fault("set the mode of", path) }
     }
 
     private func makeDevice(
@@ -343,11 +371,8 @@ public struct TarReader {
         if header.kind != .symbolicLink, fchmodat(parent, name.c, header.mode, 0) != 0 {
             throw fault("set the mode of", path)
         }
-        var both = [
-            timespec(tv_sec: Int(header.modifiedAt), tv_nsec: 0), timespec(tv_sec: Int(header.modifiedAt), tv_nsec: 0),
-        ]
         // Some file systems keep no times of links.
-        _ = utimensat(parent, name.c, &both, AT_SYMLINK_NOFOLLOW)
+        _ = utimensat(parent, name.c, header.modifiedAt.pair, AT_SYMLINK_NOFOLLOW)
     }
 
     private func own(_ parent: Int32, _ name: FilePath, _ header: TarHeader, _ path: FilePath) throws(ArchiveError) {
@@ -361,7 +386,6 @@ public struct TarReader {
     private func setAttributes(
         _ parent: Int32, _ name: FilePath, _ header: TarHeader, _ path: FilePath
     ) throws(ArchiveError) {
-        guard options.keepsOwner else { return }
         for attribute in header.attributes { try attribute.set(on: name, in: parent, full(path)) }
     }
 
@@ -386,10 +410,44 @@ public struct TarReader {
 
     // MARK: - Files that keep their place
 
+    /// Writes into a file that is mounted on `name`, such as a bind mount or a config.
+    private mutating func writeThroughMount(
+        _ parent: Int32, _ name: FilePath, _ mounted: stat, _ header: TarHeader, _ path: FilePath
+    ) throws(ArchiveError) {
+        guard mounted.st_mode & S_IFMT == S_IFREG, header.kind == .file || header.kind == .hardLink else {
+            throw ArchiveError("cannot replace `\(full(path).text)`: it is a mount point", errno: EBUSY)
+        }
+        let file = openat(parent, name.c, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
+        if file < 0, errno == EROFS {
+            throw ArchiveError("cannot write `\(full(path).text)`: it is mounted read-only", errno: EROFS)
+        }
+        guard file >= 0 else { throw fault("write", path) }
+        defer { close(file) }
+        guard header.kind == .file else { return try refill(file, fromTargetOf: header, path) }
+        try overwrite(file, beside: parent, header, path)
+    }
+
+    /// Gives a file the content of the one that a hard link refers to.
+    private mutating func refill(_ file: Int32, fromTargetOf header: TarHeader, _ path: FilePath) throws(ArchiveError) {
+        let target = try target(header.target)
+        let (from, name) = try parent(of: target)
+        defer { close(from) }
+        var (info, own) = (stat(), stat())
+        guard fstatat(from, name.c, &info, AT_SYMLINK_NOFOLLOW) == 0, info.st_mode & S_IFMT == S_IFREG else {
+            throw fault("link", path, EXDEV)
+        }
+        // Both names may be mounts of one file.
+        if fstat(file, &own) == 0, own.st_dev == info.st_dev, own.st_ino == info.st_ino { return }
+        let source = openat(from, name.c, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
+        guard source >= 0 else { throw fault("link", path) }
+        defer { close(source) }
+        try refill(file, from: source, header, path)
+    }
+
     /// As with `cp`, what is copied to the very name of a link goes into the file it leads to.
     /// - Returns: that file; nil where there is none, and the link is replaced.
     private func behindLink(_ path: FilePath) throws(ArchiveError) -> Int32? {
-        let file = hm_open_in_root(root, full(path).c, O_WRONLY | O_NONBLOCK, 0)
+        let file = full(path).open(in: root, O_WRONLY | O_NONBLOCK)
         if file == -ENOENT || file == -ELOOP { return nil }
         guard file >= 0 else { throw fault("write", path, -file) }
         var info = stat()
@@ -428,14 +486,15 @@ public struct TarReader {
             let wanted = Double(new.st_blocks - old.st_blocks) * 512
             guard wanted <= Double(space.f_bavail) * Double(space.f_frsize) else { throw fault("write", path, ENOSPC) }
         }
-        guard lseek(source, 0, SEEK_SET) == 0, ftruncate(file, 0) == 0 else { throw fault("write", path) }
+        let length = Int64(lseek(source, 0, SEEK_END))
+        guard length >= 0, lseek(source, 0, SEEK_SET) == 0, ftruncate(file, 0) == 0 else { throw fault("write", path) }
         let text = full(path).text
         let content: Input = { (buffer) throws(ArchiveError) in
             let count = Glibc.read(source, buffer.baseAddress, buffer.count)
             guard count >= 0 else { throw ArchiveError.system("write", text) }
             return count
         }
-        try pour(header.size, from: content, into: file, path)
+        try pour(SparseMap(dense: length), from: content, into: file, path)
         try own(file, header, path)
         setTime(of: file, header)
     }
@@ -443,39 +502,57 @@ public struct TarReader {
     // MARK: - Content
 
     private mutating func take(_ header: TarHeader, into file: Int32, _ path: FilePath) throws(ArchiveError) {
-        try pour(header.size, from: input, into: file, path)
+        try pour(header.layout, from: input, into: file, path)
         _ = try exactly(TarBlock.padding(header.size))
     }
 
     /// Where there are only zeros, nothing is on the disk: a file with holes keeps them.
     private mutating func pour(
-        _ size: Int64, from input: @escaping Input, into file: Int32, _ path: FilePath
+        _ map: SparseMap, from input: @escaping Input, into file: Int32, _ path: FilePath
     ) throws(ArchiveError) {
-        var left = size
-        var isHole = false
-        while left > 0 {
-            let wanted = Int(min(left, Int64(Self.chunkBytes)))
-            let result = chunk.withUnsafeMutableBytes { all in
-                Result { () throws(ArchiveError) in try input(UnsafeMutableRawBufferPointer(rebasing: all[..<wanted])) }
-            }
-            let got = try result.get()
-            guard got > 0 else { throw ArchiveError("the tar stream is cut off in `\(path.text)`") }
-            isHole =
-                chunk[0] == 0
-                && chunk.withUnsafeBytes { all in
-                    all.baseAddress.map { memcmp($0, $0 + 1, got - 1) == 0 } ?? false
+        for extent in map.extents {
+            for offset in stride(from: extent.lowerBound, to: extent.upperBound, by: Self.chunkBytes) {
+                let count = Int(min(extent.upperBound - offset, Int64(Self.chunkBytes)))
+                var done = 0
+                while done < count {
+                    let result = chunk.withUnsafeMutableBytes { all in
+                        Result { () throws(ArchiveError) in
+                            try input(UnsafeMutableRawBufferPointer(rebasing: all[done..<count]))
+                        }
+                    }
+                    let got = try result.get()
+                    guard got > 0 else { throw ArchiveError("the tar stream is cut off in `\(path.text)`") }
+                    done += got
                 }
-            if isHole { lseek(file, got, SEEK_CUR) }
-            var done = isHole ? got : 0
-            while done < got {
-                let written = chunk.withUnsafeBytes { write(file, $0.baseAddress.map { $0 + done }, got - done) }
+                try writeChunk(count, to: file, at: offset, path)
+            }
+        }
+        guard ftruncate(file, off_t(map.length)) == 0 else { throw fault("write", path) }
+    }
+
+    /// Writes the first `count` bytes of `chunk`, except blocks of zeros.
+    private func writeChunk(_ count: Int, to file: Int32, at offset: Int64, _ path: FilePath) throws(ArchiveError) {
+        func isZero(_ start: Int) -> Bool {
+            let length = min(Self.holeBytes, count - start)
+            return chunk[start] == 0
+                && chunk.withUnsafeBytes { all in
+                    all.baseAddress.map { memcmp($0 + start, $0 + start + 1, length - 1) == 0 } ?? false
+                }
+        }
+        var start = 0
+        while start < count {
+            var end = start
+            while end < count, !isZero(end) { end = min(count, end + Self.holeBytes) }
+            while start < end {
+                let written = chunk.withUnsafeBytes {
+                    pwrite(file, $0.baseAddress.map { $0 + start }, end - start, off_t(offset) + start)
+                }
                 if written < 0, errno == EINTR { continue }
                 guard written >= 0 else { throw fault("write", path) }
-                done += written
+                start += written
             }
-            left -= Int64(got)
+            start += Self.holeBytes
         }
-        if isHole, ftruncate(file, Int(size)) != 0 { throw fault("write", path) }
     }
 
     /// Before its mode: a change of owner clears the set-id bits.
@@ -486,13 +563,11 @@ public struct TarReader {
     }
 
     private func setTime(of file: Int32, _ header: TarHeader) {
-        let time = timespec(tv_sec: Int(header.modifiedAt), tv_nsec: 0)
-        let both = [time, time]
-        _ = futimens(file, both)
+        _ = futimens(file, header.modifiedAt.pair)
     }
 
     private func finish(_ path: FilePath, _ header: TarHeader) throws(ArchiveError) {
-        let directory = hm_open_in_root(root, full(path).c, O_RDONLY | O_DIRECTORY, 0)
+        let directory = full(path).open(in: root, O_RDONLY | O_DIRECTORY)
         guard directory >= 0 else { throw fault("set the mode of", path, -directory) }
         defer { close(directory) }
         try setAttributes(directory, FilePath("."), header, path)

@@ -29,6 +29,7 @@ public struct TarWriter {
 
     private let output: Output
     private let pass: Pass?
+    private let skipsHoles: Bool
     private var linked: [Identity: FilePath] = [:]
     /// A file that was made shorter while it was read.
     private var shortened: FilePath?
@@ -39,8 +40,9 @@ public struct TarWriter {
     /// - Parameters:
     ///   - root: a directory that is `/` for paths and the links in them.
     ///   - pass: of all that is in `root`.
+    ///   - sparse: leaves holes out, in GNU tar's format 1.0. Version 0.2.0 and BusyBox cannot read that.
     public static func write(
-        _ path: String, in root: Int32, _ pass: Pass? = nil, to output: @escaping Output
+        _ path: String, in root: Int32, _ pass: Pass? = nil, sparse: Bool = false, to output: @escaping Output
     ) throws(ArchiveError) {
         var parts = FilePath(path).parts
         let name = parts.popLast()
@@ -50,7 +52,7 @@ public struct TarWriter {
         defer { close(parent) }
         // What programs wrote to files in their memory counts as a change from here on.
         if let pass, !pass.isSecond { pass.memory.begin(parent) }
-        var writer = Self(output: output, pass: pass)
+        var writer = Self(output: output, pass: pass, skipsHoles: sparse)
         let (this, above) = (FilePath("."), FilePath(".."))
         if let name, isFollowed || name == above {
             let directory = hm_open_in_root(root, path, O_RDONLY | O_DIRECTORY, 0)
@@ -67,7 +69,9 @@ public struct TarWriter {
         }
     }
 
-    private init(output: @escaping Output, pass: Pass?) { (self.output, self.pass) = (output, pass) }
+    private init(output: @escaping Output, pass: Pass?, skipsHoles: Bool) {
+        (self.output, self.pass, self.skipsHoles) = (output, pass, skipsHoles)
+    }
 
     /// What goes wrong with a file that changes is made good by the second.
     private var isFirstPass: Bool { pass.map { !$0.isSecond } ?? false }
@@ -91,7 +95,7 @@ public struct TarWriter {
         }
         var header = TarHeader(
             kind: .file, path: path, mode: info.st_mode & 0o7777, user: info.st_uid, group: info.st_gid,
-            modifiedAt: Int64(info.st_mtim.tv_sec))
+            modifiedAt: FileTime(seconds: Int64(info.st_mtim.tv_sec), nanoseconds: info.st_mtim.tv_nsec))
         let identity = Identity(device: UInt64(info.st_dev), inode: UInt64(info.st_ino))
         let type = info.st_mode & S_IFMT
         if type != S_IFDIR, type != S_IFSOCK, info.st_nlink > 1 {
@@ -193,15 +197,27 @@ public struct TarWriter {
             return try put(content + [UInt8](repeating: 0, count: TarBlock.padding(header.size)))
         }
         header.size = Int64(info.st_size)
-        try put(header.encoded)
-        var left = header.size
+        if skipsHoles { header.sparse = SparseMap(of: file, length: header.size) }
+        let map = header.sparse?.encoded ?? []
+        if let sparse = header.sparse { header.size = Int64(map.count) + sparse.dataBytes }
+        try put(header.encoded + map)
+        for extent in header.layout.extents { try add(extent, of: file, header.path) }
+        try put([UInt8](repeating: 0, count: TarBlock.padding(header.size)))
+        // The part that is gone may have been taken for a hole.
+        if let sparse = header.sparse, fstat(file, &info) == 0, Int64(info.st_size) < sparse.length {
+            shortened = shortened ?? header.path
+        }
+    }
+
+    private mutating func add(_ extent: Range<Int64>, of file: Int32, _ path: FilePath) throws(ArchiveError) {
+        var left = extent.upperBound - extent.lowerBound
         while left > 0 {
             let wanted = Int(min(left, Int64(Self.chunkBytes)))
-            var count = read(file, &chunk, wanted)
+            var count = pread(file, &chunk, wanted, off_t(extent.upperBound - left))
             if count < 0, errno == EINTR { continue }
-            guard count >= 0 else { throw .system("read", header.path.text) }
+            guard count >= 0 else { throw .system("read", path.text) }
             if count == 0 {
-                shortened = shortened ?? header.path
+                shortened = shortened ?? path
                 for index in 0..<wanted { chunk[index] = 0 }
                 count = wanted
             }
@@ -211,7 +227,6 @@ public struct TarWriter {
             try result.get()
             left -= Int64(count)
         }
-        try put([UInt8](repeating: 0, count: TarBlock.padding(header.size)))
     }
 
     /// What the kernel makes while it is read, in /proc and /sys, takes no room and has a size that says nothing: the content

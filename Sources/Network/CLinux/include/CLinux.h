@@ -25,6 +25,8 @@ int hm_open_in_root(int root, const char *path, int flags, unsigned int mode);
 
 /// Opens a path below the directory `root`. Returns the descriptor, or minus errno: -EXDEV when the path leads out of `root`.
 int hm_open_beneath(int root, const char *path, int flags);
+/// 1 when something is mounted on `name` in `directory`, in the mount namespace that `directory` was opened through.
+int hm_is_mount_point(int directory, const char *name);
 /// A descriptor that can be read once the process has ended. -errno without one.
 int hm_pidfd_open(int pid);
 /// In the child every descriptor from `first` on is closed. 0 or an errno.

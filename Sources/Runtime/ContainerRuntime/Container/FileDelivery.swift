@@ -87,7 +87,8 @@ struct FileDelivery: Sendable {
             guard mark != before[path] else { continue }
             record[path] = mark
             let present = Self.content(path, in: root).map(Self.digest)
-            let isUntouched = present.map { $0 == mark.digest || $0 == before[path]?.digest }
+            // A file that was mounted here before leaves an empty one behind.
+            let isUntouched = present.map { $0 == mark.digest || $0 == before[path]?.digest ?? Self.digest([]) }
             let isFree = isUntouched ?? Self.isMissing(path, in: root)
             let isWritten = try Self.write(
                 file.content.bytes, to: isFree ? path : path + Self.conflictSuffix, in: root,

@@ -27,30 +27,43 @@ struct ImageRoot: Sendable {
     func look(
         program: ProgramCheck, users known: UserDatabase?, user: String, seeds: [Seed]
     ) async throws(RuntimeError) -> UserDatabase {
-        try await PrivateThread.run { () throws(RuntimeError) in
-            // Opened before the root changes: afterwards these paths mean nothing.
-            var volumes: [(descriptor: Int32, target: String)] = []
-            defer { for volume in volumes { close(volume.descriptor) } }
-            for seed in seeds {
-                let descriptor = open(seed.volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-                guard descriptor >= 0 else { throw FileTree.failure("open volume", seed.volume) }
-                volumes.append((descriptor, seed.target))
-            }
+        let (users, sources) = try await PrivateThread.run { () throws(RuntimeError) -> (UserDatabase, [Int32?]) in
             try enter()
             if let fault = program.fault() { throw RuntimeError(fault) }
             let users =
                 known
                 ?? UserDatabase(
                     passwd: HostFacts.text("/etc/passwd") ?? "", group: HostFacts.text("/etc/group") ?? "")
-            for volume in volumes {
-                try FileTree.seed(
-                    descriptor: volume.descriptor, from: volume.target, otherwise: try users.resolve(user))
-                // It will count as filled, and be so after a power cut.
-                errno = -hm_sync_filesystem(volume.descriptor)
-                guard errno == 0 else { throw TaskFiles.failure("write to the disk what fills", volume.target) }
+            var sources: [Int32?] = []
+            do throws(RuntimeError) {
+                for seed in seeds { sources.append(try FileTree.source(seed.target)) }
+            } catch {
+                for case let source? in sources { close(source) }
+                throw error
             }
-            return users
+            return (users, sources)
         }
+        guard !seeds.isEmpty else { return users }
+        // The open directories keep the image mounted. The copy runs outside its root, because extended attributes are read
+        // through /proc.
+        defer { for case let source? in sources { close(source) } }
+        let result = await Blocking.run {
+            Result { () throws(RuntimeError) in
+                for (seed, source) in zip(seeds, sources) { try Self.fill(seed, from: source, try users.resolve(user)) }
+            }
+        }
+        try result.get()
+        return users
+    }
+
+    private static func fill(_ seed: Seed, from source: Int32?, _ user: OCIDocument.User) throws(RuntimeError) {
+        let volume = open(seed.volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+        guard volume >= 0 else { throw FileTree.failure("open volume", seed.volume) }
+        defer { close(volume) }
+        try FileTree.seed(volume, from: source, path: seed.target, otherwise: user)
+        // It will count as filled, and be so after a power cut.
+        errno = -hm_sync_filesystem(volume)
+        guard errno == 0 else { throw TaskFiles.failure("write to the disk what fills", seed.target) }
     }
 
     private func enter() throws(RuntimeError) {

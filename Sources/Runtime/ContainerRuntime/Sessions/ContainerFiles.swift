@@ -50,7 +50,9 @@ struct ContainerFiles: Sendable {
 
     /// What is at `path`, as a tar stream.
     /// - Throws: `mountSourceMissing` when there is nothing.
-    func reading(_ path: String, _ pass: TarWriter.Pass? = nil) throws(RuntimeError) -> PipeSession {
+    func reading(_ path: String, _ pass: TarWriter.Pass? = nil, sparse: Bool = false) throws(RuntimeError)
+        -> PipeSession
+    {
         let root = try root()
         let there = hm_open_in_root(root, path, HM_O_PATH | O_NOFOLLOW, 0)
         guard there >= 0 else {
@@ -59,15 +61,8 @@ struct ContainerFiles: Sendable {
         }
         close(there)
         return try copying(root) { [self] (socket, root) throws(ArchiveError) in
-            try TarWriter.write(source: path, in: root, pass) { (bytes) throws(ArchiveError) in
-                var done = 0
-                while done < bytes.count {
-                    let count = send(
-                        socket, bytes.baseAddress.map { $0 + done }, bytes.count - done, Int32(MSG_NOSIGNAL))
-                    if count < 0, errno == EINTR { continue }
-                    guard count >= 0 else { throw ArchiveError("nobody reads any more", errno: errno) }
-                    done += count
-                }
+            try TarWriter.write(source: path, in: root, pass, sparse: sparse) { (bytes) throws(ArchiveError) in
+                try TarWriter.send(bytes, to: socket)
             }
             // What is deleted file by file looks like a smaller tree.
             guard !mustStay || isStill(root) else {
@@ -88,7 +83,7 @@ struct ContainerFiles: Sendable {
         let root = try root()
         // Below a directory is what becomes a volume's once it is whole.
         let options = TarReader.Options(
-            isContent: target.isContent, keepsOwner: target.keepsOwner, isScratch: mustStay)
+            isContent: target.isContent, keepsOwner: target.keepsOwner, isScratch: mustStay, keepsPrivileges: true)
         do throws(ArchiveError) { try TarReader.check(target.path, of: root, options) } catch {
             close(root)
             throw RuntimeError(

@@ -14,18 +14,19 @@ extension ContainerdRuntime {
         case .attach: try attach(session, isPassing: false)
         case .join: try attach(session, isPassing: true)
         case .port(let port): try await ContainerPort.connect(to: port, of: session.pid, at: session.address)
-        case .readFiles(let path): try ContainerFiles(pid: session.pid).reading(path)
+        case .readFiles(let path): try ContainerFiles(pid: session.pid).reading(path, sparse: session.sparse == true)
         case .writeFiles(let target): try ContainerFiles(pid: session.pid).writing(target)
         }
     }
 
-    public func openFiles(below directory: String, _ purpose: FilePurpose) throws -> any ContainerSession {
+    public func openFiles(below directory: String, _ purpose: FilePurpose, sparse: Bool) throws -> any ContainerSession
+    {
         let files = ContainerFiles(below: directory)
         return switch purpose {
-        case .read: try files.reading("/")
+        case .read: try files.reading("/", sparse: sparse)
         case .write: try files.writing(FileTarget(path: "/", isContent: true, keepsOwner: true))
-        case .copy: try files.reading("/", copies.begin(directory))
-        case .changes: try files.reading("/", copies.end(directory))
+        case .copy: try files.reading("/", copies.begin(directory), sparse: sparse)
+        case .changes: try files.reading("/", copies.end(directory), sparse: sparse)
         }
     }
 
