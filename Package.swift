@@ -317,7 +317,8 @@ let targets: [Target] = [
     module(
         "StorageCommands", "Sources/CLI/StorageCommands",
         uses: [
-            "APIClient", "APIModel", "ByteText", "CommandSupport", "Compose", "Console", "Model", "ModelFiles", "Parse",
+            "APIClient", "APIModel", "Archive", "ByteText", "CommandSupport", "Compose", "Console", "Model",
+            "ModelFiles", "Parse",
             "Programs", "Projects", "Transfers", "ArgumentParser",
         ]),
     module(

@@ -1,14 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
+internal import ByteText
 internal import Compose
 internal import Console
 internal import Model
 internal import Parse
 
-/// Mounts of one service. On one machine a path is that path; to other nodes small files travel with the app, and where there are none
-/// yet it becomes a volume.
+/// Mounts of one service. On one machine a path is that path; to other nodes small files travel with the app, and a directory that
+/// is empty, writable or large becomes a volume.
 struct MountMapping: Sendable {
     let app: String
+    let service: String
+    let isGlobal: Bool
+    /// Of all mounts of the service.
+    let targets: [String]
     let known: ProjectVolumes
     let ground: ProjectPlan.Ground
     private(set) var mounts: [MountSpec] = []
@@ -17,6 +22,8 @@ struct MountMapping: Sendable {
     private(set) var files: [ProjectPlan.GivenFile] = []
     private(set) var directories: [String] = []
     private(set) var volumes: [String] = []
+    private(set) var anonymous: [AnonymousVolume] = []
+    private(set) var directoryMounts: [DirectoryMount] = []
     /// What says which files are mounted by themselves: a container sees such a file, and not another one that an editor puts in its
     /// place.
     private(set) var fileMarks: [String] = []
@@ -31,8 +38,14 @@ struct MountMapping: Sendable {
         "/etc/localtime", "/etc/timezone", "/proc", "/sys", "/dev", "/lib/modules", "/etc/machine-id",
     ]
 
-    init(app: String, known: ProjectVolumes, ground: ProjectPlan.Ground) {
+    init(
+        app: String, service: String, isGlobal: Bool, targets: [String], known: ProjectVolumes,
+        ground: ProjectPlan.Ground
+    ) {
         self.app = app
+        self.service = service
+        self.isGlobal = isGlobal
+        self.targets = targets.map(PathText.clean)
         self.known = known
         self.ground = ground
     }
@@ -80,12 +93,18 @@ struct MountMapping: Sendable {
                 mount.makesSource = false
                 return bind(mount)
             }
-            let name =
-                mount.source.flatMap { known.names[$0] }
-                ?? ImageVolumes.name(of: mount.target, service: service, app: app)
-            if mount.source == nil { volumes.append(name) }
+            if let name = mount.source.flatMap({ known.names[$0] }) {
+                append(.volume(name), mount)
+                return nil
+            }
+            let family = AnonymousVolume(app: app, service: service, target: mount.target)
+            let (name, replaced) = family.choose(on: ground)
+            anonymous.append(family)
+            volumes.append(name)
             append(.volume(name), mount)
-            return nil
+            return replaced.map {
+                (.changed, "it gets a new anonymous volume, `\(name)`; the earlier data stays in volume `\($0)`")
+            }
         case .tmpfs:
             append(.tmpfs(sizeBytes: mount.sizeBytes.map(Int64.init)), mount)
             guard let mode else { return nil }
@@ -120,7 +139,7 @@ struct MountMapping: Sendable {
             append(.bind(source), mount)
             return nil
         }
-        if let name = known.name(ofPath: source) {
+        if let name = known.name(ofPath: source), ground.files.isVoid(source) {
             volumes.append(name)
             append(.volume(name), mount)
             let why = kind == .missing ? "the path does not exist here" : "there is nothing in it here"
@@ -131,30 +150,120 @@ struct MountMapping: Sendable {
         case .file:
             guard let file = try? ground.files.read(source), add(file, source, mount.target) else {
                 return (
-                    .refused, "`\(source)` is too large to go to the nodes, \(Self.limits): hivemind volume restore"
-                )
-            }
-            return (.changed, "the file goes to the nodes as it is now, read-only")
-        case .directory:
-            guard let found = ground.files.files(below: source, most: Self.filesMax) else {
-                return (
                     .refused,
-                    "more than \(Self.filesMax) files do not go to the nodes; put them into a volume: "
-                        + "tar -C \(source) -c . | hivemind volume restore NAME -"
+                    "`\(source)` is too large to go to the nodes, \(Self.limits); mount its directory instead, and "
+                        + "copy that into a volume with `hivemind volume import`"
                 )
             }
-            for path in found {
-                guard let file = try? ground.files.read("\(source)/\(path)"),
-                    add(file, "\(source)/\(path)", "\(mount.target)/\(path)")
-                else { return (.refused, "`\(source)/\(path)` is too large to go to the nodes, \(Self.limits)") }
-            }
+            let advice = mount.isReadOnly ? "" : ": writes to it fail; to keep them, mount its directory instead"
+            return (.changed, "the file goes to the nodes as it is now, read-only\(advice)")
+        case .directory:
+            var mount = mount
+            mount.target = PathText.clean(mount.target)
+            guard let found = Self.smallFiles(in: source, on: ground) else { return bind(mount, large: source) }
+            return bind(mount, source, files: found)
+        }
+    }
+
+    /// A directory that is too large to go with a release is mounted once the user has imported it.
+    private mutating func bind(_ mount: Project.Mount, large source: String) -> Verdict {
+        let name = known.name(ofPath: source) ?? app
+        let isPlain = source.utf8.allSatisfy { (45...57).contains($0) || (65...90).contains($0 & ~32) || $0 == 95 }
+        let command = "hivemind volume import \(name) \(isPlain ? source : source.singleQuoted)"
+        let deployed = ground.present.flatMap(\.mounts).contains { $0.source == .volume(name) }
+        guard deployed || ground.volumes.contains(name) else {
             return (
-                .changed,
-                found.count == 1
-                    ? "its one file goes to the nodes as it is now, read-only"
-                    : "\(found.count) files go to the nodes as they are now, read-only"
+                .refused,
+                "the directory is unreadable or too large for a release (\(Self.filesMax) files, each up to "
+                    + "\(Self.textBytesMax >> 10) KiB of text or \(Validation.secretBytesMax >> 10) KiB of other data); "
+                    + "copy it into a volume, then deploy again: `\(command)`"
             )
         }
+        volumes.append(name)
+        append(.volume(name), mount)
+        return (
+            .changed,
+            "it is volume `\(name)`; the directory is too large for a release, so its changes are not deployed. "
+                + "To replace all files of the volume: `\(command) --stop`"
+        )
+    }
+
+    private mutating func bind(
+        _ mount: Project.Mount, _ source: String, files all: [(path: String, content: [UInt8])]
+    ) -> Verdict {
+        // A mount inside this one hides the files below it.
+        let inner = targets.filter { $0.hasBytePrefix("\(mount.target)/") }
+        let found = all.filter { file in !inner.contains { "\(mount.target)/\(file.path)/".hasBytePrefix("\($0)/") } }
+        let count = found.count == 1 ? "its one file goes" : "\(found.count) files go"
+        let holder = volume(holdingWritesTo: mount, files: found.map(\.path))
+        let volume = holder == nil && !isGlobal ? known.name(ofPath: source) : nil
+        let before = (configs: configs.count, secrets: secrets.count)
+        for file in found { _ = add(file.content, "\(source)/\(file.path)", "\(mount.target)/\(file.path)") }
+        if let holder {
+            return (.changed, "\(count) to the nodes read-only; new files are kept in volume `\(holder)`")
+        }
+        let kept = imageVolumes(below: mount.target)
+        directoryMounts.append(
+            DirectoryMount(service: service, target: mount.target, isReadOnly: mount.isReadOnly, imageVolumes: kept))
+        defer { mounts += kept }
+        guard let volume else {
+            // The files are mounted one by one on top of it.
+            mounts.append(MountSpec(source: .tmpfs(sizeBytes: nil), target: mount.target, readOnly: true, mode: "755"))
+            let why = isGlobal ? "a global service cannot have a volume" : "not all nodes run version 0.3.0 yet"
+            let rest = mount.isReadOnly ? "" : ": writes fail, because \(why)"
+            return (
+                .changed, "\(count) to the nodes as \(found.count == 1 ? "it is" : "they are") now, read-only\(rest)"
+            )
+        }
+        for index in configs.indices.dropFirst(before.configs) { configs[index].copied = true }
+        for index in secrets.indices.dropFirst(before.secrets) { secrets[index].copied = true }
+        volumes.append(volume)
+        append(.volume(volume), mount)
+        guard !mount.isReadOnly else { return (.changed, "it is volume `\(volume)`, which another mount writes to") }
+        return (
+            .changed,
+            "it is volume `\(volume)`, which keeps what is written; \(count) into it, unless a container has changed the file. "
+                + "All replicas run on that volume's node: if nothing writes here, add `:ro`"
+        )
+    }
+
+    /// Version 0.2.0 mounted only the files of a directory. Where that was inside a volume, the volume has the service's data, and
+    /// a new mount would hide it.
+    private func volume(holdingWritesTo mount: Project.Mount, files: [String]) -> String? {
+        guard !mount.isReadOnly, let deployed = ground.present.first(where: { $0.name == service }) else { return nil }
+        let mounted = (deployed[.config] + deployed[.secret]).filter { $0.copied != true }
+        guard mounted.contains(where: { $0.path(below: mount.target).map(files.contains) == true }) else { return nil }
+        let above = deployed.mounts.filter { "\(mount.target)/".hasBytePrefix("\($0.target)/") }
+        guard let nearest = above.max(by: { $0.target.utf8.count < $1.target.utf8.count }), !nearest.readOnly,
+            case .volume(let name) = nearest.source
+        else { return nil }
+        return name
+    }
+
+    /// An image gets no automatic volume inside a mount. One that the service already has must stay.
+    private func imageVolumes(below target: String) -> [MountSpec] {
+        let deployed = ground.present.first { $0.name == service }?.mounts ?? []
+        return deployed.filter { mount in
+            mount.target.hasBytePrefix("\(target)/") && !(targets + mounts.map(\.target)).contains(mount.target)
+                && ImageVolumes.made(mount, service: service, app: app, formerly: ground.formerNames)
+        }
+    }
+
+    /// The files below a directory, or nil when they do not fit into a release.
+    static func smallFiles(in directory: String, on ground: ProjectPlan.Ground) -> [(path: String, content: [UInt8])]? {
+        guard let paths = ground.files.files(below: directory, most: filesMax) else { return nil }
+        var files: [(path: String, content: [UInt8])] = []
+        for path in paths {
+            guard let content = try? ground.files.read("\(directory)/\(path)"),
+                content.count <= (isText(content) ? textBytesMax : Validation.secretBytesMax)
+            else { return nil }
+            files.append((path, content))
+        }
+        return files
+    }
+
+    private static func isText(_ content: [UInt8]) -> Bool {
+        !content.contains(0) && String(validating: content, as: UTF8.self) != nil
     }
 
     /// Of a project that came without its directory.
@@ -169,12 +278,9 @@ struct MountMapping: Sendable {
         return Self.isCommon(source) ? nil : (.changed, "it is that path of each node that runs the service")
     }
 
-    /// Whether it is a volume where there are other nodes: nothing in it could go to them.
-    static func isVolume(_ path: String, on ground: ProjectPlan.Ground) -> Bool {
-        guard !ground.isThisMachine, ground.absent == nil, !path.hasSuffix("/docker.sock"), !isCommon(path) else {
-            return false
-        }
-        return ground.files.isVoid(path)
+    /// Whether a path is of this machine, and the service may run on another one.
+    static func isRemote(_ path: String, on ground: ProjectPlan.Ground) -> Bool {
+        !ground.isThisMachine && ground.absent == nil && !path.hasSuffix("/docker.sock") && !isCommon(path)
     }
 
     private static func isCommon(_ path: String) -> Bool { common.contains { path == $0 || path.hasPrefix("\($0)/") } }
@@ -182,7 +288,7 @@ struct MountMapping: Sendable {
     /// - Returns: false when it has no room anywhere.
     private mutating func add(_ content: [UInt8], _ path: String, _ target: String) -> Bool {
         // A config is text; other bytes are kept as a secret is.
-        let isText = !content.contains(0) && String(validating: content, as: UTF8.self) != nil
+        let isText = Self.isText(content)
         guard content.count <= (isText ? Self.textBytesMax : Validation.secretBytesMax) else { return false }
         // `MountedFileNames` replaces it once all files are known.
         let name = "mounted.\(StableHash.of(path.utf8))"
@@ -195,4 +301,8 @@ struct MountMapping: Sendable {
         if kind == .config { configs.append(spec) } else { secrets.append(spec) }
         return true
     }
+}
+
+extension Project.Service {
+    var isGlobal: Bool { deploy?.mode == "global" }
 }

@@ -14,6 +14,13 @@ package struct ProjectPlan: Sendable {
         package var absent: String?
         /// Services of the app's present release: what they have on volumes is not to be lost.
         package var present: [ServiceSpec]
+        /// Earlier names of the app.
+        package var formerNames: [String] = []
+        /// The volumes that exist in the app's namespace.
+        package var volumes: Set<String> = []
+        /// Every node can write a release's files into a volume (feature level 6).
+        package var copiesFiles = true
+        package var renewsAnonymousVolumes = false
 
         package init(isThisMachine: Bool, files: LocalFiles, absent: String? = nil, present: [ServiceSpec] = []) {
             self.isThisMachine = isThisMachine
@@ -60,6 +67,8 @@ package struct ProjectPlan: Sendable {
     /// Volumes of the project's own, and those it takes from elsewhere.
     package private(set) var volumes: [String] = []
     package private(set) var externalVolumes: [String] = []
+    private(set) var anonymous: [AnonymousVolume] = []
+    private(set) var directoryMounts: [DirectoryMount] = []
     /// Domains that lead to its services.
     package private(set) var routes: [ProjectRoute] = []
     /// In the order of the file.
@@ -148,6 +157,20 @@ package struct ProjectPlan: Sendable {
         files += mapping.mounts.files
         directories += mapping.mounts.directories
         volumes += mapping.mounts.volumes
+        anonymous += mapping.mounts.anonymous
+        directoryMounts += mapping.mounts.directoryMounts
+    }
+
+    /// Replaces a service by one of `oldForms`.
+    package mutating func keep(oldForm old: ServiceSpec, of present: [ServiceSpec]) {
+        for mount in oldMounts(of: old.name, in: present) {
+            for (index, finding) in findings.enumerated()
+            where finding.key == "volumes[\(mount.target)]" && finding.service.map({ ObjectName.make($0) }) == old.name
+            {
+                findings[index].message = mount.oldFormMessage
+            }
+        }
+        services = services.map { $0.name == old.name ? old : $0 }
     }
 
     private mutating func takeRoutes(_ web: RouteMapping, of service: Project.Service) {

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
+internal import ByteText
 internal import Compose
 internal import Model
 internal import Parse
 
-/// Volumes of a project by what they are called here: those it declares, and those that take the place of paths with nothing in them.
+/// Volumes of a project by what they are called here: those it declares, and those that take the place of empty, writable or large directories.
 /// Pure.
 struct ProjectVolumes: Sendable {
     /// A volume that is a path of the node: `driver_opts: {type: none, o: bind, device: /srv/data}`.
@@ -30,12 +31,25 @@ struct ProjectVolumes: Sendable {
         for service in project.services {
             for mount in service.mounts {
                 let source = mount.kind == .bind ? mount.source : mount.source.flatMap { bound[$0]?.path }
-                guard let source, MountMapping.isVolume(source, on: ground) else { continue }
+                guard let source, MountMapping.isRemote(source, on: ground), ground.files.kind(source) != .file else {
+                    continue
+                }
+                let isVoid = ground.files.isVoid(source)
+                let isReadOnly =
+                    mount.isReadOnly || mount.kind != .bind && mount.source.flatMap { bound[$0] }?.isReadOnly == true
+                let isWritten = !isReadOnly && !service.isGlobal && ground.copiesFiles
+                guard isVoid || isWritten || MountMapping.smallFiles(in: source, on: ground) == nil else { continue }
                 uses.append(
-                    Use(path: PathText.clean(source), service: services[service.name] ?? "", target: mount.target))
+                    Use(
+                        path: PathText.clean(source), service: services[service.name] ?? "", target: mount.target,
+                        isVoid: isVoid))
             }
         }
-        name(uses, PathNames(app: app, directory: project.directory), ground.present)
+        let paths = PathNames(app: app, directory: project.directory)
+        keepNames(uses, paths, ground)
+        // Version 0.2.0 had volumes only for empty directories. They come first, so that they keep their names.
+        name(uses.filter(\.isVoid), paths)
+        name(uses, paths)
     }
 
     /// The volume in place of a path.
@@ -84,11 +98,12 @@ struct ProjectVolumes: Sendable {
 // MARK: - Paths
 
 extension ProjectVolumes {
-    /// A path that a service mounts, and there is nothing in it here.
+    /// A path that a service mounts, and that becomes a volume.
     private struct Use {
         var path: String
         var service: String
         var target: String
+        var isVoid: Bool
     }
 
     /// `shop-data` and `shop-postgres-data` of `./postgres/data`.
@@ -98,22 +113,43 @@ extension ProjectVolumes {
 
         func short(_ path: String) -> String { ObjectName.make("\(app)-\(PathText.name(of: path))") }
 
+        /// A path outside the project goes by its last two components, so that the name is the same in every checkout.
         func long(_ path: String, besides taken: Set<String> = []) -> String {
-            let inner = path.hasPrefix("\(directory)/") ? String(path.dropFirst(directory.count + 1)) : path
-            return ObjectName.make("\(app)-\(inner)", besides: taken)
+            let parts = path.splitBytes(at: "/").filter { !$0.isEmpty }
+            let inside = "\(path)/".hasBytePrefix("\(directory)/")
+            let inner = inside ? parts.dropFirst(directory.splitBytes(at: "/").count { !$0.isEmpty }) : parts.suffix(2)
+            return ObjectName.make("\(app)-\(inner.joined(separator: "/"))", besides: taken)
+        }
+
+        /// The long names that a path's volume may have. Version 0.2.0 used the whole of a path outside the project.
+        func former(_ path: String) -> [String] { [long(path), ObjectName.make("\(app)-\(path)")] }
+    }
+
+    /// What a service of the present release has keeps its name: its data is there, whatever the file has got since. So does a
+    /// volume that exists under the path's long name.
+    private mutating func keepNames(_ uses: [Use], _ names: PathNames, _ ground: ProjectPlan.Ground) {
+        for use in uses where ofPaths[use.path] == nil {
+            let there = ground.present.first { $0.name == use.service }?.mounts.first { $0.target == use.target }
+            guard case .volume(let name)? = there?.source else { continue }
+            let short = names.short(use.path)
+            // An outside path was named after its place in the checkout that deployed it.
+            let isMoved =
+                !use.path.hasBytePrefix("\(names.directory)/") && !self.names.values.contains(name)
+                && name.hasPrefix("\(names.app)-") && name.hasSuffix(short.dropFirst(names.app.count))
+            if name == short || isMoved || names.former(use.path).contains(name) { ofPaths[use.path] = name }
+        }
+        for use in uses where ofPaths[use.path] == nil {
+            let taken = Set(self.names.values).union(ofPaths.values)
+            ofPaths[use.path] = names.former(use.path).first {
+                $0 != names.short(use.path) && ground.volumes.contains($0) && !taken.contains($0)
+            }
         }
     }
 
-    /// A short name where only one of the project's volumes would have it. What a service of the present release has keeps its name:
-    /// its data is there, whatever the file has got since.
-    private mutating func name(_ uses: [Use], _ names: PathNames, _ present: [ServiceSpec]) {
+    /// A short name where only one of the project's volumes would have it.
+    private mutating func name(_ uses: [Use], _ names: PathNames) {
         var sharers: [String: Set<String>] = [:]
-        for use in uses {
-            sharers[names.short(use.path), default: []].insert(use.path)
-            let there = present.first { $0.name == use.service }?.mounts.first { $0.target == use.target }
-            guard ofPaths[use.path] == nil, case .volume(let name)? = there?.source else { continue }
-            if name == names.short(use.path) || name == names.long(use.path) { ofPaths[use.path] = name }
-        }
+        for use in uses { sharers[names.short(use.path), default: []].insert(use.path) }
         var taken = Set(self.names.values)
         taken.formUnion(ofPaths.values)
         for use in uses where ofPaths[use.path] == nil {

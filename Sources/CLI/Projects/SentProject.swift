@@ -36,7 +36,9 @@ package enum SentProject {
             return tooLarge(
                 "an app has at most \(Validation.servicesMax) services, and these are \(project.services.count)")
         }
-        let plan = ProjectPlan(project, on: ProjectPlan.Ground(isThisMachine: false, files: files, absent: directory))
+        var ground = ProjectPlan.Ground(isThisMachine: false, files: files, absent: directory)
+        ground.volumes = volumes
+        let plan = ProjectPlan(project, on: ground)
         var findings = project.remarkFindings.map(shown)
         for finding in plan.findings {
             var view = shown(Finding(finding))

@@ -33,7 +33,13 @@ struct ServiceMapping: Sendable {
         self.containers = containers
         self.sources = sources
         name = names[service.name] ?? ObjectName.make(service.name)
-        mounts = MountMapping(app: app, known: volumes, ground: ground)
+        let memory = service.temporary.map {
+            String(decoding: $0.utf8.prefix { $0 != UInt8(ascii: ":") }, as: UTF8.self)
+        }
+        mounts = MountMapping(
+            app: app, service: name, isGlobal: service.isGlobal,
+            targets: service.mounts.map(\.target) + borrowed.mounts.keys + memory,
+            known: volumes, ground: ground)
     }
 
     private mutating func say(_ verdict: KeyFinding.Verdict, _ key: String, _ message: String, at place: Place? = nil) {

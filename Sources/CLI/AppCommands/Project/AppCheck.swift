@@ -38,7 +38,7 @@ struct AppCheck: AsyncParsableCommand {
             guard output.format.isForPrograms, output.format != .name else { throw CLIError.faults(error) }
             return try show(error.faults.map { Finding($0) }, services: [], output)
         }
-        let plan = ProjectPlan(read, on: try await ground(ObjectName.make(read.name), output))
+        let plan = ProjectPlan(read, on: try await ground(read, output))
         var findings = read.remarkFindings
         for finding in plan.findings { findings.append(Finding(finding)) }
         try show(findings, services: plan.services.map(\.name), output)
@@ -75,11 +75,12 @@ struct AppCheck: AsyncParsableCommand {
     }
 
     /// Where it would run; without a daemon, this machine.
-    private func ground(_ app: String, _ output: Output) async throws -> ProjectPlan.Ground {
+    private func ground(_ project: Project, _ output: Output) async throws -> ProjectPlan.Ground {
         let isSocket = try global.isSocket(output.terminal)
         do {
-            let present = try await CurrentApp.find(app, global.client())
-            return try await ProjectPlan.Ground.find(global.client(), isSocket: isSocket, present: present)
+            let present = try await CurrentApp.find(ObjectName.make(project.name), global.client())
+            return try await ProjectPlan.Ground.find(
+                for: project, global.client(), isSocket: isSocket, present: present)
         } catch let error as CLIError where error.exit == .connection || error.exit == .permission {
             return ProjectPlan.Ground(isThisMachine: isSocket, files: .real)
         }

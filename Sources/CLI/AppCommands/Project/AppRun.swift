@@ -106,7 +106,7 @@ struct AppRun: AsyncParsableCommand {
         let client = global.client(namespace: scope.namespace)
         let current = try await CurrentApp.find(ObjectName.make(project.name), client)
         let ground = try await ProjectPlan.Ground.find(
-            client, isSocket: try global.isSocket(terminal), present: current)
+            for: project, client, isSocket: try global.isSocket(terminal), present: current)
         let whole = ProjectPlan(project, on: ground)
         let plan = whole.part([service], of: project, replicas: [:])
         guard let given = plan.services.first else {

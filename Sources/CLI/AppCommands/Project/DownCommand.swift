@@ -42,9 +42,8 @@ package struct DownCommand: AsyncParsableCommand {
         if chosen.profile.isEmpty { chosen.profile = ["*"] }
         let project = try chosen.loadNames(terminal)
         let current = try await CurrentApp.find(ObjectName.make(project.name), client)
-        let plan = ProjectPlan(
-            project,
-            on: ProjectPlan.Ground(isThisMachine: false, files: .real, present: current?.services ?? []))
+        let ground = try await ProjectPlan.Ground.find(for: project, client, isSocket: false, present: current)
+        let plan = ProjectPlan(project, on: ground)
         // Also those that its images ask for.
         let made = current?.imageVolumes ?? []
         let runs = try await Self.runs(beside: plan.app, client)
@@ -83,7 +82,8 @@ package struct DownCommand: AsyncParsableCommand {
         let names = Set(plan.volumes + made).subtracting(others)
         let namespace = client.namespace ?? ObjectKey.defaultNamespace
         let declared = there.value.items.filter { volume in
-            volume.namespace == namespace && names.contains { ReplicaVolumes.stands($0, for: volume.name) }
+            let isNamed = names.contains { ReplicaVolumes.stands($0, for: volume.name) }
+            return volume.namespace == namespace && (isNamed || plan.isAnonymous(volume.name))
         }
         let own = declared.filter { DryRun.remaining($0.usedBy).isEmpty }.map(\.name)
         if volumes {
@@ -105,12 +105,18 @@ package struct DownCommand: AsyncParsableCommand {
             output.note("note: the app goes as a whole, also what other profiles ran: \(along.joined(separator: ", "))")
         }
         if !runs.isEmpty { output.note("also deleted: \(runs.joined(separator: ", "))") }
-        if !own.isEmpty {
+        let anonymous = volumes ? [] : own.filter(plan.isAnonymous), kept = own.filter { !anonymous.contains($0) }
+        if !anonymous.isEmpty {
+            output.note(
+                "the next `up` creates new anonymous volumes; to delete the old ones: "
+                    + "hivemind volume rm \(anonymous.joined(separator: " "))")
+        }
+        if !kept.isEmpty {
             output.note(
                 volumes
                     ? "deleted with all data: \(own.joined(separator: ", "))"
-                    : "its data stays in \(own.joined(separator: ", ")); to delete it, too: "
-                        + "hivemind volume rm \(own.joined(separator: " "))")
+                    : "its data stays in \(kept.joined(separator: ", ")); to delete it, too: "
+                        + "hivemind volume rm \(kept.joined(separator: " "))")
         }
         if volumes, let kept = declared.first(where: { !own.contains($0.name) }) {
             let users = DryRun.remaining(kept.usedBy)

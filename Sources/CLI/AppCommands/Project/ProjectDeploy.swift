@@ -22,12 +22,15 @@ struct ProjectDeploy: Sendable {
 
     init(
         _ project: Project, _ client: Client, isSocket: Bool, chosen: ChosenServices = ChosenServices(),
-        pull: PullPolicy? = nil
+        pull: PullPolicy? = nil, recreates: Bool = false, renewsAnonymousVolumes: Bool = false
     ) async throws {
         self.project = project
         let current = try await CurrentApp.find(ObjectName.make(project.name), client)
-        let ground = try await ProjectPlan.Ground.find(client, isSocket: isSocket, present: current)
-        plan = try chosen.plan(ProjectPlan(project, on: ground), of: project)
+        var ground = try await ProjectPlan.Ground.find(for: project, client, isSocket: isSocket, present: current)
+        ground.renewsAnonymousVolumes = renewsAnonymousVolumes
+        var plan = try chosen.plan(ProjectPlan(project, on: ground), of: project)
+        if let current, !recreates { try await plan.keepUnchangedOldForms(of: current, project: project.name, client) }
+        self.plan = plan
         policies = plan.pull.mapValues { pull ?? $0 }
         var services = plan.services
         for index in services.indices { services[index].labels[OriginLabel.compose] = project.name }

@@ -44,6 +44,8 @@ package struct UpCommand: AsyncParsableCommand {
     var scale: [String] = []
     @Flag(help: "Replace also tasks that are as the file says.")
     var forceRecreate = false
+    @Flag(name: [.customShort("V"), .long], help: "Create new anonymous volumes instead of reusing the old ones.")
+    var renewAnonVolumes = false
     @Option(help: ArgumentHelp("When registries are asked, whatever pull_policy says.", valueName: "when"))
     var pull: PullPolicy?
     /// What `docker compose up` needs and this one does anyway.
@@ -82,7 +84,7 @@ package struct UpCommand: AsyncParsableCommand {
         }
         let deploy = try await ProjectDeploy(
             try source.load(terminal, naming: names), client, isSocket: try global.isSocket(terminal), chosen: chosen,
-            pull: pull)
+            pull: pull, recreates: forceRecreate, renewsAnonymousVolumes: renewAnonVolumes)
         let (made, services) = (deploy.plan, deploy.services)
         // These two ways end before the release, which is where a plan is looked at otherwise.
         if let plan, dryRun || !deploy.resting.isEmpty {

@@ -134,11 +134,25 @@ extension ProjectPlan.Ground {
     /// - Parameters:
     ///   - isSocket: the daemon of this machine is asked.
     ///   - present: the app of that name, as it is now.
-    package static func find(_ client: Client, isSocket: Bool, present: CurrentApp?) async throws -> Self {
+    package static func find(for project: Project, _ client: Client, isSocket: Bool, present: CurrentApp?) async throws
+        -> Self
+    {
         var ground = Self(isThisMachine: false, files: .real, present: present?.services ?? [])
-        guard isSocket else { return ground }
-        let nodes = try await client.call(NodeAPI.list, query: [("consistency", "local")])
-        ground.isThisMachine = nodes.value.items.count == 1
+        ground.formerNames = present?.formerNames ?? []
+        if isSocket {
+            let nodes = try await client.call(NodeAPI.list, query: [("consistency", "local")])
+            ground.isThisMachine = nodes.value.items.count == 1
+        }
+        let mounts = project.services.flatMap(\.mounts)
+        let hasPaths =
+            !ground.isThisMachine
+            && (mounts.contains { $0.kind == .bind } || project.volumes.contains { !$0.driverOptions.isEmpty })
+        if hasPaths { ground.copiesFiles = await client.featureLevel() ?? .newest >= .level6 }
+        if hasPaths || mounts.contains(where: { $0.kind == .volume && $0.source == nil }) {
+            let namespace = client.namespace ?? ObjectKey.defaultNamespace
+            let volumes = try await client.call(VolumeAPI.list).value.items
+            ground.volumes = Set(volumes.filter { $0.namespace == namespace }.map(\.name))
+        }
         return ground
     }
 }

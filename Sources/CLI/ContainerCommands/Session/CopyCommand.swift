@@ -16,7 +16,9 @@ package struct CopyCommand: AsyncParsableCommand {
             One side is TARGET:/path: an app, APP/SERVICE, APP.N or a task id. As for
             `cp -r`, what is copied goes into a directory that is there, else it gets that
             name; DIR/. copies what is in DIR. Volumes are reached like all other files. In
-            place of a file `-` takes or gives a tar stream.
+            place of a file `-` takes or gives a tar stream. A mounted file is written in
+            place; a read-only one is an error. Without -a, files that come out lose set-id
+            bits and capabilities, and devices are skipped.
 
             Examples:
               hivemind cp db:/var/lib/dump.sql .
@@ -91,8 +93,12 @@ package struct CopyCommand: AsyncParsableCommand {
     private func send(_ path: String, _ inside: String, _ task: TaskID, _ client: Client, _ terminal: Terminal)
         async throws
     {
-        let pump =
-            path == "-" ? nil : try FilePump.reading(terminal.absolutePath(path) + (Self.isContent(path) ? "/." : ""))
+        var pump: FilePump?
+        if path != "-" {
+            let sparse = await client.featureLevel() ?? .first >= .level6
+            pump = try FilePump.reading(
+                terminal.absolutePath(path) + (Self.isContent(path) ? "/." : ""), sparse: sparse)
+        }
         let faults = CopyFaults()
         let code = try await SessionClient(client: client).run(
             .writeFiles(FileTarget(path: inside, isContent: Self.isContent(path), keepsOwner: archive)), in: task,
@@ -116,7 +122,8 @@ package struct CopyCommand: AsyncParsableCommand {
         let faults = CopyFaults()
         let receive: @Sendable () async throws -> Int = {
             try await SessionClient(client: client).run(
-                .readFiles(inside), in: task,
+                // Not every tar program that reads standard output knows sparse files.
+                .readFiles(inside), in: task, sparse: pump == nil ? nil : true,
                 SessionClient.Streams(
                     output: { bytes in if let pump { try pump.write(bytes) } else { try write(bytes) } },
                     errorOutput: faults.add))

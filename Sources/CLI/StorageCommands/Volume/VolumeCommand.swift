@@ -8,7 +8,8 @@ package struct VolumeCommand: ParsableCommand {
         commandName: "volume", abstract: "Keep data beyond the life of a container.",
         subcommands: [
             VolumeCreate.self, VolumeList.self, VolumeInfo.self, VolumeListFiles.self, VolumeBackup.self,
-            VolumeRestore.self, VolumeMove.self, VolumeRename.self, VolumeClone.self, VolumeDelete.self,
+            VolumeRestore.self, VolumeImport.self, VolumeMove.self, VolumeRename.self, VolumeClone.self,
+            VolumeDelete.self,
             VolumePrune.self,
         ])
 }

@@ -19,9 +19,10 @@ package final class FilePump: Sendable {
     private let outcome = Mutex(Outcome())
 
     /// The files at `path`, to be read from `source`.
-    package static func reading(_ path: String) throws(CLIError) -> FilePump {
+    /// - Parameter sparse: the reader knows sparse files.
+    package static func reading(_ path: String, sparse: Bool) throws(CLIError) -> FilePump {
         try FilePump { (socket, root) throws(ArchiveError) in
-            try TarWriter.write(source: path, in: root) { (bytes) throws(ArchiveError) in
+            try TarWriter.write(source: path, in: root, sparse: sparse) { (bytes) throws(ArchiveError) in
                 try send(bytes, to: socket)
             }
         }

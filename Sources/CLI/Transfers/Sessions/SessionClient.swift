@@ -44,12 +44,12 @@ package struct SessionClient: Sendable {
     /// - Returns: the exit code of what was run.
     /// - Throws: `CLIError`; what the streams throw.
     package func run(
-        _ purpose: SessionPurpose, in task: TaskID, removesApp: Bool = false, _ streams: Streams
+        _ purpose: SessionPurpose, in task: TaskID, removesApp: Bool = false, sparse: Bool? = nil, _ streams: Streams
     ) async throws -> Int {
         try await run(
             try await client.call(
                 SessionAPI.create, query: [("remove", removesApp ? "true" : nil)],
-                body: SessionRequest(task: task.raw, purpose: purpose)),
+                body: SessionRequest(task: task.raw, purpose: purpose, sparse: sparse)),
             "task `\(task)`", streams)
     }
 
