@@ -49,7 +49,7 @@ public enum ReplicaVolumes {
     }
 
     /// A volume that two replicas would have, each by another of these names; nil when there is none.
-    static func shared(among names: Set<String>) -> String? {
+    public static func shared(among names: Set<String>) -> String? {
         for own in names.filter(isOwn).sorted() {
             for other in names.sorted() where other != own {
                 guard isOwn(other) else {

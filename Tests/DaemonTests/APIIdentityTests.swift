@@ -303,7 +303,7 @@ import Testing
             #expect(try await ask("GET", "/v1/apps?namespace=shop").status == 200)
             for (method, target, body) in [
                 ("GET", "/v1/apps?namespace=default", nil), ("PUT", "/v1/apps/web?namespace=default", spec),
-                ("POST", "/v1/query", #"{"sql":"select 1"}"#), ("GET", "/v1/images", nil),
+                ("POST", "/v1/query", #"{"sql":"select 1"}"#), ("GET", "/v1/system/df", nil),
                 ("GET", "/v1/why/node/n1", nil),
                 ("PATCH", "/v1/nodes/n1", "{}"), ("GET", "/metrics", nil), ("PUT", "/v1/apps/web", host),
                 ("PUT", "/v1/apps/web", strong),

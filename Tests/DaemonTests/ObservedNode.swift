@@ -33,6 +33,11 @@ final class ObservedNode: APINode {
         backend.record(act)
     }
 
+    func recordDurably(_ act: Act) async {
+        noted.withLock { $0.acts.append(act) }
+        await backend.recordDurably(act)
+    }
+
     var appliedIndex: UInt64 { backend.appliedIndex }
     var leaderlessMilliseconds: Int64? { backend.leaderlessMilliseconds }
     var page: PageSessions { backend.page }

@@ -53,6 +53,8 @@ public struct Client: Sendable {
     public let transport: any Transport
     /// Nil leaves the choice to the daemon.
     public let namespace: String?
+    /// The namespace whose images and registry logins are meant; nil for the cluster's, or a bound token's own.
+    public var imageOwner: String?
     private var staleness: Staleness?
 
     /// - Parameter note: receives a warning for the user, at most once, if a node without a leader sends old state.
@@ -203,7 +205,7 @@ public struct Client: Sendable {
     ) -> APIRequest {
         let method = endpoint.method.rawValue, path = endpoint.path(with: parameters)
         let dry: [(String, String?)] = method == "GET" ? [] : DryRun.current?.query ?? []
-        let pairs = ([("namespace", namespace)] + query + dry).compactMap { name, value in
+        let pairs = ([("namespace", namespace), ("owner", imageOwner)] + query + dry).compactMap { name, value in
             value.map { "\(name)=\(percentEncoded($0))" }
         }
         var headers = headers

@@ -23,6 +23,8 @@ package protocol APINode: Sendable {
     func hasNode(named name: String) async throws -> Bool
     /// Adds an entry to the audit log without waiting.
     func record(_ act: Act)
+    /// Adds an entry to the audit log, and returns once a crash cannot lose it.
+    func recordDurably(_ act: Act) async
 }
 
 /// Verifies the tokens that a node gives to its containers.

@@ -26,6 +26,8 @@ package struct APIRequest: Sendable {
     package var body = ByteBuffer()
     /// Where the uploaded archive is; it is deleted after the handler.
     package var archive: String?
+    /// Nil for GET.
+    var changeContext: RequestContext?
 
     init(
         id: String, metrics: APIMetrics, caller: Caller, names: [String: String], query: String?,

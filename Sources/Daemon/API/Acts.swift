@@ -6,14 +6,16 @@ package import Model
 package import Store
 
 extension Authorization {
-    /// What a request is in the record of who changed or entered what; nil for one that only reads.
-    static func act(of caller: Caller, _ route: Route, _ request: APIRequest) -> Act? {
+    /// Nil for GET.
+    static func context(of request: APIRequest, _ route: Route) -> RequestContext? {
+        guard route.method != .get else { return nil }
+        // A session is recorded by `entering`, which names the task. Its input and output are not recorded.
+        let isAudited = route.verb == .write && !route.isPublic && route.isAudited && route.kind != .exec
+        return RequestContext(caller: request.caller, act: act(of: request, route), isAudited: isAudited)
+    }
+
+    private static func act(of request: APIRequest, _ route: Route) -> Act {
         let (verb, kind) = (route.verb, route.kind)
-        // Whoever may do nothing in particular is nobody.
-        guard verb == .write, caller.kind != .anybody, route.method != .get, route.isAudited else { return nil }
-        // Whoever opens a session names a task by its id, which nobody knows later: `entering` says more. What goes through
-        // it is not ours to keep.
-        if kind == .exec { return nil }
         let texts = Route.parts(of: route.endpoint.original.path).map { part in
             if case .text(let text) = part { text } else { "" }
         }
@@ -23,14 +25,33 @@ extension Authorization {
             last ?? ["POST": "create", "PUT": "put", "PATCH": "change", "DELETE": "delete"][route.method.rawValue]
         // An alert may be in none.
         let standard = kind == .alert ? "" : ObjectKey.defaultNamespace
-        var name = request.names["name"] ?? request.names["id"] ?? request.names["registry"]
-        // What gets its name by the request has none in the path.
-        if name == nil, route.body == .json { name = (try? request.json(NamedRequest.self))?.name }
         return Act(
-            at: Clock.now(), actor: caller.label,
-            what: what ?? route.method.rawValue, kind: kind.rawValue,
+            by: request.caller, what: route.method == .get ? "read" : what ?? route.method.rawValue, kind: kind,
             namespace: need(verb, kind).reach == .namespace ? request.query["namespace"] ?? standard : "",
-            name: name ?? "")
+            name: request.names["name"] ?? request.names["id"] ?? "")
+    }
+
+    /// The audit record of a request that was denied, or of a token's change that was rejected; nil for other errors.
+    static func refusal(_ problem: Problem, of request: APIRequest, _ route: Route, status: Int) -> Act? {
+        guard !route.isPublic else { return nil }
+        let isDenied = problem.code == .forbidden
+        let isRejectedChange =
+            (400..<500).contains(status) && request.caller.kind != .socket && request.changeContext?.isAudited == true
+            && request.query["dry_run"] == nil
+        guard isDenied || isRejectedChange else { return nil }
+        var act = request.changeContext?.act ?? act(of: request, route)
+        // Other messages may repeat parts of the body, such as the values of variables.
+        act.refusal = isDenied ? Act.capped(problem.detail) : problem.code.rawValue
+        return act
+    }
+
+    /// The audit record of a token that was not accepted.
+    static func refusal(_ problem: Problem, from address: String?) -> Act {
+        var act = Act(
+            at: Clock.now(), actor: "unknown", what: "authenticate", kind: Kind.token.rawValue, namespace: "",
+            name: address.map { "from \($0)" } ?? "")
+        (act.source, act.refusal) = ("unknown", Act.capped(problem.detail))
+        return act
     }
 
     /// Of a session into a running container.
@@ -44,13 +65,39 @@ extension Authorization {
             }
         let service: String = task.service == task.app ? task.app : "\(task.app)/\(task.service)"
         let name: String = task.replica.map { "\(service).\($0)" } ?? task.id.raw
-        return Act(
-            at: Clock.now(), actor: caller.label, what: what, kind: Kind.task.rawValue, namespace: task.namespace,
-            name: name, app: task.app)
+        var act = Act(by: caller, what: what, kind: .task, namespace: task.namespace, name: name)
+        act.app = task.app
+        return act
     }
 }
 
 extension Act {
+    static let textBytesMax = 256
+
+    package init(by caller: Caller, what: String, kind: Authorization.Kind, namespace: String, name: String) {
+        self.init(
+            at: Clock.now(), actor: Self.capped(caller.label), what: what, kind: kind.rawValue,
+            namespace: Self.capped(namespace), name: Self.capped(name))
+        // A tenant can start any number of tasks, so those of one namespace count as one source.
+        source =
+            switch caller.kind {
+            case .token: "token:\(caller.token ?? "")"
+            case .task: "tasks:\(caller.namespace ?? "")"
+            case .socket, .certificate, .anybody: caller.kind.rawValue
+            }
+    }
+
+    /// At most `textBytesMax` bytes on one line.
+    static func capped(_ text: String) -> String {
+        if text.utf8.count <= textBytesMax, text.utf8.allSatisfy({ (32..<127).contains($0) }) { return text }
+        var result = ""
+        for scalar in text.unicodeScalars {
+            guard result.utf8.count + UTF8.width(scalar) <= textBytesMax - 3 else { return result + "..." }
+            result.unicodeScalars.append(scalar.properties.generalCategory == .control ? " " : scalar)
+        }
+        return result
+    }
+
     private static let releasing = [Authorization.Kind.app, .secret, .config].map(\.rawValue)
 
     /// Keeps the entry of the log that it wrote, if that may have made releases: all else answers with an index that may be
@@ -61,8 +108,4 @@ extension Act {
         }
         writes = [index]
     }
-}
-
-private struct NamedRequest: Codable {
-    var name: String?
 }

@@ -26,18 +26,17 @@ package enum Authorization {
         switch (kind, verb) {
         case (.app, .read), (.service, .read), (.task, .read), (.operation, .read), (.volume, .read), (.config, .read),
             (.secret, .read), (.event, .read), (.why, .read), (.job, .read), (.cron, .read), (.timeline, .read),
-            (.route, .read), (.policy, .read), (.quota, .read), (.alert, .read):
+            (.route, .read), (.policy, .read), (.quota, .read), (.alert, .read), (.image, .read):
             Need(role: .viewer, reach: .namespace)
         case (.app, .write), (.task, .write), (.volume, .write), (.config, .write), (.secret, .write), (.job, .write),
             (.cron, .write), (.route, .write), (.policy, .write), (.alert, .write), (.service, .write), (.exec, _),
-            (.forward, _):
+            (.forward, _), (.image, .write), (.login, _):
             Need(role: .operator, reach: .namespace)
         case (.node, .read), (.status, .read), (.cluster, .read), (.identity, .read):
             Need(role: .viewer, reach: .everyone)
-        case (.image, .read), (.disk, .read), (.network, .read), (.query, .read), (.metrics, .read):
+        case (.disk, .read), (.network, .read), (.query, .read), (.metrics, .read):
             Need(role: .viewer, reach: .cluster)
-        // Whoever deploys has to know for which registries there is a login; a viewer does not.
-        case (.image, .write), (.disk, .write), (.node, .write), (.login, _): Need(role: .operator, reach: .cluster)
+        case (.disk, .write), (.node, .write): Need(role: .operator, reach: .cluster)
         case (.operation, .write), (.event, .write), (.why, .write), (.timeline, .write),
             (.status, .write), (.cluster, .write), (.network, .write), (.identity, .write), (.query, .write),
             (.metrics, .write), (.quota, .write), (.membership, _), (.security, _), (.snapshot, _), (.token, _),
@@ -56,6 +55,17 @@ package enum Authorization {
         try judge(caller, verb, kind, namespace: namespace)
     }
 
+    /// - Parameter action: completes "may not".
+    package static func require(_ right: APIRight, of caller: Caller, to action: String) throws(Problem) {
+        guard caller.without.contains(right) else { return }
+        throw Problem(
+            .forbidden, "\(caller) was made without the right `\(right.rawValue)` and may not \(action)",
+            hint: "ask an admin for a token that has it")
+    }
+
+    /// Whether the caller may read the audit log, also where it is part of another answer.
+    package static func mayAudit(_ caller: Caller) -> Bool { caller.role == .admin && caller.namespace == nil }
+
     package static func judge(_ caller: Caller, _ verb: Verb, _ kind: Kind, namespace: String?) throws(Problem) {
         let need = need(verb, kind)
         guard caller.role >= need.role else {
@@ -67,11 +77,7 @@ package enum Authorization {
                     ? "deploy it with --identity operator"
                     : "ask an admin for another token: hivemind auth token create --role \(need.role.rawValue)")
         }
-        if let right = kind.right, caller.without.contains(right) {
-            throw Problem(
-                .forbidden, "\(caller) was made without the right `\(right.rawValue)` and may not \(right.phrase)",
-                hint: "ask an admin for a token that has it")
-        }
+        if let right = kind.right { try require(right, of: caller, to: right.phrase) }
         guard let own = caller.namespace else { return }
         switch need.reach {
         case .everyone: return
@@ -88,76 +94,6 @@ package enum Authorization {
                 .forbidden,
                 "\(caller) is bound to namespace `\(own)` and may not \(verb.rawValue) \(kind.plural), which are in none",
                 hint: "ask an admin for a token without --namespace")
-        }
-    }
-}
-
-extension Authorization {
-    /// Whoever is bound to a namespace must not leave it through the machine: no directories and devices of the node, no
-    /// capabilities beyond what every container has.
-    /// Nobody gives a container more than they have.
-    package static func judge(_ caller: Caller, _ spec: AppSpec) throws(Problem) {
-        if let role = spec.services.compactMap(\.identity).max(), role > caller.role {
-            throw Problem(
-                .forbidden, "\(caller) is \(caller.role.phrase) and may not make a container \(role.phrase)",
-                hint: "give it no more than --identity \(caller.role.rawValue)")
-        }
-        if let right = caller.without.first, spec.services.contains(where: { $0.identity == .operator }) {
-            throw Problem(
-                .forbidden,
-                "\(caller) was made without the right `\(right.rawValue)` and may not make a container an operator",
-                hint: "give it no more than --identity viewer")
-        }
-        // Whatever runs there could print them.
-        if caller.without.contains(.secret), let service = spec.services.first(where: { !$0[.secret].isEmpty }) {
-            throw Problem(
-                .forbidden,
-                "\(caller) was made without the right `secret` and may not deploy `\(service.name)`, which has secrets",
-                hint: "ask an admin for a token that has it")
-        }
-        guard let own = caller.namespace else { return }
-        let hint = "ask an operator who is not bound to a namespace to deploy it"
-        for service in spec.services.flatMap(\.containers) {
-            for mount in service.mounts {
-                if let export = mount.export {
-                    throw Problem(
-                        .forbidden,
-                        "\(caller) is bound to namespace `\(own)` and may not mount NFS \(Validation.shown(export.source))",
-                        hint: hint)
-                }
-                guard case .bind(let path) = mount.source else { continue }
-                throw Problem(
-                    .forbidden,
-                    "\(caller) is bound to namespace `\(own)` and may not mount \(Validation.shown(path)) of the node",
-                    hint: hint)
-            }
-            if service.options?.network == .host {
-                throw Problem(
-                    .forbidden, "\(caller) is bound to namespace `\(own)` and may not use the network of the node",
-                    hint: hint)
-            }
-            if let lifted = service.options?.unconfined?.first {
-                throw Problem(
-                    .forbidden, "\(caller) is bound to namespace `\(own)` and may not run with \(lifted.option)",
-                    hint: hint)
-            }
-            if service.options?.hostProcesses == true {
-                throw Problem(
-                    .forbidden, "\(caller) is bound to namespace `\(own)` and may not see the processes of the node",
-                    hint: hint)
-            }
-            if let device = service.options?.devices?.first?.source
-                ?? (service.options?.privileged == true ? "/dev" : service.resources.reservedDevices?.first?.kind)
-            {
-                throw Problem(
-                    .forbidden,
-                    "\(caller) is bound to namespace `\(own)` and may not use \(Validation.shown(device)) of the node",
-                    hint: hint)
-            }
-            if let capability = service.capabilitiesAdd.first {
-                throw Problem(
-                    .forbidden, "\(caller) is bound to namespace `\(own)` and may not add \(capability)", hint: hint)
-            }
         }
     }
 }
@@ -183,7 +119,7 @@ extension Authorization {
 }
 
 extension APIRole {
-    fileprivate var phrase: String { self == .viewer ? "a viewer" : "an \(rawValue)" }
+    var phrase: String { self == .viewer ? "a viewer" : "an \(rawValue)" }
 }
 
 extension APIRight {

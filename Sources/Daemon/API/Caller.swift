@@ -37,6 +37,9 @@ package struct Caller: Hashable, Sendable {
 }
 
 extension Caller {
+    /// Whether a binding or a missing right limits the workloads that it may touch.
+    package var isRestricted: Bool { namespace != nil || !without.isEmpty }
+
     /// For people who look at what was done.
     package var label: String { kind == .token && name.isEmpty ? token ?? "" : name }
 }

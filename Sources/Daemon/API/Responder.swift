@@ -28,9 +28,10 @@ struct Responder: Sendable {
         let started = NIODeadline.now()
         let id = Self.requestID(request.headers[.requestID])
         var body: BodyReader?
+        var attempt: (request: APIRequest, route: Route)?
         var reply: APIReply
         do {
-            reply = try await answer(request, id, &body, writer, channel, started)
+            reply = try await answer(request, id, &body, &attempt, writer, channel, started)
             try admit(reply, request)
         } catch let broken as BodyReader.Broken {
             throw broken.cause
@@ -39,6 +40,12 @@ struct Responder: Sendable {
             problem.requestId = id
             reply = routes.refusal(problem, at: request.uri.path)
             authentication.note(problem, request, channel)
+            if let attempt {
+                let act = Authorization.refusal(problem, of: attempt.request, attempt.route, status: reply.status.code)
+                if let act { node.record(act) }
+            } else if problem.code == .unauthenticated, request.headers[.authorization] != nil {
+                node.record(Authorization.refusal(problem, from: channel.remoteAddress?.ipAddress))
+            }
             if problem.code == .unauthenticated { reply.headers[.wwwAuthenticate] = "Bearer" }
             if let allow = (error as? RouteFault)?.allow { reply.headers[.allow] = allow }
         }
@@ -76,7 +83,8 @@ struct Responder: Sendable {
     }
 
     private func answer(
-        _ request: Request, _ id: String, _ body: inout BodyReader?, _ writer: borrowing ResponseWriter,
+        _ request: Request, _ id: String, _ body: inout BodyReader?,
+        _ attempt: inout (request: APIRequest, route: Route)?, _ writer: borrowing ResponseWriter,
         _ channel: any Channel, _ started: NIODeadline
     ) async throws -> APIReply {
         let (route, names) = try routes.find(request.method, path: request.uri.path)
@@ -85,6 +93,8 @@ struct Responder: Sendable {
             id: id, metrics: metrics, caller: caller, names: names, query: request.uri.query,
             headers: request.headers)
         context.isEncrypted = authentication.isEncrypted
+        context.changeContext = Authorization.context(of: context, route)
+        attempt = (context, route)
         try Authorization.judge(caller, route, namespace: try context.namespaceFilter())
         try context.refuseUnheeded(route)
         context.idempotencyKey = try IdempotencyKey.of(request, namespace: try context.namespaceFilter())
@@ -117,7 +127,6 @@ struct Responder: Sendable {
 
         let ready = context
         let result: Result<APIReply, any Error>
-        let act = Authorization.act(of: caller, route, ready)
         do {
             result = .success(
                 try await route.endsByItself
@@ -128,9 +137,11 @@ struct Responder: Sendable {
         } catch {
             result = .failure(caller.namespace.flatMap { (error as? Problem)?.hidingNames(outside: $0) } ?? error)
         }
-        if var act, ready.dryRun == nil, case .success(let reply) = result, reply.status.code < 400 {
+        if var act = ready.changeContext?.unrecorded, ready.dryRun == nil, case .success(let reply) = result,
+            reply.status.code < 400
+        {
             act.note(reply)
-            node.record(act)
+            await node.recordDurably(act)
         }
         if let archive = ready.archive { await spool.remove(archive, logger: named(id)) }
         return try result.get()
@@ -158,6 +169,11 @@ struct Responder: Sendable {
     }
 
     private func run(_ route: Route, _ request: APIRequest) async throws -> APIReply {
+        guard let context = request.changeContext else { return try await handle(route, request) }
+        return try await RequestContext.$current.withValue(context) { try await handle(route, request) }
+    }
+
+    private func handle(_ route: Route, _ request: APIRequest) async throws -> APIReply {
         if let dryRun = request.dryRun { return try await dryRun.answer(route, request) }
         if let standard = route.reads {
             let consistency = request.consistency ?? standard

@@ -253,7 +253,7 @@ package final class Agent: Service {
         var request = given
         if request.service.imageDigest == nil {
             // Of a schedule: each run takes what the tag means then.
-            request.service.imageDigest = try await effects.runtime.resolve(image: request.service.image).digest
+            request.service.imageDigest = try await effects.runtime.resolve(image: request.service.storedImage).digest
         }
         return try await start(request)
     }
@@ -261,7 +261,7 @@ package final class Agent: Service {
     private func start(_ request: StartRequest) async throws -> StartedContainer {
         let digest = request.service.imageDigest ?? ""
         async let attachment = attach(request)
-        async let pulled: Void = effects.runtime.pull(image: request.service.image, digest: digest)
+        async let pulled: Void = effects.runtime.pull(image: request.service.storedImage, digest: digest)
         let (mounts, unseeded) = try await mounts(for: request)
         let given = try await files.files(for: request)
         // Containers of earlier attempts use the files that the new one goes on with.

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 package import Logging
 internal import Model
 package import Replication
@@ -6,46 +7,73 @@ internal import ServiceLifecycle
 package import Store
 internal import Synchronization
 
-/// Writes into the log who asked for what, a second's acts at a time: a thousand writes of one program are one line.
+/// Stores the audit records that no command carries: those of sessions, images and refusals, and all of them below
+/// feature level 6.
 package final class ActRecorder: Service {
-    /// In one entry, and waiting for it.
+    /// In one entry of the log.
     static let actsMax = 200
-    /// From so many on, those that differ in nothing but the name are one.
-    static let namesMax = 20
+    /// From this many on, a second's refusals of one source become one record.
+    static let refusalsMax = 20
     package static let interval = Duration.seconds(1)
+    /// How long a reply waits for the cluster before its record goes to this node's disk.
+    private static let deadline = Duration.seconds(2)
 
     private let core: CoreOwner
+    private let state: StateMachine
+    private let pending: PendingActs
     private let log: Logger
-    private let waiting = Mutex<[Act]>([])
-    private let hasLeft = Mutex<Bool>(false)
+    private let waiting = Mutex<[String: [Act]]>([:])
+    private let hasLeft = Atomic<Bool>(false)
+    private let hasAuditTable = Atomic<Bool>(false)
 
-    package init(core: CoreOwner, log: Logger) {
+    package init(core: CoreOwner, state: StateMachine, log: Logger) {
         self.core = core
+        self.state = state
         self.log = log
+        pending = PendingActs(path: state.path.map { "\($0).audit" }, log: log)
     }
 
-    package func record(_ act: Act) { waiting.withLock { Self.add(act, to: &$0) } }
+    /// Whether commands may carry audit records. A level never falls, so the state is read only until it is true.
+    func isCarried() async throws -> Bool {
+        if hasAuditTable.load(ordering: .relaxed) { return true }
+        let isReached = try await state.read { try $0.meta().level >= .level6 }
+        if isReached { hasAuditTable.store(true, ordering: .relaxed) }
+        return isReached
+    }
+
+    /// For refusals and the cluster's own actions, which are written a second's worth at a time.
+    package func record(_ act: Act) {
+        var act = act
+        let source = act.source ?? Act.clusterSource
+        act.source = source
+        waiting.withLock { [act] in Self.add(act, to: &$0[source, default: []]) }
+    }
+
+    /// Returns once the record is in the replicated log or, while the cluster takes no writes, on this node's disk.
+    func recordDurably(_ act: Act) async {
+        guard !hasLeft.load(ordering: .relaxed) else { return }
+        let entry = PendingActs.Entry(id: newID(), act: act)
+        if core.consensus.leaderlessMilliseconds == nil, await store([act], id: entry.id) { return }
+        await pending.append(entry)
+    }
 
     /// The node has left its cluster: there is no log any more that its acts belong in.
-    package func end() { hasLeft.withLock { $0 = true } }
+    package func end() { hasLeft.store(true, ordering: .relaxed) }
 
-    /// Pure.
+    /// Adds a record to those of its source. Pure.
     package static func add(_ act: Act, to acts: inout [Act]) {
-        func isLike(_ other: Act) -> Bool {
-            (other.actor, other.what, other.kind, other.namespace) == (act.actor, act.what, act.kind, act.namespace)
+        let same = acts.firstIndex {
+            ($0.actor, $0.what, $0.kind, $0.namespace, $0.name) == (
+                act.actor, act.what, act.kind, act.namespace, act.name
+            )
+                && $0.refusal == act.refusal
         }
-        if let same = acts.lastIndex(where: { isLike($0) && ($0.name == act.name || $0.name == "*") }) {
-            acts[same].add(act)
-            return
-        }
-        let alike = acts.indices.filter { isLike(acts[$0]) }
-        guard alike.count >= namesMax || acts.count >= actsMax else { return acts.append(act) }
-        // Who writes a thousand objects a second is told by their number.
-        guard let first = alike.first else { return }
-        for index in alike.dropFirst() { acts[first].add(acts[index]) }
-        acts[first].add(act)
-        (acts[first].name, acts[first].app) = ("*", nil)
-        for index in alike.dropFirst().reversed() { acts.remove(at: index) }
+        if let same { return acts[same].add(act) }
+        guard act.refusal != nil, acts.count >= refusalsMax else { return acts.append(act) }
+        if acts.count > refusalsMax { return acts[refusalsMax].add(act) }
+        var rest = act
+        (rest.what, rest.name, rest.app, rest.refusal) = ("more", "*", nil, "too many refusals to list")
+        acts.append(rest)
     }
 
     package func run() async throws {
@@ -59,16 +87,29 @@ package final class ActRecorder: Service {
     }
 
     private func flush() async {
-        let acts = waiting.withLock { acts in
-            defer { acts = [] }
-            return acts
+        var acts = waiting.withLock { acts in
+            defer { acts = [:] }
+            return acts.values.flatMap { $0 }.sorted { $0.at < $1.at }
         }
-        guard !acts.isEmpty, !hasLeft.withLock({ $0 }) else { return }
-        // An older cluster keeps none.
-        do { try await core.require(.level5) } catch { return }
-        do { try await core.propose(.recordActs(RecordActs(acts: acts)), deadline: .seconds(5)) } catch {
-            log.warning(
-                "who changed what could not be recorded", metadata: ["acts": "\(acts.count)", "error": "\(error)"])
+        guard !hasLeft.load(ordering: .relaxed) else { return }
+        await pending.drain { await self.store([$0.act], id: $0.id) }
+        guard !acts.isEmpty else { return }
+        // The timeline of an older cluster has no shares, so refusals would push other records out.
+        if (try? await isCarried()) != true { acts.removeAll { $0.refusal != nil } }
+        for start in stride(from: 0, to: acts.count, by: Self.actsMax) {
+            guard await store(Array(acts[start...].prefix(Self.actsMax)), id: nil) else { return }
+        }
+    }
+
+    /// - Parameter id: makes a second attempt harmless.
+    private func store(_ acts: [Act], id: String?) async -> Bool {
+        do {
+            guard try await state.read({ try $0.meta().level >= .level5 }) else { return false }
+            try await core.propose(.recordActs(RecordActs(acts: acts)), request: id, deadline: Self.deadline)
+            return true
+        } catch {
+            log.debug("audit records are not stored yet", metadata: ["records": "\(acts.count)", "error": "\(error)"])
+            return false
         }
     }
 }

@@ -45,6 +45,7 @@ extension NodeBackend {
         files: DeployFiles = DeployFiles()
     ) async throws -> Written<AppView> {
         try await refuseTakenPorts(of: spec.services)
+        let spec = try await withImageOwners(spec, pull: pull)
         return try await put(
             try await chooseImages(of: spec, pull: pull, resolve), condition, canary: canary, files: files)
     }
@@ -100,13 +101,13 @@ extension NodeBackend {
         }
         let asked = open.map { spec.services[$0] }
         let stored = try await storedImages(of: asked, pull, present: running)
-        let names = asked.filter { stored[$0.name] == nil }.map(\.image)
+        let names = asked.filter { stored[$0.name] == nil }.map(\.storedImage)
         let found = try await ImageQuestions.answers(to: names) { [self] image in
-            try await naming(otherTagsOf: image, in: key.namespace) { try await find(image) }
+            try await naming(otherTagsOf: ScopedName(image).name, in: key.namespace) { try await find(image) }
         }
         for index in open {
             let sent = spec.services[index]
-            let image: ResolvedImage? = stored[sent.name] ?? (found[sent.image] ?? nil)
+            let image: ResolvedImage? = stored[sent.name] ?? (found[sent.storedImage] ?? nil)
             chosen.spec.services[index].imageDigest = image?.digest
             if let doubt = image?.doubt { chosen.doubts.append(doubt) }
             let kept = running.first { $0.name == sent.name }?.mounts

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
 internal import DaemonSupport
+internal import HTTPAPI
 package import Model
 internal import Store
 
@@ -38,14 +39,18 @@ extension NodeBackend {
                 .badRequest, "the schedule \(Validation.shown(request.schedule)) never comes due",
                 hint: "no month has such a day")
         }
+        var spec = request.spec
+        // Nothing would check that a digest from a tenant belongs to the name beside it.
+        if RequestContext.current?.caller.namespace != nil { spec.service.forgetImageDigests() }
+        spec.service = try await withImageOwners([spec.service], in: key.namespace) { _ in .always }[0]
         // So that a wrong name is noticed now; each run takes what the tag means then.
-        _ = try await resolve(request.spec.service.image)
+        _ = try await resolve(spec.service.storedImage)
         let (index, effect) = try await write(
             .putCron(
                 PutCron(
                     cron: key, schedule: schedule.description, zone: zone, zoneRule: rule.description,
                     overlap: request.overlap ?? .skip, windowMilliseconds: request.windowMilliseconds,
-                    spec: request.spec, nextAt: next)))
+                    spec: spec, nextAt: next)))
         return Written(value: try await cron(key), created: effect == .created, index: index)
     }
 

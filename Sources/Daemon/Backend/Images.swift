@@ -17,9 +17,10 @@ extension NodeBackend {
         do {
             let resolved = try await effects.runtime.resolve(image: reference)
             try await effects.runtime.pull(image: reference, digest: resolved.digest)
-            let images = ownImages(try await effects.runtime.images()).items
-            return images.first { $0.name == resolved.reference }
+            let image =
+                try await effects.runtime.images().first { $0.name == resolved.reference }
                 ?? ImageSummary(name: resolved.reference, digest: resolved.digest, sizeBytes: 0, createdAt: nil)
+            return ownImages([image]).items[0]
         } catch {
             throw problem(for: error)
         }
@@ -44,8 +45,12 @@ extension NodeBackend {
         return ItemList(items: pulls, index: core.status.appliedIndex)
     }
 
-    package func importImages(archive path: String, name: String?) async throws -> ItemList<ImageSummary> {
-        do { return ownImages(try await effects.runtime.importImages(archive: path, name: name)) } catch {
+    package func importImages(
+        archive path: String, name: String?, storedAs: @Sendable (String) throws -> String
+    ) async throws -> ItemList<ImageSummary> {
+        do {
+            return ownImages(try await effects.runtime.importImages(archive: path, name: name, storedAs: storedAs))
+        } catch {
             throw problem(for: error)
         }
     }
@@ -103,16 +108,20 @@ extension NodeBackend {
     private func ownImages(_ images: [ImageSummary]) -> ItemList<ImageSummary> {
         let items = images.map { image in
             var image = image
-            image.node = identity.name
+            let scoped = ScopedName(image.name)
+            (image.name, image.namespace, image.node) = (scoped.name, scoped.owner, identity.name)
             return image
         }
         return ItemList(items: items, index: core.status.appliedIndex)
     }
 
+    /// With registry and tag; an invalid reference stays as it is.
+    static func fullName(_ reference: String) -> String { (try? ImageReference(reference))?.description ?? reference }
+
     package func removeImage(_ reference: String) async throws {
-        let name = (try? ImageReference(reference))?.description ?? reference
+        let name = Self.fullName(reference)
         func needs(_ spec: ServiceSpec) -> Bool {
-            spec.containers.contains { (try? ImageReference($0.image))?.description == name }
+            spec.containers.contains { Self.fullName($0.storedImage) == name }
         }
         let (services, jobs) = try await state.read { (try $0.services(), try $0.comingJobs()) }
         let users = services.filter { !$0.removed && needs($0.spec) }

@@ -162,7 +162,8 @@ extension NodeBackend {
         var spec = request.spec
         spec.after = try await followed(spec.after ?? [], in: namespace)
         try await refuseTakenPorts(of: [spec.service])
-        spec.service.imageDigest = try await digest(of: spec.service.image, request.pull ?? .missing)
+        spec.service = try await withImageOwners([spec.service], in: namespace) { _ in request.pull ?? .missing }[0]
+        spec.service.imageDigest = try await digest(of: spec.service.storedImage, request.pull ?? .missing)
         spec.service = try await chooseOtherImages(
             of: spec.service, in: ObjectKey(namespace: namespace, name: request.name), present: nil,
             pull: request.pull ?? .missing, resolve
@@ -184,7 +185,7 @@ extension NodeBackend {
     /// As `docker run` does, a job takes the image that is there: short work does not wait for a registry each time.
     private func digest(of image: String, _ pull: PullPolicy) async throws -> String {
         if pull == .never {
-            guard let stored = try await storedImage(image) else { throw Self.neverPulled(image) }
+            guard let stored = try await storedImage(image) else { throw Self.neverPulled(ScopedName(image).name) }
             return stored.digest
         }
         if pull == .missing {

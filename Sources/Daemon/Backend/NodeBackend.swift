@@ -107,8 +107,14 @@ package final class NodeBackend: Sendable {
     package func write(
         _ change: Change, idempotencyKey: String? = nil
     ) async throws -> (index: UInt64, effect: Applied.Effect) {
+        try await permit(change)
         if let run = DryRun.current { throw try await tried(change, run) }
-        return try await core.propose(change, request: idempotencyKey, deadline: Self.writeDeadline)
+        let context = RequestContext.current
+        var act = context?.carried
+        if act != nil, try await !acts.isCarried() { act = nil }
+        let result = try await core.propose(change, request: idempotencyKey, act: act, deadline: Self.writeDeadline)
+        if act != nil { context?.markRecorded() }
+        return result
     }
 
     package var leaderlessMilliseconds: Int64? { core.consensus.leaderlessMilliseconds }

@@ -20,16 +20,19 @@ extension NodeBackend {
     ) async throws -> AppPlanView {
         let (given, pull) = (request.given ?? [:], request.pull ?? [:])
         try await refuseTakenPorts(of: spec.services)
-        let routes = try await checkRoutes(request, of: spec)
         let files = try await deployFiles(of: request, app: spec.key, isPlan: true)
+        try await permit(files.change(PutApp(spec: spec)))
+        let owned = try await withImageOwners(spec, pull: pull)
+        let routes = try await checkRoutes(request, of: owned)
         let asked = Mutex<[String: ImagePlanView]>([:])
         // What is to be built is looked for nowhere.
         let unbuilt = Set(spec.services.filter { given["image/\($0.image)"] == nil }.map(\.name))
         let policies = pull.filter { unbuilt.contains($0.key) }
-        var chosen = try await chooseImages(of: spec, pull: policies) { [self] name in
+        var chosen = try await chooseImages(of: owned, pull: policies) { [self] stored in
+            let name = ScopedName(stored).name
             guard given["image/\(name)"] == nil else { return nil }
             do {
-                let found = try await effects.runtime.resolve(image: name)
+                let found = try await effects.runtime.resolve(image: stored)
                 let view = ImagePlanView(name: name, digest: found.digest, isInRegistry: !found.isLocal)
                 asked.withLock { $0[name] = view }
                 return found
@@ -53,8 +56,11 @@ extension NodeBackend {
         for service in chosen.spec.services where images[service.image] == nil {
             images[service.image] = ImagePlanView(name: service.image, digest: service.imageDigest)
         }
-        for (name, nodes) in try await holders(of: images.values.filter { $0.digest != nil }) {
-            images[name]?.nodes = nodes
+        let held = chosen.spec.services.flatMap(\.containers).compactMap { container in
+            images[container.image]?.digest.map { ImagePlanView(name: container.storedImage, digest: $0) }
+        }
+        for (name, nodes) in try await holders(of: Array(Set(held))) {
+            images[ScopedName(name).name]?.nodes = nodes
         }
         let forecast = try await forecast(outlook.picture)
         let taken: [Reason] = try await takenPorts(chosen.spec.services)
@@ -78,7 +84,7 @@ extension NodeBackend {
     ) async throws -> Written<AppView> {
         try await catchUp()
         try await refuseTakenPorts(of: spec.services)
-        let chosen = try await chooseImages(of: spec, pull: pull, resolve)
+        let chosen = try await chooseImages(of: try await withImageOwners(spec, pull: pull), pull: pull, resolve)
         var previewed = chosen.spec
         let outlook = try await outlook(of: &previewed, given, files: files)
         try outlook.facts(asked: spec, given, chosen: chosen.spec, salt: identity.clusterID).check(id, of: spec.key)

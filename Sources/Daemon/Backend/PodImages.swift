@@ -21,7 +21,11 @@ extension NodeBackend {
         guard !open.isEmpty else { return (service, []) }
         // No service has such a name.
         func name(_ index: Int) -> String { "\(service.name)/\(others[index].name)" }
-        let asked = open.map { ServiceSpec(name: name($0), image: others[$0].image) }
+        let asked = open.map { index in
+            var spec = ServiceSpec(name: name(index), image: others[index].image)
+            spec.imageOwner = others[index].imageOwner
+            return spec
+        }
         let policies = Dictionary(asked.map { ($0.name, pull ?? .always) }, uniquingKeysWith: { first, _ in first })
         let chosen = try await chooseImages(of: AppSpec(key: app, services: asked), pull: policies, find)
         var service = service

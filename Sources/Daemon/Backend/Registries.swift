@@ -9,11 +9,15 @@ extension NodeBackend {
     /// Tokens of some clouds have several KiB.
     static let registrySecretBytesMax = 32 << 10
 
-    package func registryLogins() async throws -> ItemList<RegistryLoginView> {
-        try await list { try $0.registryLogins().map { RegistryLoginView($0) } }
+    /// - Parameter owner: only those of this namespace; nil for all.
+    package func registryLogins(of owner: String? = nil) async throws -> ItemList<RegistryLoginView> {
+        try await list {
+            try $0.registryLogins().map { RegistryLoginView($0) }.filter { owner == nil || $0.namespace == owner }
+        }
     }
 
     /// Stores the login once the registry has accepted it.
+    /// - Parameter registry: a canonical name, or a `ScopedName` of one.
     /// - Throws: `registryDenied` when it did not.
     package func putRegistryLogin(_ registry: String, _ request: RegistryLoginRequest) async throws -> RegistryLoginView
     {
@@ -33,8 +37,9 @@ extension NodeBackend {
     package func removeRegistryLogin(_ registry: String) async throws -> UInt64 {
         try await catchUp()
         guard try await state.read({ try $0.registryLogin(registry) }) != nil else {
+            let scoped = ScopedName(registry), owner = scoped.owner.map { "namespace `\($0)`" } ?? "the cluster"
             throw Problem(
-                .notFound, "the cluster has no login for \(registry)", hint: "`hivemind image logins` shows them")
+                .notFound, "\(owner) has no login for \(scoped.name)", hint: "`hivemind image logins` shows them")
         }
         let index = try await write(.removeRegistryLogin(RegistryLoginChange(registry: registry))).index
         log.notice("a registry's login is removed", metadata: ["registry": "\(registry)"])
@@ -60,5 +65,9 @@ extension NodeBackend {
 }
 
 extension RegistryLoginView {
-    init(_ row: RegistryLoginRow) { self.init(registry: row.registry, username: row.username, version: row.version) }
+    init(_ row: RegistryLoginRow) {
+        let scoped = ScopedName(row.registry)
+        self.init(registry: scoped.name, username: row.username, version: row.version)
+        namespace = scoped.owner
+    }
 }

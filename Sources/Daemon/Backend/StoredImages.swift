@@ -12,15 +12,15 @@ extension NodeBackend {
         of services: [ServiceSpec], _ pull: [String: PullPolicy], present: [ServiceSpec]
     ) async throws -> [String: ResolvedImage] {
         let services = services.filter { (pull[$0.name] ?? .always) != .always }
-        let found = try await ImageQuestions.answers(to: services.map(\.image)) { [self] image in
+        let found = try await ImageQuestions.answers(to: services.map(\.storedImage)) { [self] image in
             try await storedImage(image)
         }
         var images: [String: ResolvedImage] = [:]
         for service in services {
-            let stored = found[service.image] ?? nil
+            let stored = found[service.storedImage] ?? nil
             if stored == nil, pull[service.name] == .never { throw Self.neverPulled(service.image) }
             images[service.name] = Self.chosenImage(
-                stored, running: present.first { $0.name == service.name && $0.image == service.image })
+                stored, running: present.first { $0.name == service.name && $0.storedImage == service.storedImage })
         }
         return images
     }

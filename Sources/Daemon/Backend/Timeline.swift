@@ -19,4 +19,6 @@ extension NodeBackend {
 
     /// Notes who did what; never waits.
     package func record(_ act: Act) { acts.record(act) }
+
+    package func recordDurably(_ act: Act) async { await acts.recordDurably(act) }
 }

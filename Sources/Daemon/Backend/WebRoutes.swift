@@ -115,7 +115,7 @@ extension NodeBackend {
                 hint: "name one with --service: \(services.map(\.name).joined(separator: ", "))")
         }
         if WebPlan.port(of: spec, service) != nil || built?.contains(service.spec.image) == true { return nil }
-        let image = try? await effects.runtime.resolve(image: service.spec.image)
+        let image = try? await effects.runtime.resolve(image: service.spec.storedImage)
         // That it cannot be had is said of the image.
         if image == nil, built != nil { return nil }
         let declared = image?.ports ?? []

@@ -17,7 +17,7 @@ package struct Needs: Sendable {
         self.models = Set(models)
         for (app, spec) in specs {
             for container in spec.containers {
-                references.insert(Self.full(container.image))
+                references.insert(Self.full(container.storedImage))
                 if let digest = container.imageDigest { digests.insert(digest) }
             }
             for mount in spec.mounts {

@@ -32,7 +32,9 @@ package final class RegistryLogins: Sendable {
     package func find(_ registry: String, refused: RegistryLogin?) async throws -> RegistryLogin? {
         guard let row = try await state.read({ try $0.registryLogin(registry) }) else {
             held.withLock { $0[registry] = nil }
-            return nil
+            // A namespace without a login of its own pulls with the cluster's.
+            let scoped = ScopedName(registry)
+            return scoped.owner == nil ? nil : try await find(scoped.name, refused: refused)
         }
         let known = held.withLock { $0[registry] }
         if let known, refused == nil, known.version == row.version, known.until > .now { return known.login }
@@ -53,7 +55,9 @@ package final class RegistryLogins: Sendable {
         } catch let fault as ClusterSeal.Fault {
             throw LoginFault(
                 "no node opens the login of \(row.registry)\(fault.text)",
-                hint: "if its key is lost, log in again: hivemind image login \(row.registry) -u \(row.username)")
+                hint:
+                    "if its key is lost, log in again: hivemind image login \(ScopedName(row.registry).name) -u \(row.username)"
+            )
         }
     }
 }

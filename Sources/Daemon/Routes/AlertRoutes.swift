@@ -18,6 +18,7 @@ package enum AlertRoutes {
             },
             Route(AlertAPI.answer, dryRun: .supported) { request in
                 let answer = try request.json(for: AlertAPI.answer)
+                request.audit(name: answer.id)
                 if let time = answer.silenceMilliseconds, !(1000...2_592_000_000).contains(time) {
                     throw Problem(.badRequest, "silence_milliseconds: \(time) is not within 1 s to 30 days")
                 }

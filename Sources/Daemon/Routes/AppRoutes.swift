@@ -174,6 +174,8 @@ package enum AppRoutes {
 extension APIRequest {
     /// A deploy may write only files that its services use, and only with the rights that writing them directly takes.
     fileprivate func judgeFiles(of body: PutAppRequest, _ spec: AppSpec) throws(Problem) {
+        // A plan tells whether a secret has the given content.
+        if (body.given ?? [:]).keys.contains(where: { $0.hasPrefix("secret/") }) { try permit(.read, .secret) }
         var unused = Set(spec.services.flatMap(\.fileKeys))
         for file in body.files ?? [] {
             try file.validate()

@@ -24,6 +24,7 @@ package enum DomainRoutes {
             Route(RouteAPI.put, isImageWork: true, dryRun: .supported) { request in
                 let address = try WebAddress(request.name)
                 let spec = try request.json(for: RouteAPI.put)
+                if spec.users != nil || spec.certificate != nil { try request.permit(.read, .secret) }
                 try spec.validate()
                 let written = try await backend.putWebRoute(
                     address, namespace: try request.routeNamespace(), spec)

@@ -36,7 +36,9 @@ package enum EventRoutes {
         var reply = APIReply(.ok, index: now)
         reply.headers[.cacheControl] = "no-store"
         if try request.flag("overview") {
-            let audience = OverviewNews.Audience(filter: filter, isBound: request.caller.namespace != nil)
+            let audience = OverviewNews.Audience(
+                filter: filter, isBound: request.caller.namespace != nil,
+                mayAudit: Authorization.mayAudit(request.caller))
             reply.body = .stream(
                 OverviewStream(backend: backend, news: news, audience: audience, start: start, first: first))
         } else {

@@ -8,67 +8,102 @@ internal import Model
 package enum ImageRoutes {
     package static func routes(_ backend: NodeBackend) -> [Route] {
         [
-            Route(ImageAPI.list) { _ in
-                let list = try await backend.images()
+            Route(ImageAPI.list) { request in
+                let owner = try await ImageScope(request, backend).owner
+                var list = try await backend.images()
+                if try owner != nil || !request.flag("all") { list.items.removeAll { $0.namespace != owner } }
                 return try .json(list, index: list.index)
             },
             Route(ImageAPI.pulls) { request in
-                let list = try await backend.imagePulls(everywhere: try request.flag("all"))
+                let scope = try await ImageScope(request, backend)
+                var list = try await backend.imagePulls(everywhere: try request.flag("all"))
+                list.items = scope.visible(list.items)
                 return try .json(list, index: list.index)
             },
             Route(ImageAPI.pull, isImageWork: true) { request in
-                let reference = try request.json(for: ImageAPI.pull).image
-                try Validation.image(reference)
+                let reference = try await ImageScope(request, backend).changed(
+                    try request.json(for: ImageAPI.pull).image)
                 return try .json(
                     try await backend.pullImage(reference), index: await backend.appliedIndex())
             },
             Route(ImageAPI.importArchive, isImageWork: true) { request in
                 guard let archive = request.archive else { throw Problem(.internal, "the archive was not stored") }
                 if let name = request.query["name"] { try Validation.image(name) }
-                let list = try await backend.importImages(archive: archive, name: request.query["name"])
+                let scope = try await ImageScope(request, backend)
+                let check = try await backend.imageNameCheck(for: request.caller)
+                let list = try await backend.importImages(archive: archive, name: request.query["name"]) { name in
+                    try check(name)
+                    return try scope.stored(name)
+                }
+                request.audit(name: list.items.map(\.name).joined(separator: ", "))
                 return try .json(list, index: list.index)
             },
             Route(ImageAPI.blobs) { request in
-                let list = try await backend.blobs(try digests(request))
+                let digests = try digests(request)
+                // The answer would tell a tenant which layers the others have, so it sends all of its own.
+                let list = try await backend.blobs(request.caller.namespace == nil ? digests : [])
                 return try .json(list, index: list.index)
             },
-            Route(ImageAPI.pushes) { _ in
-                let list = await backend.imagePushes()
+            Route(ImageAPI.pushes) { request in
+                let scope = try await ImageScope(request, backend)
+                var list = await backend.imagePushes()
+                list.items = scope.visible(list.items)
                 return try .json(list, index: list.index)
             },
             Route(ImageAPI.details) { request in
-                let reference = try named(request)[0]
-                return try .json(
-                    try await backend.describe(image: reference), index: await backend.appliedIndex())
+                let reference = try await ImageScope(request, backend).stored(try named(request)[0])
+                var details = try await backend.describe(image: reference)
+                details.name = ScopedName(details.name).name
+                return try .json(details, index: await backend.appliedIndex())
             },
             Route(ImageAPI.archive, isImageWork: true) { request in
+                let scope = try await ImageScope(request, backend)
                 var reply = APIReply(.ok, index: await backend.appliedIndex())
-                reply.body = .stream(try await backend.archive(of: try named(request)))
+                reply.body = .stream(try await backend.archive(of: try named(request).map { try scope.stored($0) }))
                 return reply
             },
             Route(ImageAPI.tag) { request in
-                let wanted = try request.json(for: ImageAPI.tag)
-                for name in [wanted.image, wanted.target] { try Validation.image(name) }
+                let wanted = try request.json(for: ImageAPI.tag), scope = try await ImageScope(request, backend)
+                try Validation.image(wanted.image)
+                let target = try scope.changed(wanted.target)
+                try await backend.imageNameCheck(for: request.caller)(target)
                 return try .json(
-                    try await backend.tagImage(wanted.image, as: wanted.target),
+                    try await backend.tagImage(try scope.stored(wanted.image), as: target),
                     index: await backend.appliedIndex())
             },
             Route(ImageAPI.push, isImageWork: true) { request in
-                let wanted = try request.json(for: ImageAPI.push)
-                for name in [wanted.image, wanted.target].compactMap({ $0 }) { try Validation.image(name) }
-                return try .json(
-                    try await backend.push(image: wanted.image, to: wanted.target),
-                    index: await backend.appliedIndex())
+                let wanted = try request.json(for: ImageAPI.push), scope = try await ImageScope(request, backend)
+                try Validation.image(wanted.image)
+                let target = try scope.changed(wanted.target ?? wanted.image)
+                try await backend.imageNameCheck(for: request.caller)(target)
+                try await requireOwnLogin(toPush: ScopedName(target), backend)
+                var pushed = try await backend.push(
+                    image: try scope.stored(wanted.image), to: wanted.target == nil ? nil : target)
+                pushed.name = ScopedName(pushed.name).name
+                return try .json(pushed, index: await backend.appliedIndex())
             },
             Route(ImageAPI.delete) { request in
                 guard let reference = request.query["name"] else {
                     throw Problem(.badRequest, "which image is not said", hint: "add ?name=REFERENCE")
                 }
-                try Validation.image(reference)
-                try await backend.removeImage(reference)
+                try await backend.removeImage(try await ImageScope(request, backend).changed(reference))
                 return APIReply(.noContent, index: await backend.appliedIndex())
             },
         ]
+    }
+
+    /// A namespace may pull with the cluster's login, but not push with it.
+    private static func requireOwnLogin(toPush target: ScopedName, _ backend: NodeBackend) async throws {
+        guard let owner = target.owner else { return }
+        let registry = RegistryName.of(image: target.name)
+        guard try await !backend.registryLogins(of: owner).items.contains(where: { $0.registry == registry }) else {
+            return
+        }
+        var problem = Problem(
+            .registryDenied, "namespace `\(owner)` needs a login of its own to push to \(registry)",
+            hint: "hivemind image login \(registry) -u USER --namespace \(owner)")
+        problem.registry = registry
+        throw problem
     }
 
     private static let namesMax = 100

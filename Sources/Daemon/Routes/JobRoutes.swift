@@ -44,6 +44,7 @@ package enum JobRoutes {
             },
             Route(JobAPI.create, dryRun: .supported) { request in
                 var body = try request.json(for: JobAPI.create)
+                request.audit(name: body.name)
                 try Validation.jobName(body.name, kind: "job")
                 body.spec = try Validation.job(body.spec, named: body.name)
                 let namespace = try request.namespaceFilter() ?? ObjectKey.defaultNamespace

@@ -12,6 +12,7 @@ package enum ManagerJobRoutes {
         [
             Route(ManagerAPI.installWeights) { request in
                 let wanted = try ManagerInstallRequest.read(request)
+                request.audit(name: wanted.name ?? wanted.model)
                 try WeightsRoutes.judge(request.caller, hub: wanted.endpoint)
                 let written = try await backend.installWeights(
                     wanted, namespace: try request.namespaceFilter() ?? ObjectKey.defaultNamespace)

@@ -5,6 +5,7 @@ package import HTTPAPI
 internal import HTTPTypes
 internal import Model
 internal import Sessions
+internal import Store
 
 /// Programs, files and ports in running containers. A session is opened, then its output is read while its input is sent.
 package enum SessionRoutes {
@@ -15,6 +16,7 @@ package enum SessionRoutes {
         [
             Route(SessionAPI.create) { request in
                 let wanted = try request.json(for: SessionAPI.create)
+                request.audit(name: wanted.task)
                 try check(wanted.purpose)
                 if case .port = wanted.purpose {
                     try request.permit(.write, .forward)
@@ -25,6 +27,7 @@ package enum SessionRoutes {
                 guard request.isVisible(task.namespace) else {
                     throw Problem(.notFound, "no task \(Validation.shown(wanted.task))")
                 }
+                try await backend.permit(request.caller, toEnter: task.id, for: wanted.purpose)
                 let isSingleRun = try request.flag("remove")
                 guard !isSingleRun || wanted.purpose == .attach else {
                     throw Problem(.badRequest, "`remove` goes with `attach` alone", hint: "leave it out")
@@ -34,17 +37,23 @@ package enum SessionRoutes {
                     sparse: wanted.sparse)
                 if isSingleRun {
                     let key = ObjectKey(namespace: task.namespace, name: task.app)
+                    let caller = request.caller
                     session = SingleRunSession(session) {
+                        let act = Act(by: caller, what: "delete", kind: .app, namespace: key.namespace, name: key.name)
                         // Nobody is there to be told. An app that cannot be deleted now is listed as ended.
-                        _ = try? await backend.deleteApp(key, .none)
+                        _ = try? await RequestContext.$current.withValue(RequestContext(caller: caller, act: act)) {
+                            try await backend.deleteApp(key, .none)
+                        }
                     }
                 }
                 let id = try await backend.sessions.add(session, of: request.caller)
-                backend.record(Authorization.entering(task, by: request.caller, for: wanted.purpose))
+                await backend.recordDurably(Authorization.entering(task, by: request.caller, for: wanted.purpose))
                 return try .json(SessionView(id: id, task: task.id, node: task.node), .created)
             },
             Route(VolumeAPI.transferFiles) { request in
                 let key = try request.key("volume")
+                try Authorization.require(.exec, of: request.caller, to: "copy the files of volumes")
+                try await backend.permit(request.caller, toUseContentOf: key)
                 guard let purpose = FilePurpose(rawValue: request.query["to"] ?? ""), [.read, .write].contains(purpose)
                 else {
                     throw Problem(.badRequest, "`to` says neither read nor write", hint: "add ?to=read or ?to=write")

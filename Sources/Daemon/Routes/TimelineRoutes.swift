@@ -27,6 +27,7 @@ package enum TimelineRoutes {
         var filter = TimelineFilter(
             namespace: try request.namespaceFilter(), app: try request.app(), since: try time("since", request),
             until: try time("until", request), actsOnly: actsOnly)
+        filter.includesAudit = Authorization.mayAudit(request.caller)
         if let text = request.query["limit"] {
             guard let limit = Int(text), (1...limitMax).contains(limit) else {
                 throw Problem(.badRequest, "limit \(Validation.shown(text)) is not in 1...\(limitMax)")

@@ -15,6 +15,7 @@ package enum TokenRoutes {
             },
             Route(TokenAPI.create) { request in
                 let wanted = request.body.readableBytes > 0 ? try request.json(for: TokenAPI.create) : APITokenRequest()
+                request.audit(name: wanted.name ?? "")
                 let token = try await backend.createAPIToken(wanted)
                 return try JSONReply.json(token, .created, index: await backend.appliedIndex()).uncached
             },

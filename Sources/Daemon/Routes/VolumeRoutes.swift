@@ -47,6 +47,7 @@ package enum VolumeRoutes {
             },
             Route(VolumeAPI.clone) { request in
                 let key = try request.key("volume")
+                try await backend.permit(request.caller, toUseContentOf: key)
                 let wanted = try request.json(for: VolumeAPI.clone)
                 try Validation.key(ObjectKey(namespace: key.namespace, name: wanted.name), kind: "volume")
                 let (session, node) = try await backend.cloneVolume(key, wanted)
@@ -54,6 +55,7 @@ package enum VolumeRoutes {
                 return try .json(SessionView(id: id, task: nil, node: node), .created)
             },
             Route(VolumeAPI.files, reads: .linearizable) { request in
+                try Authorization.require(.secret, of: request.caller, to: "list the files of volumes")
                 let key = try request.key("volume"), path = request.query["path"] ?? "/"
                 guard path.utf8.count < 4_096, !path.utf8.contains(0) else {
                     throw Problem(
@@ -70,6 +72,7 @@ package enum VolumeRoutes {
             },
             Route(VolumeAPI.putBackupRule) { request in
                 let key = try request.key("volume")
+                try await backend.permit(request.caller, toUseContentOf: key)
                 let rule = try request.json(for: VolumeAPI.putBackupRule).validated()
                 try judge(request, rule.order)
                 let written = try await backend.putVolumeBackups(
@@ -84,6 +87,7 @@ package enum VolumeRoutes {
             },
             Route(VolumeAPI.backUp) { request in
                 let key = try request.key("volume")
+                try await backend.permit(request.caller, toUseContentOf: key)
                 let order = try request.json(for: VolumeAPI.backUp).validated()
                 try judge(request, order)
                 let (session, node) = try await backend.backUpVolume(key, order)
@@ -92,6 +96,7 @@ package enum VolumeRoutes {
             },
             Route(VolumeAPI.restore) { request in
                 let key = try request.key("volume")
+                try await backend.permit(request.caller, toUseContentOf: key)
                 let wanted = try request.json(for: VolumeAPI.restore).validated()
                 // Which one is the latest is known to the cluster, and a backup of that very volume. Who is asked for it may not be.
                 try Authorization.judge(

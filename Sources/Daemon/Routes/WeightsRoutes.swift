@@ -31,6 +31,7 @@ package enum WeightsRoutes {
             },
             Route(WeightsAPI.install) { request in
                 let wanted = try request.json(for: WeightsAPI.install)
+                request.audit(name: wanted.name ?? wanted.model)
                 try judge(request.caller, hub: wanted.endpoint)
                 let written = try await backend.installWeights(
                     wanted, namespace: try request.namespaceFilter() ?? ObjectKey.defaultNamespace)

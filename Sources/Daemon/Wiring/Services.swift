@@ -124,7 +124,7 @@ struct Services {
         let peers = try await connectPeers(calls, sessions, files, network, overlayFault: overlayFault)
         let lone = try await loneAuthority()
         let (agent, publisher, release) = startCore(peers, GivenFiles(seal: seal, identities: identities))
-        let acts = ActRecorder(core: core, log: log)
+        let acts = ActRecorder(core: core, state: state, log: log)
         let notifier = Notifier(state: state, seal: seal, log: log)
         let metrics = APIMetrics()
         let logTargetDesk = LogTargetDesk(node: identity.id, state: state, seal: seal, traces: metrics.traces)

@@ -211,7 +211,7 @@ package struct UpCommand: AsyncParsableCommand {
         }
         let before = (current?.services ?? []).filter { !deploy.kept.contains($0.name) }.map { service in
             var plain = service
-            plain.imageDigest = nil
+            plain.forgetImageDigests()
             // One that the file names may be called as the image's would be: `redis-data` at /data of `redis`.
             let named = Set(wanted.first { $0.name == service.name }?.mounts.map(\.target) ?? [])
             plain.mounts.removeAll { !named.contains($0.target) && current?.isOfImage($0, service.name) == true }

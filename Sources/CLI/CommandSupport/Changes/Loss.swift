@@ -67,7 +67,8 @@ package struct Loss: Hashable, Sendable {
 
     /// Compared above, or not a setting.
     private static let told: Set<String> = [
-        "name", "image", "imageDigest", "replicas", "mode", "ports", "mounts", "environment", "labels", "resources",
+        "name", "image", "imageDigest", "imageOwner", "replicas", "mode", "ports", "mounts", "environment", "labels",
+        "resources",
         "placement", "secrets", "configs",
     ]
 

@@ -66,7 +66,7 @@ package struct ServiceChange: Sendable {
         if options.image != nil {
             spec.image = given.image
             // Without it, the tag is looked up anew.
-            spec.imageDigest = nil
+            (spec.imageDigest, spec.imageOwner) = (nil, nil)
         }
         // Compared with nil, not with the default: naming the default is a change, too.
         if options.replicas != nil { spec.replicas = given.replicas }

@@ -41,6 +41,7 @@ package struct BuildCommand: AsyncParsableCommand {
     @Argument(help: "Directory with the Dockerfile and what it copies.", completion: .directory)
     package var context: String = "."
     @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup(title: "Common") var owner: ImageOwnerOption
 
     package init() {}
 
@@ -50,7 +51,7 @@ package struct BuildCommand: AsyncParsableCommand {
         let build = ImageBuild(
             image: image, context: context, file: file, target: target, arguments: buildArg, labels: label,
             isWithoutCache: noCache, pulls: pull, tags: tag.filter { $0 != image })
-        let images = try await build.run(global.client(), output.terminal)
+        let images = try await build.run(owner.client(global), output.terminal)
         try output.show(json: images.body, names: images.value.items.map(\.name)) {
             ImageList.table(images.value.items, now: output.terminal.now(), isWide: $0.isWide).rendered($0)
         }

@@ -15,11 +15,12 @@ struct ImageHistory: AsyncParsableCommand {
 
     @OptionGroup var image: NameArgument
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var owner: ImageOwnerOption
 
     func run() async throws {
         let name = try image.required("image")
         let output = try global.result()
-        let image = try await global.client().call(ImageAPI.details, query: [("name", name)])
+        let image = try await owner.client(global).call(ImageAPI.details, query: [("name", name)])
         let steps = Array(image.value.history.reversed())
         try output.show(json: Array(try JSON.encode(steps)), names: steps.map(\.createdBy)) {
             Self.table(steps, now: output.terminal.now()).rendered($0)

@@ -45,10 +45,11 @@ struct ImageImport: AsyncParsableCommand {
     var timeout: String?
     @OptionGroup(title: "Root file systems") var system: FileSystemOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var owner: ImageOwnerOption
 
     func run() async throws {
         let output = try global.result()
-        let client = global.client()
+        let client = owner.client(global)
         let limit = try timeout.map { try DurationParser.milliseconds($0, flag: "--timeout") } ?? 1_800_000
         let isInput = file == "-" && from == nil
         guard !isInput || !output.terminal.isInputTTY else {

@@ -17,6 +17,7 @@ struct ImageInspect: AsyncParsableCommand {
 
     @OptionGroup var images: NamesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var owner: ImageOwnerOption
 
     func run() async throws {
         let names = try images.required("image")
@@ -25,7 +26,7 @@ struct ImageInspect: AsyncParsableCommand {
     }
 
     private func show(_ name: String, _ output: Output) async throws {
-        let image = try await global.client().call(ImageAPI.details, query: [("name", name)])
+        let image = try await owner.client(global).call(ImageAPI.details, query: [("name", name)])
         try output.show(json: image.body, names: [image.value.name]) {
             Self.block(image.value, now: output.terminal.now()).rendered($0)
         }

@@ -25,7 +25,7 @@ package struct ImageList: AsyncParsableCommand {
         let output = try global.result()
         let client = global.client()
         let use = try await part.use(client, output.terminal)
-        var images = try await client.call(ImageAPI.list)
+        var images = try await client.call(ImageAPI.list, query: [("all", "true")])
         if let use {
             images.value.items = use.images(images.value.items)
             images.body = Array(try JSON.encode(images.value))
@@ -41,6 +41,8 @@ package struct ImageList: AsyncParsableCommand {
         let isNamed = images.contains { $0.node != nil }
         var columns: [Table.Column] = ["NAME", "DIGEST", .init("SIZE", right: true), "AGE"]
         if isNamed { columns.append("NODE") }
+        let hasOwners = images.contains { $0.namespace != nil }
+        if hasOwners { columns.append("NAMESPACE") }
         return Table(
             columns,
             images.map { image in
@@ -49,6 +51,7 @@ package struct ImageList: AsyncParsableCommand {
                     Cell(Format.bytes(image.sizeBytes)), Cell(Format.age(image.createdAt, now: now)),
                 ]
                 if isNamed { cells.append(Cell(image.node)) }
+                if hasOwners { cells.append(Cell(image.namespace)) }
                 return cells
             })
     }

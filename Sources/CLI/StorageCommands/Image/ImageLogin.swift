@@ -11,7 +11,8 @@ struct ImageLogin: AsyncParsableCommand {
         commandName: "login", abstract: "Log the cluster in to a registry.",
         discussion: """
             The registry is asked first whether it takes the login. Then every node pulls
-            with it; the cluster keeps it sealed, and nobody is shown it again.
+            with it; the cluster keeps it sealed, and nobody is shown it again. With
+            --namespace, or a token bound to one, only that namespace uses the login.
 
             Examples:
               hivemind image login -u anna
@@ -27,14 +28,15 @@ struct ImageLogin: AsyncParsableCommand {
     /// As Docker takes it.
     @Option(name: [.customShort("p"), .long], help: .hidden) var password: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var owner: ImageOwnerOption
 
     func run() async throws {
         let registry = try argument.name()
         let output = try global.result()
         let request = try login(registry, output.terminal)
-        let made = try await global.client().call(RegistryAPI.put, registry, body: request)
+        let made = try await owner.client(global).call(RegistryAPI.put, registry, body: request)
         try output.show(json: made.body, names: [registry]) { _ in
-            "the cluster is logged in to \(registry) as `\(made.value.username.printable)`\n"
+            "\(ImageOwnerOption.text(made.value.namespace)) is logged in to \(registry) as `\(made.value.username.printable)`\n"
         }
         output.next("image logins", "image logout \(registry)")
     }

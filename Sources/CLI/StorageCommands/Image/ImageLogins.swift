@@ -12,14 +12,18 @@ struct ImageLogins: AsyncParsableCommand {
 
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var owner: ImageOwnerOption
 
     func run() async throws { try await watch.repeating { try await show() } }
 
     private func show() async throws {
         let output = try global.result()
-        let list = try await global.client().call(RegistryAPI.list)
+        let list = try await owner.client(global).call(RegistryAPI.list)
         let items = list.value.items
-        let table = Table(["REGISTRY", "USER"], items.map { [Cell($0.registry), Cell($0.username)] })
+        let hasOwners = items.contains { $0.namespace != nil }
+        let table = Table(
+            ["REGISTRY", "USER"] + (hasOwners ? ["NAMESPACE"] : []),
+            items.map { [Cell($0.registry), Cell($0.username)] + (hasOwners ? [Cell($0.namespace)] : []) })
         try output.show(json: list.body, names: items.map(\.registry)) { table.rendered($0) }
         output.next("image login REGISTRY -u USER", afterReading: true)
     }

@@ -17,14 +17,15 @@ struct ImageLogout: AsyncParsableCommand {
 
     @OptionGroup var argument: RegistryArgument
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var owner: ImageOwnerOption
     @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
         let registry = try argument.name()
         let output = try global.result()
-        let reply = try await global.client().send(RegistryAPI.delete, registry)
+        let reply = try await owner.client(global).send(RegistryAPI.delete, registry)
         try output.show(json: reply.body, names: [registry]) { _ in
-            "the cluster is no longer logged in to \(registry)\n"
+            "\(ImageOwnerOption.text(owner.namespace)) is no longer logged in to \(registry)\n"
         }
         output.next("image logins")
     }

@@ -22,6 +22,7 @@ struct ImagePull: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Give up after this time (default 30m).", valueName: "duration"))
     var timeout: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var owner: ImageOwnerOption
 
     func run() async throws {
         let output = try global.result()
@@ -48,7 +49,7 @@ struct ImagePull: AsyncParsableCommand {
         var progress = Progress(terminal: output.terminal)
         progress.update([("", "pulling \(name)")])
         defer { progress.clear() }
-        let client = global.client()
+        let client = owner.client(global)
         let watch = PullWatch(client: client, terminal: output.terminal)
         let answer = try await LoginHandover(client: client, terminal: output.terminal).retrying {
             try await watch.pull(name, timeout: .milliseconds(limit)) {

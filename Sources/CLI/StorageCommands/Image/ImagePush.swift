@@ -37,6 +37,7 @@ struct ImagePush: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Give up after this time (default 30m).", valueName: "duration"))
     var timeout: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var owner: ImageOwnerOption
 
     func run() async throws {
         if from != nil || (target == nil && PushWay(image) != .registry) { return try await bringIn() }
@@ -46,7 +47,7 @@ struct ImagePush: AsyncParsableCommand {
         var progress = Progress(terminal: output.terminal)
         progress.update([("", shown)])
         defer { progress.clear() }
-        let client = global.client()
+        let client = owner.client(global)
         let watch = PullWatch(client: client, terminal: output.terminal)
         let request = PushImageRequest(image: image, target: target)
         let answer = try await LoginHandover(client: client, terminal: output.terminal).retrying {
@@ -71,6 +72,7 @@ struct ImagePush: AsyncParsableCommand {
         }
         var verb = try await ImageImport.asyncParse(["-"])
         (verb.file, verb.from, verb.timeout, verb.global) = (image, from, timeout, global)
+        verb.owner = owner
         if from == nil, PushWay(image) == .local {
             let terminal = Terminal.current
             do throws(CLIError) { verb.from = try ImageBuild.builder(terminal) } catch {

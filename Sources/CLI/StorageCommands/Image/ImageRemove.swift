@@ -16,11 +16,12 @@ struct ImageRemove: AsyncParsableCommand {
     @Flag(name: [.customShort("y"), .long], help: .hidden)
     var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var owner: ImageOwnerOption
 
     func run() async throws {
         let names = try images.required("image")
         let output = try global.result()
-        let client = global.client()
+        let client = owner.client(global)
         try await EachOf.run(names) { name in
             let reply = try await client.send(ImageAPI.delete, query: [("name", name)])
             try output.show(json: reply.body, names: [name]) { _ in "image `\(name)` is removed\n" }

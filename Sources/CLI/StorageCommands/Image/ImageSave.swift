@@ -28,6 +28,7 @@ struct ImageSave: AsyncParsableCommand {
     var output = "-"
     @Flag(help: "Replace the file when it is there.") var force = false
     @OptionGroup(title: "Common") var connection: ConnectionOptions
+    @OptionGroup(title: "Common") var owner: ImageOwnerOption
 
     func run() async throws {
         let terminal = Terminal.current
@@ -42,7 +43,7 @@ struct ImageSave: AsyncParsableCommand {
         guard force || output == "-" || access(path, F_OK) != 0 else {
             throw CLIError(.conflict, "`\(path)` is there already", hint: "name another file, or add --force")
         }
-        let client = connection.global.client()
+        let client = owner.client(connection.global)
         let write = terminal.writeData
         var target: DataFile?
         var count: Int64 = 0

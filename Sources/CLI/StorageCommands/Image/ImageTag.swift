@@ -21,10 +21,12 @@ struct ImageTag: AsyncParsableCommand {
     @Argument(help: "The image.", completion: .custom(completeNames)) var source: String
     @Argument(help: "Its new name.") var target: String
     @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var owner: ImageOwnerOption
 
     func run() async throws {
         let output = try global.result()
-        let image = try await global.client().call(ImageAPI.tag, body: TagImageRequest(image: source, target: target))
+        let image = try await owner.client(global).call(
+            ImageAPI.tag, body: TagImageRequest(image: source, target: target))
         try output.show(json: image.body, names: [image.value.name]) { _ in
             "`\(source.printable)` is also `\(image.value.name.printable)`\n"
         }

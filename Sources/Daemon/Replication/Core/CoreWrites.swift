@@ -12,12 +12,13 @@ extension CoreOwner {
     /// Proposes a change, here or at whoever leads, and waits until it is applied here.
     ///
     /// - Parameter request: id of the request; a change with the same id takes effect once.
+    /// - Parameter act: the audit record to store with the change; only from feature level 6 on.
     /// - Returns: the entry that took effect, and what it did.
     /// - Throws: `Problem`: what the state refuses, and `busy`, `no_space` and `no_leader`, are certainly without effect;
     ///   `timeout` may still take effect.
     @discardableResult
     package func propose(
-        _ change: Change, request: String? = nil, deadline: Duration
+        _ change: Change, request: String? = nil, act: Act? = nil, deadline: Duration
     ) async throws -> (index: UInt64, effect: Applied.Effect) {
         if proposals.isFull || consensus.isFull {
             throw Problem(.busy, "too many requests wait for this node", hint: "try again in a moment")
@@ -27,6 +28,7 @@ extension CoreOwner {
         let start = Clock.monotonic()
         let end = start + Int64(deadline / .milliseconds(1))
         var command = Command(request: request, at: Clock.now(), change: change)
+        command.act = act
         var payload = try command.encoded()
         // Once an answer was lost, no refusal that follows proves that nothing happened.
         var isInDoubt = false

@@ -14,6 +14,7 @@ struct OverviewNews: Sendable {
         var filter: EventFilter
         /// To the filter's namespace, by their token: what is in no namespace is not theirs to see.
         var isBound: Bool
+        var mayAudit = false
     }
 
     /// Some entries of the log.
@@ -101,7 +102,9 @@ struct OverviewNews: Sendable {
         let alerts: [AlertView] = try await backend.alerts(all: false).items
         step.lists["alerts"] = try frame(
             "alerts", alerts.filter { $0.isShown(in: namespace, isBound: audience.isBound) })
-        let timeline = try await backend.timeline(TimelineFilter(namespace: namespace, limit: timelineEntries))
+        var recent = TimelineFilter(namespace: namespace, limit: timelineEntries)
+        recent.includesAudit = audience.mayAudit
+        let timeline = try await backend.timeline(recent)
         step.lists["timeline"] = try frame("timeline", timeline.items)
         if concernsJobs, audience.filter.wantsJobs {
             let running = try await backend.jobs(namespace: namespace, name: nil, state: .running, limit: 1)

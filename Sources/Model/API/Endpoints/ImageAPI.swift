@@ -4,7 +4,8 @@ public import Model
 /// The endpoints for images.
 public enum ImageAPI {
     public static let list = Endpoint<NoBody, ItemList<ImageSummary>>(
-        .get, "/v1/images", access: .read(.image), group: .images, summary: "List images of this node", query: ["owner"]
+        .get, "/v1/images", access: .read(.image), group: .images, summary: "List images of this node",
+        query: ["owner", "all"]
     )
     public static let pulls = Endpoint<NoBody, ItemList<PullProgress>>(
         .get, "/v1/images/pulls", access: .read(.image), group: .images, summary: "List images on their way",

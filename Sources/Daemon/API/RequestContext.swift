@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Model
+package import Store
+internal import Synchronization
+
+/// The caller and the audit record of a request that may change something. The backend reads it for each write.
+package final class RequestContext: Sendable {
+    @TaskLocal package static var current: RequestContext?
+
+    package let caller: Caller
+    /// False for a request that changes nothing, although its method is not GET.
+    let isAudited: Bool
+    private let state: Mutex<(act: Act, isRecorded: Bool)>
+
+    package init(caller: Caller, act: Act, isAudited: Bool = true) {
+        self.caller = caller
+        self.isAudited = isAudited
+        state = Mutex((act, false))
+    }
+
+    var act: Act { state.withLock { $0.act } }
+
+    /// The record, unless a command has stored it.
+    package var unrecorded: Act? { isAudited ? state.withLock { $0.isRecorded ? nil : $0.act } : nil }
+
+    /// The record for the next command. A request counts once, however many commands it takes.
+    package var carried: Act? {
+        guard isAudited else { return nil }
+        return state.withLock { state in
+            var act = state.act
+            if state.isRecorded { act.times = 0 }
+            return act
+        }
+    }
+
+    package func markRecorded() { state.withLock { $0.isRecorded = true } }
+
+    func name(_ name: String, namespace: String?) {
+        state.withLock { state in
+            state.act.name = Act.capped(name)
+            if let namespace { state.act.namespace = Act.capped(namespace) }
+        }
+    }
+}
+
+extension APIRequest {
+    /// Names the object in the audit record, where the path does not. Call it before the change.
+    /// - Parameter namespace: nil keeps that of the request; empty for an object of the cluster.
+    package func audit(name: String, namespace: String? = nil) { changeContext?.name(name, namespace: namespace) }
+}

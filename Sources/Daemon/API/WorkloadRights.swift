@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+package import Model
+
+// What a caller may deploy. The same rules decide which existing workloads it may enter or feed.
+extension Authorization {
+    /// The most processes that a bound token may give one container.
+    package static let boundPidsMax: Int64 = 16_384
+
+    /// Checks a spec that the caller wants to deploy.
+    package static func judge(_ caller: Caller, _ spec: AppSpec) throws(Problem) {
+        try judge(caller, privilegesOf: spec.services)
+        guard let own = caller.namespace else { return }
+        for service in spec.services.flatMap(\.containers) {
+            guard let action = excess(of: service) else { continue }
+            throw Problem(
+                .forbidden, "\(caller) is bound to namespace `\(own)` and may not \(action)",
+                hint: "lower the limit, or ask an operator who is not bound to a namespace to deploy it")
+        }
+    }
+
+    /// Checks an action that would give the caller control of an existing workload, or its data.
+    /// - Parameters:
+    ///   - action: completes "cannot", such as "change config `default/init`".
+    ///   - workload: names the app, job or schedule.
+    package static func judge(
+        _ caller: Caller, to action: String, affecting workload: String, _ services: [ServiceSpec]
+    ) throws(Problem) {
+        do { try judge(caller, privilegesOf: services) } catch {
+            throw Problem(
+                .forbidden, "cannot \(action), because \(workload) has rights that the caller lacks: \(error.detail)",
+                hint: "ask an operator who could deploy \(workload)")
+        }
+    }
+
+    /// Nobody gives a container more than they have. A container that reaches its node reaches every namespace and secret there.
+    private static func judge(_ caller: Caller, privilegesOf services: [ServiceSpec]) throws(Problem) {
+        if let role = services.compactMap(\.identity).max(), role > caller.role {
+            throw Problem(
+                .forbidden, "\(caller) is \(caller.role.phrase) and may not make a container \(role.phrase)",
+                hint: "give it no more than --identity \(caller.role.rawValue)")
+        }
+        if let right = caller.without.first, services.contains(where: { $0.identity == .operator }) {
+            throw Problem(
+                .forbidden,
+                "\(caller) was made without the right `\(right.rawValue)` and may not make a container an operator",
+                hint: "give it no more than --identity viewer")
+        }
+        // Whatever runs there could print them.
+        if let service = services.first(where: { !$0[.secret].isEmpty }) {
+            try require(.secret, of: caller, to: "deploy `\(service.name)`, which has secrets")
+        }
+        for service in services.flatMap(\.containers) {
+            let access = nodeAccess(of: service)
+            if let own = caller.namespace, let action = access ?? reservation(of: service) {
+                throw Problem(
+                    .forbidden, "\(caller) is bound to namespace `\(own)` and may not \(action)",
+                    hint: "ask an operator who is not bound to a namespace to deploy it")
+            }
+            if let access { try require(.secret, of: caller, to: access) }
+        }
+    }
+
+    /// Whether any container of the service can reach its node.
+    package static func reachesNode(_ service: ServiceSpec) -> Bool {
+        service.containers.contains { nodeAccess(of: $0) != nil }
+    }
+
+    /// The first way in which a container reaches its node, as words that complete "may not".
+    private static func nodeAccess(of service: ServiceSpec) -> String? {
+        for mount in service.mounts {
+            if let export = mount.export { return "mount NFS \(Validation.shown(export.source))" }
+            if case .bind(let path) = mount.source { return "mount \(Validation.shown(path)) of the node" }
+        }
+        let options = service.options
+        if options?.network == .host { return "use the network of the node" }
+        if let lifted = options?.unconfined?.first { return "run with \(lifted.option)" }
+        if options?.hostProcesses == true { return "see the processes of the node" }
+        if let device = options?.devices?.first?.source ?? (options?.privileged == true ? "/dev" : nil) {
+            return "use \(Validation.shown(device)) of the node"
+        }
+        return service.capabilitiesAdd.first.map { "add \($0)" }
+    }
+
+    private static func reservation(of service: ServiceSpec) -> String? {
+        service.resources.reservedDevices?.first.map { "use \(Validation.shown($0.kind)) of the node" }
+    }
+
+    /// A limit that would let a container starve the others on its node.
+    private static func excess(of service: ServiceSpec) -> String? {
+        if service.resources.pidsMax > boundPidsMax {
+            return "allow more than \(boundPidsMax) processes in a container (pids_max is \(service.resources.pidsMax))"
+        }
+        let limits = service.options?.ulimits ?? [:]
+        if let limit = limits["rtprio"], limit.hard != 0 { return "allow real-time priority (ulimit rtprio)" }
+        // The kernel counts this limit from 20 downwards: above 20 it allows negative nice values.
+        if let limit = limits["nice"], !(0...20).contains(limit.hard) { return "allow a higher priority (ulimit nice)" }
+        return nil
+    }
+}

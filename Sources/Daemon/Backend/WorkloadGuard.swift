@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: Apache-2.0
+package import HTTPAPI
+package import Model
+internal import Store
+
+/// Keeps a restricted caller away from workloads that it could not deploy itself: those with secrets, with access to
+/// their node, or with an identity. Control of such a workload's files or data would give the caller its rights.
+extension NodeBackend {
+    /// Checks a change of the current request against the workloads that it affects. Every write passes here.
+    func permit(_ change: Change) async throws {
+        guard let caller = RequestContext.current?.caller, caller.isRestricted,
+            let namespace = Workloads.namespace(of: change)
+        else { return }
+        // A node that is behind may not know yet that an app has become privileged.
+        try await catchUp()
+        let ports = webObstacles.ports
+        try await state.read { view in
+            let deployed = try Workloads.services(deployedBy: change, view)
+            try Authorization.judge(caller, portsOf: deployed, web: ports)
+            try Workloads(view, namespace: namespace, caller: caller).judge(change, deployed: deployed)
+        }
+    }
+
+    /// Checks access to the files or backups of a volume.
+    package func permit(_ caller: Caller, toUseContentOf volume: ObjectKey) async throws {
+        // Apps write secrets into their volumes, and backups name the secret with their credentials.
+        try Authorization.require(.secret, of: caller, to: "read or write the files or backups of volumes")
+        guard caller.isRestricted else { return }
+        try await state.read { view in
+            try Workloads(view, namespace: volume.namespace, caller: caller)
+                .judge(volume: volume.name, "use the files of volume `\(volume)`")
+        }
+    }
+
+    /// Returns the check for an image name that the caller is about to import, tag or push. The next run of a workload
+    /// that uses the name would start the caller's program.
+    package func imageNameCheck(for caller: Caller) async throws -> @Sendable (String) throws -> Void {
+        guard !caller.without.isEmpty else { return { _ in } }
+        var unbound = caller
+        // Workloads that reach their node never take images from a namespace.
+        unbound.namespace = nil
+        let workloads = try await state.read { [unbound] in
+            try Workloads($0, namespace: caller.namespace, caller: unbound)
+        }
+        return { image in
+            let name = Self.fullName(ScopedName(image).name)
+            try workloads.judge("replace image `\(name)`") {
+                $0.spec.containers.contains { Self.fullName($0.image) == name }
+            }
+        }
+    }
+
+    /// Checks a session in a task.
+    package func permit(_ caller: Caller, toEnter id: TaskID, for purpose: SessionPurpose) async throws {
+        guard caller.isRestricted else { return }
+        try await state.read { view in
+            guard let task = try view.task(id) else { throw Problem(.notFound, "no task `\(id)`") }
+            try Workloads(view, namespace: task.app.namespace, caller: caller).judge(
+                purpose, in: task.spec, of: task.app)
+        }
+    }
+}
+
+/// The apps, jobs and schedules of a namespace, as one caller may touch them.
+struct Workloads: Sendable {
+    struct Item: Sendable {
+        /// Such as "app `web`".
+        var text: String
+        var key: ObjectKey
+        var isSchedule = false
+        var spec: ServiceSpec
+    }
+
+    let caller: Caller
+    let items: [Item]
+
+    /// - Parameter namespace: nil for all.
+    init(_ view: StateView, namespace: String?, caller: Caller) throws {
+        self.caller = caller
+        items =
+            try view.services(namespace: namespace).map {
+                Item(text: "app `\($0.app.name)`", key: $0.app, spec: $0.spec)
+            }
+            + view.comingJobs(namespace: namespace).map {
+                Item(text: $0.text, key: $0.key, isSchedule: $0.isSchedule, spec: $0.spec)
+            }
+    }
+
+    /// Nil for a change that gives no control of a workload, such as stopping, restarting or scaling it.
+    static func namespace(of change: Change) -> String? {
+        switch change {
+        case .putApp(let body): body.spec.key.namespace
+        case .rollBackApp(let body): body.app.namespace
+        case .deleteApp(let body): body.app.namespace
+        case .putAutoscaler(let body): body.rule?.command == nil ? nil : body.app.namespace
+        case .putJob(let body): body.namespace
+        case .removeJob(let body): body.job.namespace
+        case .putCron(let body): body.cron.namespace
+        case .deleteCron(let body): body.cron.namespace
+        case .putConfig(let body): body.config.namespace
+        case .putSecret(let body): body.secret.namespace
+        case .renameVolume(let body): body.volume.namespace
+        default: nil
+        }
+    }
+
+    static func services(deployedBy change: Change, _ view: StateView) throws -> [ServiceSpec] {
+        switch change {
+        case .putApp(let body): body.spec.services
+        case .rollBackApp(let body): try view.releases(of: body.app).first { $0.number == body.release }?.services ?? []
+        case .putJob(let body): [body.spec.service]
+        case .putCron(let body): [body.spec.service]
+        default: []
+        }
+    }
+
+    func judge(_ change: Change, deployed: [ServiceSpec]) throws(Problem) {
+        switch change {
+        case .putApp(let body):
+            try judge(changing: body.spec.key)
+            for file in body.files ?? [] { try judge(writing: file.kind, file.name) }
+        case .rollBackApp(let body): try judge(changing: body.app)
+        case .putCron(let body): try judge(changing: body.cron, isSchedule: true)
+        case .deleteApp(let body): try judge(deleting: body.app)
+        case .removeJob(let body): try judge(deleting: body.job)
+        case .deleteCron(let body): try judge(deleting: body.cron, isSchedule: true)
+        case .putAutoscaler(let body):
+            try judge("run a command in app `\(body.app.name)`") { $0.key == body.app && !$0.isSchedule }
+        case .putJob(let body):
+            try Authorization.judge(caller, to: "run job `\(body.name)`", affecting: "the job", deployed)
+        case .putConfig(let body): try judge(writing: .config, body.config.name)
+        case .putSecret(let body): try judge(writing: .secret, body.secret.name)
+        case .renameVolume(let body):
+            for name in [body.volume.name, body.name] { try judge(volume: name, "rename volume `\(body.volume)`") }
+        default: break
+        }
+        for name in deployed.flatMap(\.volumeNames) { try judge(volume: name, "mount volume `\(name)`") }
+    }
+
+    func judge(writing kind: FileKind, _ name: String) throws(Problem) {
+        try judge("change \(kind.rawValue) `\(name)`") { $0.spec[kind].contains { $0.name == name } }
+    }
+
+    /// - Parameter name: may have the placeholder for replicas.
+    func judge(volume name: String, _ action: String) throws(Problem) {
+        try judge(action) { $0.spec.volumeNames.contains { Self.overlap($0, name) } }
+    }
+
+    func judge(_ purpose: SessionPurpose, in spec: ServiceSpec, of app: ObjectKey) throws(Problem) {
+        let network = spec.options?.networkOf ?? spec.name
+        let neighbours = items.filter {
+            $0.key == app && !$0.isSchedule && $0.spec.name != spec.name
+                && ($0.spec.options?.networkOf ?? $0.spec.name) == network
+        }
+        let group = [spec] + neighbours.map(\.spec)
+        if case .port = purpose {
+            // A port gives no more than the network does, unless it is a port of the node.
+            let onNode = group.filter { $0.options?.network == .host }
+            return try Authorization.judge(caller, to: "forward a port", affecting: "app `\(app.name)`", onNode)
+        }
+        try Authorization.judge(caller, to: "enter the task", affecting: "app `\(app.name)`", group)
+        for name in spec.volumeNames { try judge(volume: name, "enter a task that mounts volume `\(name)`") }
+    }
+
+    func judge(_ action: String, where isAffected: (Item) -> Bool) throws(Problem) {
+        for item in items where isAffected(item) {
+            try Authorization.judge(caller, to: action, affecting: item.text, [item.spec])
+        }
+    }
+
+    private func judge(changing key: ObjectKey, isSchedule: Bool = false) throws(Problem) {
+        try judge("change `\(key.name)`") { $0.key == key && $0.isSchedule == isSchedule }
+    }
+
+    /// Its volumes would stay, and nothing would show any more whose data they hold.
+    private func judge(deleting key: ObjectKey, isSchedule: Bool = false) throws(Problem) {
+        try judge("delete `\(key.name)`, which has volumes") {
+            $0.key == key && $0.isSchedule == isSchedule && !$0.spec.volumeNames.isEmpty
+        }
+    }
+
+    /// Whether two names of mounts can mean the same volume.
+    private static func overlap(_ one: String, _ other: String) -> Bool {
+        if ReplicaVolumes.stands(one, for: other) || ReplicaVolumes.stands(other, for: one) { return true }
+        guard ReplicaVolumes.isOwn(one), ReplicaVolumes.isOwn(other) else { return false }
+        return ReplicaVolumes.shared(among: [one, other]) != nil
+    }
+}
+
+extension ServiceSpec {
+    fileprivate var volumeNames: [String] {
+        mounts.compactMap { if case .volume(let name) = $0.source { name } else { nil } }
+    }
+}
