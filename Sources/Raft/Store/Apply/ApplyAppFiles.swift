@@ -131,15 +131,18 @@ extension Applier {
     // MARK: - Clean-up
 
     /// Versions that the kept releases of a namespace name, also the releases that failed. None below feature level 6.
-    func releasedVersions(in namespace: String) throws -> [FileKey: Set<UInt64>] {
+    /// - Parameter names: only releases whose text has one of them are decoded.
+    func releasedVersions(of names: [String], in namespace: String) throws -> [FileKey: Set<UInt64>] {
         guard try StateMachine.level(db) >= .level6 else { return [:] }
+        // JSON may escape a slash.
+        let words = try encodeText(names.map { String($0.split(separator: "/").last ?? "") })
         let rows = try db.rows(
             """
             SELECT services FROM (
                 SELECT services FROM releases WHERE namespace = ?1
                 UNION ALL SELECT given_up FROM release_notes WHERE namespace = ?1)
-            WHERE instr(services, '"secrets":') > 0 OR instr(services, '"configs":') > 0
-            """, [namespace])
+            WHERE EXISTS (SELECT 1 FROM json_each(?2) WHERE instr(services, value) > 0)
+            """, [namespace, words])
         var versions: [FileKey: Set<UInt64>] = [:]
         for service in try rows.flatMap({ try ReleaseService.all($0.text("services")) }) {
             for kind in FileKind.allCases {
@@ -158,7 +161,7 @@ extension Applier {
         guard try StateMachine.level(db) >= .level6 else { return }
         let own = try StateView(db: db).recordedFiles(of: app)
         guard !own.isEmpty else { return }
-        var needed = try releasedVersions(in: app.namespace)
+        var needed = try releasedVersions(of: own.map(\.name), in: app.namespace)
         for kind in FileKind.allCases {
             for use in try FileUse.all(kind, namespace: app.namespace, db) {
                 needed[FileKey(kind, use.name), default: []].insert(use.version)
