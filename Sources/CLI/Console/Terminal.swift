@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIClient
 internal import ClientPlatform
-internal import Dispatch
 internal import FoundationEssentials
 internal import Glibc
 package import Model
@@ -253,21 +252,11 @@ extension Terminal {
         of number: Int32, _ value: @escaping @Sendable () -> Value
     ) -> AsyncStream<Value> {
         AsyncStream(bufferingPolicy: .bufferingNewest(1)) { continuation in
-            signal(number, SIG_IGN)
-            let source = DispatchSource.makeSignalSource(signal: number, queue: .global())
-            source.setEventHandler { continuation.yield(value()) }
-            let held = HeldSource(source: source)
-            continuation.onTermination = { _ in
-                held.source.cancel()
-                signal(number, SIG_DFL)
-            }
-            source.resume()
+            let remove = SignalListeners.add(number) { continuation.yield(value()) }
+            continuation.onTermination = { _ in remove() }
         }
     }
 }
-
-/// Unchecked: of a dispatch source only `cancel` is called, which any thread may do.
-private struct HeldSource: @unchecked Sendable { let source: any DispatchSourceSignal }
 
 /// Where bytes are read from.
 package enum InputSource: Sendable, Hashable {
@@ -317,10 +306,12 @@ package enum InputSource: Sendable, Hashable {
 
 extension Terminal {
     /// Runs `operation` until it ends or Ctrl-C comes: then it is cancelled and the answer is nil.
+    /// - Parameter announce: runs first, when Ctrl-C is already handled. A script may send the signal as soon as it sees output.
     package func untilInterrupted<Value: Sendable>(
-        _ operation: @escaping @Sendable () async throws -> Value
+        after announce: () throws -> Void, _ operation: @escaping @Sendable () async throws -> Value
     ) async throws -> Value? {
         let signals = interrupts()
+        try announce()
         return try await withThrowingTaskGroup(of: Value?.self) { group in
             defer { group.cancelAll() }
             group.addTask { try await operation() }
@@ -330,6 +321,12 @@ extension Terminal {
             }
             return try await group.next() ?? nil
         }
+    }
+
+    package func untilInterrupted<Value: Sendable>(
+        _ operation: @escaping @Sendable () async throws -> Value
+    ) async throws -> Value? {
+        try await untilInterrupted(after: {}, operation)
     }
 
     package var canAsk: Bool { isInputTTY && isErrorTTY }

@@ -61,17 +61,18 @@ package struct EventsCommand: AsyncParsableCommand {
         }
         let client = global.client(namespace: scope.namespace)
         let use = try await part.use(client, terminal)
-        var begin = after
-        if from != nil || isOver { begin = try await tellPast(from, end, choice, client, output) }
-        guard !isOver else { return }
+        guard !isOver else {
+            _ = try await tellPast(from, end, choice, client, output)
+            return
+        }
 
         let kinds: String? = choice.kinds.isEmpty ? nil : choice.kinds.joined(separator: ",")
         let query: [(String, String?)] = [("kind", kinds)] + read.query
         let watch = EventWatch(client: client, query: query, terminal: terminal)
-        let start = begin
         let left: Duration? = end.map { Duration.milliseconds($0 - now) }
         // Ctrl-C is how this command is meant to end.
-        _ = try await terminal.untilInterrupted {
+        _ = try await terminal.untilInterrupted { [choice] in
+            let start: String? = from == nil ? after : try await tellPast(from, end, choice, client, output)
             try await Self.within(left, terminal) {
                 var choice = choice
                 var tasks: Set<String> = []

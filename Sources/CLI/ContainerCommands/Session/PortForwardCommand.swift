@@ -74,16 +74,18 @@ package struct PortForwardCommand: AsyncParsableCommand {
         let listeners = try pairs.map { (pair) throws(CLIError) in
             (listener: try PortListener(address, pair.local, to: pair.remote), port: pair.remote)
         }
-        for (listener, port) in listeners {
-            terminal.note("\(address):\(listener.port) leads to port \(port) of \(task.app) (task \(task.id))")
+        func announce() throws {
+            for (listener, port) in listeners {
+                terminal.note("\(address):\(listener.port) leads to port \(port) of \(task.app) (task \(task.id))")
+            }
+            if output.format.isForPrograms {
+                let forwards = listeners.map { Forward(local: Int($0.listener.port), remote: Int($0.port)) }
+                let all = Listening(app: task.app, task: task.id.raw, address: "\(address)", ports: forwards)
+                let names = forwards.map { "\(address):\($0.local)" }
+                try output.show(json: Array(try JSON.encode(all)), names: names) { _ in "" }
+            }
         }
-        if output.format.isForPrograms {
-            let forwards = listeners.map { Forward(local: Int($0.listener.port), remote: Int($0.port)) }
-            let all = Listening(app: task.app, task: task.id.raw, address: "\(address)", ports: forwards)
-            let names = forwards.map { "\(address):\($0.local)" }
-            try output.show(json: Array(try JSON.encode(all)), names: names) { _ in "" }
-        }
-        _ = try await terminal.untilInterrupted { [global, scope] in
+        _ = try await terminal.untilInterrupted(after: announce) { [global, scope] in
             await withDiscardingTaskGroup { group in
                 for (listener, port) in listeners {
                     group.addTask {
