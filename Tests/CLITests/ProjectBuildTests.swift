@@ -80,6 +80,17 @@ struct ProjectBuildTests {
         #expect(nameless.status == 2 && nameless.err.contains("write -t"), "\(nameless)")
     }
 
+    @Test(arguments: ["buildah", "podman", "docker"])
+    func `builders use the image format that keeps HEALTHCHECK and SHELL`(builder: String) async throws {
+        let directory = try TemporaryDirectory("build")
+        defer { directory.remove() }
+        try await directory.writeProgram(Self.builder, to: builder)
+        let environment = ["PWD": directory.path, "PATH": directory.path, "HIVEMIND_BUILDER": builder]
+        _ = await hivemind("build", "-t", "shop:1", ".", daemon: FakeDaemon(), options: .init(environment: environment))
+        let build = try #require(try directory.read("asked").split(separator: "\n").first)
+        #expect(build.contains(" --format docker ") == (builder != "docker"), "\(build)")
+    }
+
     @Test func `a docker without its daemon gives way to another builder`() {
         #expect(ImageBuild.Builder.choose(among: [.docker, .buildah], hasDocker: false) == .buildah)
         #expect(ImageBuild.Builder.choose(among: [.docker, .buildah], hasDocker: true) == .docker)

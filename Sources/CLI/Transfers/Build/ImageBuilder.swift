@@ -28,6 +28,8 @@ extension ImageBuild {
             if build.pulls { words.append("--pull") }
             // Without it buildah would keep no step for the next time.
             if self == .buildah { words.append("--layers") }
+            // Their default, the OCI format, has no HEALTHCHECK, SHELL or ONBUILD.
+            if self != .docker { words += ["--format", "docker"] }
             words.append(build.context)
             return [words, saving(build.image, archive: archive)]
         }
