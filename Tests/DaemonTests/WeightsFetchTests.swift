@@ -475,6 +475,21 @@ import struct Store.WeightsSource
         }
     }
 
+    @Test(arguments: [#""resolvers";r=0;t=240"#, #""api";r=7;t=900, "resolvers"; r=0; t=240"#, #""pages";t=240"#])
+    func `a download waits until the hub's rate limit resets`(header: String) async throws {
+        let count = Count()
+        try await Self.withHub { request in
+            count.next == 1 ? TestHub.Reply(status: 429, headers: ["RateLimit": header]) : .file(Self.small, request)
+        } _: { hub, directory in
+            let noted = Noted()
+            noted.desk.begin(Noted.volume)
+            try await Self.fetch([Self.files[1]], from: hub, into: directory, noted)
+            #expect(noted.pauses.withLock { $0 } == [.seconds(240)])
+            #expect(noted.desk.work.first?.delay?.message.contains("240 s") == true)
+        }
+        #expect(HubClient.resetSeconds(["", #""a";r=0;t=-1"#, #""b";r=0;t=soon"#]) == nil)
+    }
+
     @Test func `a link in the volume leads nowhere`() async throws {
         try await Self.withHub {
             .file(Self.content($0), $0)

@@ -150,7 +150,8 @@ package struct HubClient: Sendable {
             do { stream = try await http.stream(request) } catch { throw Self.fault(error, at: url) }
             guard [301, 302, 303, 307, 308].contains(stream.status) else {
                 guard !stream.isSuccess else { return stream }
-                let wish = stream.headers["Retry-After"].flatMap { RetryAfter.seconds($0, now: Clock.now()) }
+                var wish = stream.headers["Retry-After"].flatMap { RetryAfter.seconds($0, now: Clock.now()) }
+                if wish == nil, stream.status == 429 { wish = Self.resetSeconds(stream.headers.all("RateLimit")) }
                 let code = stream.headers["X-Error-Code"]
                 if code == nil, [401, 403].contains(stream.status), !question.hub.isOrigin(of: url) {
                     // The address it sent us to is good for some time only; the next try gets another one.
@@ -170,6 +171,20 @@ package struct HubClient: Sendable {
             url = next
         }
         throw HubFault(kind: .wrong, message: "`\(question.hub.host)` redirects in circles")
+    }
+
+    /// The time until a rate limit resets. Hugging Face sends `RateLimit: "resolvers";r=0;t=120` instead of `Retry-After`.
+    /// - Parameter fields: each lists limits, with the requests that remain (`r`) and the seconds until the reset (`t`).
+    static func resetSeconds(_ fields: [String]) -> Int? {
+        var (exhausted, others): ([Int], [Int]) = ([], [])
+        for limit in fields.flatMap({ $0.split(separator: ",") }) {
+            let parameters: [String] = limit.split(separator: ";").map { $0.filter { !$0.isWhitespace } }
+            guard let reset = parameters.first(where: { $0.hasPrefix("t=") }), let seconds = Int(reset.dropFirst(2)),
+                seconds >= 0
+            else { continue }
+            if parameters.contains("r=0") { exhausted.append(seconds) } else { others.append(seconds) }
+        }
+        return exhausted.max() ?? others.min()
     }
 
     /// Addresses that a hub sends us to are signed: whoever has one has the file, so that only hosts are named.

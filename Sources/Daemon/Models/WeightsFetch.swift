@@ -204,7 +204,9 @@ struct WeightsFetch: Sendable {
 
     func rest(after tries: Int, _ fault: HubFault) async throws {
         let time = Self.pause(after: tries, wish: fault.retryAfterSeconds)
-        if fault.retryAfterSeconds != nil { waiting(Reason(.waiting, "it waits: \(fault.message)"), time) }
+        if fault.retryAfterSeconds != nil || fault.kind == .busy {
+            waiting(Reason(.waiting, "it waits: \(fault.message)"), time)
+        }
         try await pause(time)
     }
 
