@@ -224,7 +224,8 @@ let targets: [Target] = [
     module(
         "Alerts", "Sources/Daemon/Alerts", imports: .loose,
         uses: [
-            "APIModel", "ClusterMembership", "DaemonSupport", "HTTPClient", "Images", "Model", "Orchestrator",
+            "APIModel", "ByteText", "ClusterMembership", "DaemonSupport", "HTTPClient", "Images", "Model",
+            "Orchestrator",
             "Replication", "Secrets", "Store", "WebRouting", "Logging", "NIOSSL", "ServiceLifecycle",
         ]),
     module(
@@ -385,7 +386,8 @@ let targets: [Target] = [
     tests(
         "DaemonTests", imports: .loose,
         uses: [
-            "APIModel", "Alerts", "Backend", "BackupFormat", "ClusterMembership", "ContainerRuntime", "Controllers",
+            "APIModel", "Alerts", "Backend", "BackupFormat", "ByteText", "ClusterMembership", "ContainerRuntime",
+            "Controllers",
             "Daemon", "DaemonSupport", "HTTPAPI", "HTTPClient", "Images", "LogShipper", "Logs", "Model", "ModelWeights",
             "NodeAgent", "NodeMetrics", "OfflineTools", "Orchestrator", "Raft", "Replication", "Routes", "Secrets",
             "Sessions", "SimulatedEffects", "Store", "TestSupport", "VolumeData", "WebRouting", "Crypto", "HTTPTypes",

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import ByteText
 import Foundation
 import Model
 import Synchronization
@@ -186,6 +187,75 @@ import Testing
         #expect(parts[1].contains("Gr=C3=B6=C3=9Fe"))
         let end = Self.alert("x", event: "alert.ended")
         #expect(end.answered == Self.alert("x").id && end.id != Self.alert("x").id)
+    }
+
+    @Test func `a rejected recipient is reported, and the others get the message`() async throws {
+        let heard = Heard()
+        // A combining mark must not hide the hyphen that continues a reply.
+        let refusals = ["RCPT TO:<a@": "550-\u{301}no\r\n550 such user\r\n", "EHLO": "502 not implemented\r\n"]
+        let server = try await LoopbackServer.start(answer: heard.answer(refusals, offers: "HELP"))
+        defer { server.close() }
+        let target = try MailTarget(
+            server: "127.0.0.1:\(server.port)", encryption: MailTarget.Encryption.none,
+            to: ["a@example.com", "b@example.com"], from: "h@example.com")
+        let reply = try await MailSender().send(Self.alert("x"), by: target, now: Self.now)
+        #expect(reply.text.hasSuffix("queued as 4711") && reply.rejected == ["a@example.com: 550 \u{301}no such user"])
+        #expect(heard.commands.withLock { $0[1] }.hasPrefix("HELO "))
+    }
+
+    @Test func `EHLO names a fully qualified host, or else its address`() {
+        #expect(MailSender.clientName(host: "node1.example.com", address: "10.0.0.1") == "node1.example.com")
+        for host in ["node1", "", "localhost.localdomain", "a_b.example.com", "10.0.0.1", "a..b", "ä.example.com"] {
+            #expect(MailSender.clientName(host: host, address: "10.0.0.1") == "[10.0.0.1]", "\(host)")
+        }
+        #expect(MailSender.clientName(host: "node1", address: "fd00::1") == "[IPv6:fd00::1]")
+    }
+
+    private static func randomText(_ random: inout SeededRandom) -> String {
+        let pieces: [String] = [
+            "\r", "\n", "\r\n", "\u{600}", "\u{301}", "\u{200D}", "\u{85}", "\u{2028}", "\0", ".", "=", "=?", "?=", " ",
+            "\t", "<", ">", "&", "&lt;", "Bcc: x@example.com", "a", "😀", String(repeating: "\u{301}", count: 300),
+        ]
+        return (0..<Int.random(in: 0...25, using: &random)).map { _ in pieces.randomElement(using: &random) ?? "" }
+            .joined()
+    }
+
+    @Test(arguments: UInt64(1)...4)
+    func `no text adds a header, ends the message early or makes a line too long`(seed: UInt64) throws {
+        var random = SeededRandom(seed: seed)
+        func lines(_ text: String) -> [String] {
+            let data = MailSender.data(
+                Self.alert(text).text(from: "h@example.com", to: ["a@example.com"], at: Self.now))
+            return String(decoding: data, as: UTF8.self).replacingBytes("\r\n", with: "\n")
+                .splitBytes(at: "\n", omittingEmpty: false)
+        }
+        func headers(_ lines: [String]) -> [String] {
+            lines.prefix { !$0.isEmpty }.filter { !$0.hasPrefix(" ") }.map { $0.splitBytes(at: ":")[0] }
+        }
+        let usual = headers(lines("x"))
+        for _ in 0..<50 {
+            let text = Self.randomText(&random), all = lines(text)
+            let context: Comment = "\(text.debugDescription)"
+            #expect(headers(all) == usual && all.prefix { !$0.isEmpty }.count < 40, context)
+            #expect(all.firstIndex(of: ".") == all.count - 1, context)
+            #expect(all.allSatisfy { $0.utf8.count <= 200 && $0.utf8.allSatisfy { (32..<127).contains($0) } }, context)
+        }
+    }
+
+    @Test(arguments: UInt64(1)...4)
+    func `no text becomes a link or a mention in Slack`(seed: UInt64) {
+        var random = SeededRandom(seed: seed)
+        for _ in 0..<50 {
+            let text = Self.randomText(&random)
+            let message = Notifier.Message(
+                JobEndView(id: "a-1", name: "a", namespace: "default", state: .failed, message: text, endedAt: Self.now)
+            )
+            let sent = message.slackText
+            #expect(!sent.containsBytes("<") && !sent.containsBytes(">"), "\(text.debugDescription)")
+            let shown = sent.replacingBytes("&lt;", with: "<").replacingBytes("&gt;", with: ">")
+                .replacingBytes("&amp;", with: "&")
+            #expect(shown == message.line, "\(text.debugDescription)")
+        }
     }
 
     @Test func `the end of a job is told with its cause, and without its variables`() throws {

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import ByteText
 internal import FoundationEssentials
 package import Model
 
 /// A message of plain text, as RFC 5322 and MIME write it. Pure.
 package struct MailMessage: Hashable, Sendable {
-    private static let subjectCharactersMax = 180
+    private static let subjectScalarsMax = 180
 
     package var subject: String
     package var body: String
@@ -57,9 +58,8 @@ package struct MailMessage: Hashable, Sendable {
             "Auto-Submitted: auto-generated", "MIME-Version: 1.0", "Content-Type: text/plain; charset=utf-8",
             "Content-Transfer-Encoding: quoted-printable", "",
         ]
-        lines += body.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).map {
-            Self.quotedPrintable($0)
-        }
+        lines += body.replacingBytes("\r\n", with: "\n").replacingBytes("\r", with: "\n")
+            .splitBytes(at: "\n", omittingEmpty: false).map { Self.quotedPrintable($0) }
         return Array(lines.joined(separator: "\r\n").utf8)
     }
 
@@ -76,13 +76,16 @@ package struct MailMessage: Hashable, Sendable {
 
     /// One line of any text: what is not ASCII as RFC 2047 encodes it.
     package static func header(_ text: String) -> String {
-        var clean = String(
-            String.UnicodeScalarView(text.unicodeScalars.map { $0.value < 32 || $0.value == 127 ? " " : $0 }))
-        if clean.count > subjectCharactersMax { clean = clean.prefix(subjectCharactersMax) + "…" }
-        if clean.utf8.allSatisfy({ $0 < 128 }), !clean.contains("=?") { return clean }
+        // Scalars are counted: one character can have any number of combining marks.
+        var scalars: [Unicode.Scalar] = text.unicodeScalars.prefix(subjectScalarsMax + 1).map {
+            $0.value < 32 || (127..<160).contains($0.value) || (0x2028...0x2029).contains($0.value) ? " " : $0
+        }
+        if scalars.count > subjectScalarsMax { scalars[subjectScalarsMax] = "…" }
+        let clean = String(String.UnicodeScalarView(scalars))
+        if clean.utf8.allSatisfy({ $0 < 128 }), !clean.containsBytes("=?") { return clean }
         // Each word stands for itself and has at most 75 characters: 39 bytes leave room for the name of the header.
         var words: [String] = [""]
-        for character in clean.flatMap({ $0.unicodeScalars.map(String.init) }) {
+        for character in scalars.map({ String($0) }) {
             if words[words.count - 1].utf8.count + character.utf8.count > 39 { words.append("") }
             words[words.count - 1] += character
         }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import ByteText
 internal import DaemonSupport
 internal import FoundationEssentials
 internal import Glibc
@@ -20,6 +21,8 @@ package struct MailSender: Sendable {
         package var code: Int
         /// After the code, a line each.
         var lines: [String]
+        /// In the reply to a message: the server's answer for each recipient that it rejected.
+        var rejected: [String] = []
 
         package var text: String { "\(code) \(lines.joined(separator: " "))" }
     }
@@ -49,13 +52,27 @@ package struct MailSender: Sendable {
                 try await talk.logIn(user, password, offers)
             }
             try await talk.say("MAIL FROM:<\(target.from)>", 250)
-            for address in target.to { try await talk.say("RCPT TO:<\(address)>", 250, 251) }
+            let rejected = try await talk.addRecipients(target.to)
             try await talk.say("DATA", 354)
-            let taken = try await talk.say(Self.data(text), 250, shownAs: "the message")
+            var taken = try await talk.say(Self.data(text), 250, shownAs: "the message")
+            taken.rejected = rejected
             // It has the message: what it says to this is of no interest.
             try? await connection.write(Array("QUIT\r\n".utf8))
             return taken
         }
+    }
+
+    /// The argument of EHLO: a fully qualified name, or else an address literal (RFC 5321, 4.1.4). Servers reject bare host names.
+    static func clientName(host: String, address: String?) -> String {
+        let labels = host.splitBytes(at: ".", omittingEmpty: false)
+        let isValid = labels.allSatisfy { label in
+            !label.isEmpty && !label.hasPrefix("-") && !label.hasSuffix("-")
+                && label.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-") }
+        }
+        let last = labels.last?.lowercased() ?? ""
+        if isValid, labels.count > 1, last != "localdomain", !last.allSatisfy(\.isNumber) { return host }
+        let address = address ?? "127.0.0.1"
+        return address.contains(":") ? "[IPv6:\(address)]" : "[\(address)]"
     }
 
     /// A line that begins with a dot would end the message. What follows the last line end is its end.
@@ -83,8 +100,32 @@ private struct MailConversation: Sendable {
         var name = [CChar](repeating: 0, count: 256)
         let isKnown = gethostname(&name, name.count - 1) == 0
         let own = String(decoding: name.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
-        let isName = isKnown && !own.isEmpty && own.utf8.allSatisfy { $0 > 32 && $0 < 127 }
-        return try await say("EHLO \(isName ? own : "localhost")", 250).lines.dropFirst().map { $0.uppercased() }
+        let client = MailSender.clientName(host: isKnown ? own : "", address: connection.localAddress)
+        let reply = try await say("EHLO \(client)", 250, 500, 502)
+        guard reply.code == 250 else {
+            // A server without extensions.
+            try await say("HELO \(client)", 250)
+            return []
+        }
+        return reply.lines.dropFirst().map { $0.uppercased() }
+    }
+
+    /// One address that no longer exists must not stop the alerts of the others.
+    /// - Returns: the server's answer for each address that it rejected.
+    /// - Throws: the first rejection, if the server accepts none.
+    func addRecipients(_ addresses: [String]) async throws -> [String] {
+        var rejections: [(address: String, reply: MailSender.Reply)] = []
+        for address in addresses {
+            try await connection.write(Array("RCPT TO:<\(address)>\r\n".utf8))
+            let reply = try await read()
+            // With 421 the server closes the connection.
+            guard reply.code != 421 else { throw problem(reply, to: "`RCPT TO:<\(address)>`") }
+            if !(250...252).contains(reply.code) { rejections.append((address, reply)) }
+        }
+        if rejections.count == addresses.count, let first = rejections.first {
+            throw problem(first.reply, to: "`RCPT TO:<\(first.address)>`")
+        }
+        return rejections.map { "\($0.address): \($0.reply.text)" }
     }
 
     func logIn(_ user: String, _ password: Secret, _ offers: [String]) async throws {
@@ -117,18 +158,26 @@ private struct MailConversation: Sendable {
     func expect(_ code: Int, to what: String) async throws { _ = try await expect([code], to: what) }
 
     private func expect(_ codes: [Int], to what: String) async throws -> MailSender.Reply {
+        let reply = try await read()
+        guard codes.contains(reply.code) else { throw problem(reply, to: what) }
+        return reply
+    }
+
+    private func problem(_ reply: MailSender.Reply, to what: String) -> Problem {
+        Problem(.conflict, "`\(host)` answers to \(what): \(reply.text)", hint: Self.hint(reply.code))
+    }
+
+    private func read() async throws -> MailSender.Reply {
         var reply = MailSender.Reply(code: 0, lines: [])
         while reply.lines.count < Self.replyLinesMax {
-            let line = try await connection.line()
-            guard let code = Int(line.prefix(3)), code >= 200 else { break }
+            let line = Array(try await connection.line().utf8)
+            guard let code = Int(String(decoding: line.prefix(3), as: UTF8.self)), code >= 200 else { break }
             reply.code = code
             // Somebody else's words end up in logs and on terminals.
-            let words = line.dropFirst(4).unicodeScalars.filter { $0.value >= 32 && $0.value != 127 }.prefix(300)
+            let words = String(decoding: line.dropFirst(4), as: UTF8.self).unicodeScalars
+                .filter { $0.value >= 32 && !(127..<160).contains($0.value) }.prefix(300)
             reply.lines.append(String(String.UnicodeScalarView(words)))
-            guard line.dropFirst(3).first == "-" else {
-                guard !codes.contains(code) else { return reply }
-                throw Problem(.conflict, "`\(host)` answers to \(what): \(reply.text)", hint: Self.hint(code))
-            }
+            guard line.dropFirst(3).first == UInt8(ascii: "-") else { return reply }
         }
         throw Problem(.conflict, "`\(host)` does not speak as mail servers do", hint: "is it the right port?")
     }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import ByteText
 internal import DaemonSupport
 internal import FoundationEssentials
 internal import HTTPClient
@@ -14,14 +15,16 @@ package final class Notifier: Sendable {
 
     private let state: StateMachine
     private let seal: ClusterSeal
-    private let client = HTTPClient(transfersMax: 4)
+    private let client = HTTPClient(transfersMax: 4, proxies: .environment())
     private let mail: MailSender
     private let deliveries: Deliveries
+    private let log: Logger
 
     package init(state: StateMachine, seal: ClusterSeal, mail: MailSender = MailSender(), log: Logger) {
         self.state = state
         self.seal = seal
         self.mail = mail
+        self.log = log
         deliveries = Deliveries(log: log)
     }
 
@@ -127,6 +130,8 @@ package final class Notifier: Sendable {
         package var status: Int
         /// Of a mail server.
         package var text: String?
+        /// Names the recipients that a mail server rejected while it accepted others.
+        package var warning: String?
 
         package init(status: Int, text: String? = nil) {
             self.status = status
@@ -156,9 +161,14 @@ package final class Notifier: Sendable {
             let reply = try await mail.send(
                 MailMessage(message), by: try JSON.decodeExact(MailTarget.self, from: Data(address.text.utf8)),
                 now: Clock.now())
-            return Answer(status: reply.code, text: reply.text)
+            var answer = Answer(status: reply.code, text: reply.text)
+            guard !reply.rejected.isEmpty else { return answer }
+            let rejected = reply.rejected.joined(separator: "; ")
+            log.warning("mail server rejected recipients", metadata: ["to": "\(target.name)", "error": "\(rejected)"])
+            answer.warning = "some recipients get no mail: \(rejected)"
+            return answer
         case .webhook: body = Array(try JSON.encode(message))
-        case .slack: body = Array(try JSON.encode(["text": message.line]))
+        case .slack: body = Array(try JSON.encode(["text": message.slackText]))
         }
         var request = HTTPRequest(
             method: "POST", url: address.text, headers: ["Content-Type": "application/json"], body: .bytes(body),
@@ -169,7 +179,9 @@ package final class Notifier: Sendable {
             // Its text may have the address in it, which is a secret.
             throw Problem(
                 error.code == .timeout ? .timeout : .conflict, "`\(target.host)` cannot be reached",
-                hint: "see whether the address is right, and whether this node reaches it")
+                hint:
+                    "see whether the address is right, and whether this node reaches it, with its HTTPS_PROXY and NO_PROXY"
+            )
         }
         guard (200..<300).contains(status) else { throw Deliveries.Refusal(host: target.host, status: status) }
         return Answer(status: status)
@@ -177,6 +189,11 @@ package final class Notifier: Sendable {
 }
 
 extension Notifier.Message {
+    /// Slack reads `<…>` as a link or a mention, such as `<!channel>`.
+    var slackText: String {
+        line.replacingBytes("&", with: "&amp;").replacingBytes("<", with: "&lt;").replacingBytes(">", with: "&gt;")
+    }
+
     /// For a channel in which people write. It may have a second one with what helps.
     var line: String {
         switch subject {

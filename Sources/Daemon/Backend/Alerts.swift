@@ -48,10 +48,12 @@ extension NodeBackend {
         let row = NotifyTargetRow(
             name: name, kind: request.kind, host: host, sealedURL: try await seal.seal(address),
             createdAt: Clock.now(), events: request.events)
-        try await notifier.sendTrial(
+        let answer = try await notifier.sendTrial(
             Self.trial("Hivemind tells of \(row.topicWords) here from now on", for: name), to: row, at: address)
         let (index, effect) = try await write(.putNotifyTarget(row))
-        return Written(value: NotifyTargetView(row), created: effect == .created, index: index)
+        var view = NotifyTargetView(row)
+        view.warning = answer.warning
+        return Written(value: view, created: effect == .created, index: index)
     }
 
     /// - Returns: the host, and all of it, which is kept like a secret.
@@ -84,7 +86,8 @@ extension NodeBackend {
             Self.trial("this is a test: Hivemind tells of \(target.topicWords) here", for: name), to: target)
         return NotifyTestView(
             name: name, host: target.host, status: answer.status,
-            milliseconds: Int64((ContinuousClock.now - begun) / .milliseconds(1)), answer: answer.text)
+            milliseconds: Int64((ContinuousClock.now - begun) / .milliseconds(1)),
+            answer: answer.text.map { text in answer.warning.map { "\(text) (\($0))" } ?? text })
     }
 
     private static func trial(_ text: String, for name: String) -> Notifier.Message {

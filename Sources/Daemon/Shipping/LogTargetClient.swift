@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import CUnpack
+internal import ContainerRuntime
 internal import DaemonSupport
 internal import FoundationEssentials
 internal import HTTPClient
@@ -172,7 +173,7 @@ actor LogTargetClient {
         if [400, 413, 422].contains(response.status) || isOTLP && [500, 501].contains(response.status) {
             return Refusal(lines: count, why: why)
         }
-        let seconds = response.headers["Retry-After"].flatMap { Int($0) }
+        let seconds = response.headers["Retry-After"].flatMap { RetryAfter.seconds($0, now: Clock.now()) }
         throw Away(why: why, pause: seconds.map { .seconds(min(max(0, $0), 300)) })
     }
 

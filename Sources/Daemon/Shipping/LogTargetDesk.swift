@@ -16,7 +16,7 @@ package final class LogTargetDesk: Sendable {
     /// What of this node's work waits for those who want traces.
     package let traces: TraceQueue
     private let seal: ClusterSeal
-    private let http = HTTPClient(transfersMax: 20)
+    private let http = HTTPClient(transfersMax: 20, proxies: .environment())
     /// For a line that somebody waits for.
     private static let trialLimit = Duration.seconds(10)
 

@@ -29,6 +29,9 @@ package final class OutgoingConnection: Sendable {
     /// As far as is known here.
     package var isOpen: Bool { inbox.state.withLock { $0.end == nil } }
 
+    /// This machine's IP address on the connection.
+    package var localAddress: String? { channel.localAddress?.ipAddress }
+
     /// - Throws: `timeout` when nobody answers there, `conflict` when the host is not known or refuses.
     package static func open(host: String, port: Int, within limit: Duration) async throws -> OutgoingConnection {
         let inbox = Inbox()

@@ -47,7 +47,7 @@ struct ACMEClient: Sendable {
     /// Between two looks at how far it is.
     private static let pollSecondsMax = 10
 
-    let settings: ACMESettings
+    var settings: ACMESettings
     let key: P256.Signing.PrivateKey
     let http: HTTPClient
     /// Nil: it is shown over http.

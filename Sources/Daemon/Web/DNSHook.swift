@@ -40,7 +40,8 @@ struct DNSHook: Sendable {
             var text = String(decoding: login.bytes, as: UTF8.self)
             while text.last?.isNewline == true { text.removeLast() }
             headers["Authorization"] =
-                text.contains(":") ? "Basic \(Data(text.utf8).base64EncodedString())" : "Bearer \(text)"
+                text.utf8.contains(UInt8(ascii: ":"))
+                ? "Basic \(Data(text.utf8).base64EncodedString())" : "Bearer \(text)"
         }
         let base = address.hasSuffix("/") ? String(address.dropLast()) : address
         var request = HTTPRequest(

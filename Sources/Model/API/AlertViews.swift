@@ -102,6 +102,8 @@ public struct NotifyTargetView: Hashable, Codable, Sendable {
     public var createdAt: Timestamp
     /// Nil for alerts alone.
     public var events: [NotifyTopic]?
+    /// Only in the reply to a PUT: recipients that the mail server rejected.
+    public var warning: String?
 
     public init(
         name: String, kind: NotifyKind, host: String, createdAt: Timestamp, events: [NotifyTopic]? = nil

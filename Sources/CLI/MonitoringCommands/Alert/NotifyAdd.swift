@@ -65,6 +65,7 @@ struct NotifyAdd: AsyncParsableCommand {
         try output.show(json: target.body, names: [name]) { _ in
             "`\(name)` at \(target.value.host) is told of \(told)\n"
         }
+        if let warning = target.value.warning { output.note("warning: \(warning.printable)") }
         output.next("alert ls", "notify rm \(name)")
     }
 
