@@ -46,4 +46,16 @@ struct RouteAuthorityTests {
     func `options for what is not there are refused`(words: String) async throws {
         #expect(try await named(words, over: nil) == nil)
     }
+
+    @Test func `external account binding needs both options, and belongs to one authority`() async throws {
+        let plain = ACMESettings(email: "a@example.com", directory: "https://ca.example/dir")
+        var bound = plain
+        (bound.eabKeyId, bound.eabSecret) = ("team", "eab")
+        #expect(try await named("--eab-kid team --eab-secret eab", over: plain) == bound)
+        #expect(try await named("--eab-kid team", over: plain) == nil)
+        #expect(try await named("--no-eab --eab-kid other", over: bound) == nil)
+        #expect(try await named("--email a@example.com", over: bound) == bound)
+        #expect(try await named("--no-eab", over: bound) == plain)
+        #expect(try await named("--directory https://other.example/dir", over: bound)?.eabKeyId == nil)
+    }
 }

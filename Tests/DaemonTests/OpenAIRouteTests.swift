@@ -52,7 +52,9 @@ import Testing
         #expect(request.hasSuffix(#"{"model": "tgi", "messages": []}"#) && !request.contains("hidden"))
     }
 
-    @Test func `a stream comes as it is made, and the model is told when nobody reads it any more`() async throws {
+    @Test(arguments: ["completions", "responses"])
+    func `a stream comes as it is made, and the model is told when nobody reads it any more`(route: String) async throws
+    {
         let gate = DispatchSemaphore(value: 0), hasEnded = Mutex(false)
         let server = try ModelSocket { write in
             _ = write("HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nConnection: close\r\n\r\ndata: one\n\n")
@@ -69,7 +71,7 @@ import Testing
                 let connection = try RawConnection(path)
                 let body = #"{"model":"chat","stream":true}"#
                 try connection.send(
-                    "POST /openai/v1/completions HTTP/1.1\r\nHost: h\r\nContent-Length: \(body.utf8.count)\r\n\r\n\(body)"
+                    "POST /openai/v1/\(route) HTTP/1.1\r\nHost: h\r\nContent-Length: \(body.utf8.count)\r\n\r\n\(body)"
                 )
                 #expect(try connection.head().headers["content-type"] == "text/event-stream")
                 #expect(try connection.chunk().map { String(decoding: $0, as: UTF8.self) } == "data: one\n\n")
@@ -81,6 +83,7 @@ import Testing
             connection.hangUp()
             #expect(await eventually { hasEnded.withLock { $0 } })
         }
+        #expect(server.requests.first?.hasPrefix("POST /v1/\(route) ") == true)
     }
 
     @Test func `models that answer are listed, and others say why not`() async throws {

@@ -194,7 +194,7 @@ struct DeviceInventoryTests {
             let text = """
                 cdiVersion: 0.6.0
                 kind: example.com/card
-                containerEdits: {env: [DRIVER=9]}
+                containerEdits: {env: [DRIVER=9], additionalGids: [44]}
                 devices:
                   - {name: "0", containerEdits: {deviceNodes: [{path: /dev/card0, hostPath: /dev/null}], env: [CARD=0]}}
                   - {name: "1", containerEdits: {deviceNodes: [{path: /dev/card1, hostPath: /dev/zero}], env: [CARD=1]}}
@@ -203,10 +203,11 @@ struct DeviceInventoryTests {
             #expect(await fixture.runtime.devices().map(\.name) == ["example.com/card=0", "example.com/card=1"])
             let spec = fixture.spec(
                 "card",
-                ["/bin/sh", "-c", "echo $DRIVER $CARD $(ls /dev | grep card); echo END"]
+                ["/bin/sh", "-c", "echo $DRIVER $CARD $(ls /dev | grep card); id -G; echo END"]
             ) { $0.options = ContainerOptions(devices: [DeviceSpec(source: "example.com/card=1")]) }
             let lines = try await fixture.output(of: spec).split(separator: "\n")
             #expect(lines.first == "9 1 card1", "\(lines)")
+            #expect(lines.dropFirst().first?.split(separator: " ").contains("44") == true, "\(lines)")
         }
     }
 }

@@ -80,14 +80,15 @@ public final class TestDaemon: Sendable {
     }
 
     /// Starts it and does not wait: a member alone is not ready before it has a leader.
-    public func launch() throws {
+    public func launch(environment: [String: String] = [:]) throws {
         try requireOwnership()
         guard access(program, X_OK) == 0 else {
             throw TestFailure("there is no \(program); build it with: scripts/build tests")
         }
         let command =
             node.prefix + [program, "daemon", "--data-dir", dataDirectory, "--socket", socket] + arguments
-        let started = try ChildProcess(command, environment: ["SWIFT_BACKTRACE": "enable=no"], log: logFile)
+        let started = try ChildProcess(
+            command, environment: environment.merging(["SWIFT_BACKTRACE": "enable=no"]) { $1 }, log: logFile)
         process.withLock { $0 = started }
     }
 
