@@ -302,7 +302,10 @@ let targets: [Target] = [
         ]),
     module(
         "Kubernetes", "Sources/CLI/Kubernetes",
-        uses: ["APIClient", "APIModel", "ByteText", "Compose", "Console", "JSONTree", "Model", "Parse", "Projects"]),
+        uses: [
+            "APIClient", "APIModel", "ByteText", "ByteText", "Compose", "Console", "JSONTree", "Model", "Parse",
+            "Projects",
+        ]),
     module(
         "CommandSupport", "Sources/CLI/CommandSupport",
         uses: [

@@ -47,6 +47,15 @@ package struct RolloutWatch: Sendable {
         }
     }
 
+    /// Until the job has ended.
+    package func job(_ id: String) async throws -> JobView {
+        var progress = Progress(terminal: terminal)
+        return try await poll(&progress) { _ in
+            let job = try await client.call(JobAPI.get, id).value
+            return job.state.isEnded ? job : nil
+        }
+    }
+
     /// For a change that started no rollout: until as many replicas run as are wanted, or none will.
     package func settled() async throws -> AppView {
         var progress = Progress(terminal: terminal)

@@ -60,12 +60,6 @@ enum KubeApps {
             replicas: isGlobal ? 1 : spec?["replicas"]?.integer ?? 1,
             mode: isGlobal ? .global : nil, template: template, labels: labels,
             templates: templates(spec, app: name, &draft), spec: pod)
-        for key in ["strategy", "updateStrategy"] {
-            guard let steps = spec?[key] else { continue }
-            draft.say(
-                steps["type"]?.text == "RollingUpdate" && steps.entries.count == 1 ? .honoured : .changed, steps,
-                "replicas are replaced one by one, and go back when they do not get well")
-        }
         guard let services = services(shared, restart: restart(object, pod, &draft), &draft) else { return nil }
         var app = KubeApp(
             namespace: object.namespace, name: name, services: services.specs, labels: own, ports: services.ports,

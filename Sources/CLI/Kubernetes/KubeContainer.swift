@@ -15,14 +15,17 @@ enum KubeContainer {
         var reading = VariableMapping(pod: pod)
         reading.read(container, &draft)
         reading.variables.give(to: &spec)
-        spec.entrypoint = words(container["command"], reading.variables, &draft)
-        spec.command = words(container["args"], reading.variables, &draft)
+        spec.entrypoint = words(container["command"], reading.variables)
+        spec.command = words(container["args"], reading.variables)
         spec.workingDirectory = container["workingDir"]?.text
         // As there, where nothing is said.
         spec.stopTimeoutMilliseconds =
             min(
                 max(0, pod.spec["terminationGracePeriodSeconds"]?.integer ?? 30), 3600) * 1000
-        spec.health = KubeProbes.check(container, &draft)
+        if let grace = pod.spec["terminationGracePeriodSeconds"], grace.integer ?? 0 > 3600 {
+            draft.note(grace, "it is reduced to the limit of 3600")
+        }
+        spec.health = KubeProbes.check(container, reading.variables, &draft)
         for mount in container["volumeMounts"]?.items ?? [] { KubeFiles.mount(mount, in: &spec, pod, &draft) }
         KubePlacement.place(&spec, pod, &draft)
         var options = spec.options ?? ContainerOptions()
@@ -32,25 +35,13 @@ enum KubeContainer {
         spec.options = options.isEmpty ? nil : options
         if let lifecycle = container["lifecycle"] { end(lifecycle, &spec, &draft) }
         ports(container, &spec, &draft)
+        reading.variables.markReferences(in: &spec)
         return spec
     }
 
-    private static func words(
-        _ list: KubeNode?, _ variables: KubeVariables, _ draft: inout KubeDraft
-    ) -> [String]? {
+    private static func words(_ list: KubeNode?, _ variables: KubeVariables) -> [String]? {
         guard let list, !list.texts.isEmpty else { return nil }
-        let words = list.texts.map { variables.expand($0) }
-        if words.contains(where: \.isLate) {
-            draft.say(.refused, list, VariableMapping.late)
-            return nil
-        }
-        if words.contains(where: \.isSecret) {
-            draft.say(
-                .refused, list,
-                "it has a secret in it, which everybody would see: let a shell read it, sh -c '… \"$NAME\"'")
-            return nil
-        }
-        return words.map(\.text)
+        return list.texts.map { variables.expand($0).template }
     }
 
     private static func amounts(
@@ -117,7 +108,7 @@ enum KubeContainer {
         if before["sleep"] != nil || isPause {
             draft.say(.honoured, before, "open requests end before the stop signal in any case")
         } else {
-            draft.say(.refused, before, "let the program act on its stop signal")
+            draft.warn(before, "the hook does not run: the container gets only its stop signal")
         }
     }
 

@@ -18,6 +18,8 @@ package struct KubeDraft: Sendable {
     package var data = KubeData()
     package var findings = KubeFindings()
     var addresses = KubeAddresses()
+    /// Secrets of hooks. An upgrade may keep their old content, so it must not be copied anywhere.
+    var hookSecrets: Set<String> = []
     package private(set) var files: [KubePlan.File] = []
     package private(set) var needs: Set<Need> = []
     private var made: [(namespace: String?, name: String, text: String)] = []
@@ -25,6 +27,12 @@ package struct KubeDraft: Sendable {
     mutating func say(_ verdict: KeyFinding.Verdict, _ node: KubeNode, _ message: String) {
         findings.say(verdict, node, message)
     }
+
+    /// A difference that can break an app.
+    mutating func warn(_ node: KubeNode, _ message: String) { findings.say(.changed, node, message, impact: .breaking) }
+
+    /// A difference that needs no action.
+    mutating func note(_ node: KubeNode, _ message: String) { findings.say(.changed, node, message, impact: .routine) }
 
     /// - Parameter node: the object that the service is of.
     mutating func correct(_ spec: inout ServiceSpec, of node: KubeNode, in namespace: String?) {

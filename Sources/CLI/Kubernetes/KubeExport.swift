@@ -89,6 +89,9 @@ package struct KubeExport: Sendable {
             "spec": pod.spec(),
         ]
         for loss in pod.losses { lose(spec, loss) }
+        for name in spec.containers.flatMap({ $0.options?.expand ?? [] }) {
+            lose(spec, "the expansion of $(\(name)): remove the second $ before it")
+        }
         for (kind, found) in pod.keys {
             keys[kind, default: [:]].merge(found) { $0.union($1) }
         }
@@ -106,12 +109,17 @@ package struct KubeExport: Sendable {
         } else {
             body["selector"] = ["matchLabels": .object(labels(spec))]
             if !spec.isGlobal { body["replicas"] = .integer(Int64(spec.replicas)) }
-            kind = spec.isGlobal ? "DaemonSet" : spec.hasReplicaVolumes ? "StatefulSet" : "Deployment"
+            kind =
+                spec.isGlobal
+                ? "DaemonSet" : spec.hasReplicaVolumes || spec.options?.ordinals != nil ? "StatefulSet" : "Deployment"
             if kind == "StatefulSet" {
-                body["serviceName"] = .text(spec.name)
+                body["serviceName"] = .text(
+                    spec.options?.domainName.map { String($0.prefix { $0 != "." }) } ?? spec.name)
                 body["volumeClaimTemplates"] = .array(
                     pod.templates.map { ["metadata": ["name": .text($0)], "spec": Self.claimSpec(isShared: false)] })
-            } else if kind == "Deployment", spec.hasWritableVolume {
+            } else if kind == "Deployment",
+                spec.hasWritableVolume || spec.update?.order == .stopFirst && spec.update?.parallelism == 0
+            {
                 // Two of them would write one volume.
                 body["strategy"] = ["type": "Recreate"]
             }
@@ -156,7 +164,22 @@ package struct KubeExport: Sendable {
             let isName = alias.count < 64 && alias.allSatisfy { $0.isLetter || $0.isNumber || $0 == "-" }
             if isName { names.append(alias) } else { lose(spec, "nobody finds it as `\(alias)`") }
         }
-        var services = names.map { service($0, ["clusterIP": "None"]) }
+        let listed = (spec.discovery?.ports ?? []).map { port -> JSONValue in
+            [
+                "name": .text(port.name ?? "\(port.outer.protocol.rawValue)-\(port.port)"),
+                "port": .integer(Int64(port.port)),
+                "targetPort": .integer(Int64(port.containerPort)),
+                "protocol": .text(port.outer.protocol.rawValue.uppercased()),
+            ]
+        }
+        var services = names.map { name -> JSONValue in
+            if spec.discovery?.unready?.contains(name) == true {
+                return service(name, ["clusterIP": "None", "publishNotReadyAddresses": true])
+            }
+            let isForwarding =
+                spec.discovery?.forwarded.isEmpty == false && spec.discovery?.headless?.contains(name) != true
+            return service(name, isForwarding ? ["ports": .array(listed)] : ["clusterIP": "None"])
+        }
         var ports: [JSONValue] = []
         for port in spec.ports where port.mode == .ingress {
             if let address = port.hostAddress {

@@ -10,7 +10,8 @@ enum KubeJobs {
     static func specs(
         _ job: KubeNode?, named name: String, _ object: KubeObject, space: String, _ draft: inout KubeDraft
     ) -> [JobSpec]? {
-        guard let job, let template = job["template"], let spec = template["spec"] else {
+        guard let job, let template = object.kind == "Pod" ? object.node : job["template"], let spec = template["spec"]
+        else {
             draft.say(.refused, object.node, "it has no containers")
             return nil
         }
@@ -27,9 +28,6 @@ enum KubeJobs {
             draft.say(.refused, spec["containers"] ?? spec, "a job runs one container: write the others as Jobs")
             return nil
         }
-        if let mode = job["completionMode"], mode.text == "Indexed" {
-            draft.say(.changed, mode, "copies count from 1, in HIVEMIND_REPLICA instead of JOB_COMPLETION_INDEX")
-        }
         if copies > 1, let limit = job["backoffLimit"], (limit.integer ?? 0) > 0 {
             draft.say(.changed, limit, "it counts for each copy, not for all together")
         }
@@ -45,6 +43,21 @@ enum KubeJobs {
         }
     }
 
+    /// Gives each copy of an Indexed Job its number.
+    static func index(_ service: inout ServiceSpec) {
+        func index(_ container: inout ServiceSpec) {
+            let name = "JOB_COMPLETION_INDEX"
+            var options = container.options ?? ContainerOptions()
+            options.facts = (options.facts ?? [:]).merging([name: .ordinal]) { own, _ in own }
+            options.expand = Set((options.expand ?? []) + [name]).sorted()
+            container.options = options
+        }
+        index(&service)
+        var others = service.otherContainers
+        for position in others.indices { index(&others[position].spec) }
+        if !others.isEmpty { service.pod?.containers = others }
+    }
+
     static func name(_ object: KubeObject, taken: Set<String>, _ draft: inout KubeDraft) -> String {
         let name = ObjectName.make(object.name, besides: taken, most: Validation.jobNameMax)
         if name != object.name {
@@ -56,14 +69,11 @@ enum KubeJobs {
     /// Without what runs.
     static func schedule(_ object: KubeObject, running job: JobSpec, _ draft: inout KubeDraft) -> CronRequest? {
         let spec = object.node["spec"]
-        guard let place = spec?["schedule"], let text = place.text else {
+        guard let place = spec?["schedule"], place.text != nil else {
             draft.say(.refused, object.node, "it has no schedule")
             return nil
         }
-        do throws(Schedule.Fault) { _ = try Schedule(text) } catch {
-            draft.say(.refused, place, "it \(error.message): \(error.hint)")
-            return nil
-        }
+        guard let (text, zone) = KubeSchedule.read(place, &draft) else { return nil }
         let overlap: JobOverlap
         let policy = spec?["concurrencyPolicy"]
         switch policy?.text {
@@ -75,7 +85,7 @@ enum KubeJobs {
                 .changed, policy ?? place, "while its last job is not over, the next one waits; Forbid leaves it out")
         }
         return CronRequest(
-            schedule: text, zone: spec?["timeZone"]?.text, overlap: overlap,
+            schedule: text, zone: spec?["timeZone"]?.text ?? zone, overlap: overlap,
             windowMilliseconds: spec?["startingDeadlineSeconds"]?.integer.map {
                 Int64(min(max(1, $0), 31_536_000)) * 1000
             },

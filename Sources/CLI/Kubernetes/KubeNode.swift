@@ -45,6 +45,8 @@ package struct KubeFindings: Sendable {
     private var said: [(number: Int, finding: KeyFinding)] = []
     private var known: Set<KeyFinding> = []
     private var told: Set<String> = []
+    /// Where the verdict alone does not decide it.
+    private(set) var impacts: [KeyFinding: KubeImpact] = [:]
 
     package var list: [KeyFinding] {
         said.enumerated().sorted { one, other in
@@ -53,11 +55,12 @@ package struct KubeFindings: Sendable {
         }.map(\.element.finding)
     }
 
-    mutating func say(_ verdict: KeyFinding.Verdict, _ node: KubeNode, _ message: String) {
+    mutating func say(_ verdict: KeyFinding.Verdict, _ node: KubeNode, _ message: String, impact: KubeImpact? = nil) {
         let finding = KeyFinding(
             verdict, node.object, node.path.isEmpty ? "kind" : node.path, message, at: node.value.place)
         guard known.insert(finding).inserted else { return }
         said.append((node.number, finding))
+        impacts[finding] = impact
         told.insert("\(node.number) \(node.path)")
     }
 

@@ -10,6 +10,8 @@ package struct KubeObject: Sendable {
     /// Nil for where everything goes that names none.
     package let namespace: String?
     package let node: KubeNode
+    /// Nil for an ordinary object.
+    var hook: KubeHook?
 
     /// Kinds that become something.
     static let known: Set<String> = [
@@ -19,6 +21,9 @@ package struct KubeObject: Sendable {
 
     private static let rights = "there is no Kubernetes that containers could ask"
     private static let former = "it is of the cluster that the file comes from"
+
+    private static let monitors = "there is no Prometheus Operator: add the target or rule to your Prometheus yourself"
+    private static let admission = "there is no Kubernetes API whose requests it could check"
 
     /// Kinds that become nothing, with what is there instead.
     static let others: [String: (verdict: KeyFinding.Verdict, message: String)] = [
@@ -41,6 +46,11 @@ package struct KubeObject: Sendable {
         "Endpoints": (.ignored, former), "EndpointSlice": (.ignored, former), "Event": (.ignored, former),
         "Lease": (.ignored, former), "Node": (.ignored, former), "ControllerRevision": (.ignored, former),
         "Kustomization": (.refused, "let it be put together first: kubectl kustomize DIR | hivemind import kube -"),
+        "ServiceMonitor": (.ignored, monitors), "PodMonitor": (.ignored, monitors),
+        "PrometheusRule": (.ignored, monitors),
+        "Probe": (.ignored, monitors), "ScrapeConfig": (.ignored, monitors), "PodMonitoring": (.ignored, monitors),
+        "PodSecurityPolicy": (.ignored, admission), "SecurityContextConstraints": (.ignored, admission),
+        "MutatingWebhookConfiguration": (.refused, admission), "ValidatingWebhookConfiguration": (.refused, admission),
         "CustomResourceDefinition": (.refused, "there are no kinds of one's own"),
     ]
 
@@ -73,8 +83,14 @@ package struct KubeObject: Sendable {
             written = String(start.reversed().drop { $0 == "-" }.reversed())
         }
         node = KubeNode(object: "\(kind)/\(written)", number: number, path: "", value: document)
+        let hook = KubeHook(node, &findings)
+        if let hook, !hook.isForImport {
+            let runs = ["Job", "Pod"].contains(kind)
+            findings.say(.ignored, node, hook.reasonToSkip, impact: runs ? .notable : .routine)
+            return []
+        }
         if let other = others[kind] {
-            findings.say(other.verdict, node, other.message)
+            findings.say(other.verdict, node, other.message, impact: kind == "PodDisruptionBudget" ? .routine : nil)
             return []
         }
         guard known.contains(kind) else {
@@ -93,6 +109,6 @@ package struct KubeObject: Sendable {
             }
             namespace = name == standard || given.isEmpty ? nil : name
         }
-        return [KubeObject(kind: kind, name: written, namespace: namespace, node: node)]
+        return [KubeObject(kind: kind, name: written, namespace: namespace, node: node, hook: hook)]
     }
 }

@@ -25,7 +25,7 @@ enum KubePlacement {
             for (label, isEqual, value, node) in constraints(affinity, &draft) {
                 require(label, isEqual: isEqual, value, node)
             }
-            if keepsApart(affinity, &draft) { placement.maxReplicasPerNode = 1 }
+            if keepsApart(affinity, pod.labels, &draft) { placement.maxReplicasPerNode = 1 }
         }
         for toleration in pod.spec["tolerations"]?.items ?? [] {
             guard let key = toleration["key"]?.text, !key.isEmpty else {
@@ -79,6 +79,10 @@ enum KubePlacement {
             let label = expression["key"]?.text ?? "", values = expression["values"]?.texts ?? []
             let sign = expression["operator"]?.text
             switch sign {
+            case "In" where label.hasSuffix("kubernetes.io/os") && values.contains("linux"): return []
+            // Hivemind runs on no others.
+            case "In" where label.hasSuffix("kubernetes.io/arch") && Set(values).isSuperset(of: ["amd64", "arm64"]):
+                return []
             case "In" where values.count == 1, "NotIn": return values.map { (label, sign == "In", $0, expression) }
             default:
                 draft.say(.refused, expression, "a label can have one value, or not have some: give the nodes one")
@@ -88,16 +92,20 @@ enum KubePlacement {
     }
 
     /// At most one replica on a node.
-    private static func keepsApart(_ affinity: KubeNode, _ draft: inout KubeDraft) -> Bool {
+    private static func keepsApart(_ affinity: KubeNode, _ labels: [String: String], _ draft: inout KubeDraft) -> Bool {
         if let near = affinity["podAffinity"] {
             draft.say(
                 near["requiredDuringSchedulingIgnoredDuringExecution"] == nil ? .changed : .refused, near,
                 "containers do not look for others: give the nodes a label")
         }
         guard let apart = affinity["podAntiAffinity"] else { return false }
-        let required = apart["requiredDuringSchedulingIgnoredDuringExecution"]?.items ?? []
+        let terms = apart["requiredDuringSchedulingIgnoredDuringExecution"]?.items ?? []
+        let required = terms.filter { KubeSelector($0["labelSelector"]).selects(labels) }
+        for term in terms where !KubeSelector(term["labelSelector"]).selects(labels) {
+            draft.say(.changed, term, "it is not kept away from other apps: use node labels for that")
+        }
         if required.isEmpty {
-            draft.say(.honoured, apart, "replicas are spread over nodes and zones in any case")
+            if terms.isEmpty { draft.say(.honoured, apart, "replicas are spread over nodes and zones in any case") }
             return false
         }
         let isOnHosts = required.allSatisfy { isHost($0["topologyKey"]?.text ?? "") }

@@ -26,7 +26,9 @@ package struct KubePlan: Sendable {
         package var spec: JobSpec
         /// The one before has to end first.
         package var isFollowing = false
-        private enum CodingKeys: CodingKey { case namespace, name, spec }
+        /// Nil for a job that starts with the apps.
+        package var hook: KubeHook?
+        private enum CodingKeys: CodingKey { case namespace, name, spec, hook }
     }
 
     package struct Cron: Encodable, Sendable {
@@ -109,19 +111,38 @@ package struct KubePlan: Sendable {
     package private(set) var policies: [Policy] = []
     /// Namespaces in which nobody is called unless a policy says so.
     package private(set) var closed: [String?] = []
+    /// Namespaces with a policy that lets everybody call every app.
+    package private(set) var opened: [String?] = []
+    /// Namespaces with a policy that lets every app call everybody.
+    package private(set) var egressOpened: [String?] = []
     package private(set) var limits: [Limit] = []
     /// Namespaces whose apps call nobody unless a policy says so.
     package private(set) var egressClosed: [String?] = []
     package private(set) var externals: [External] = []
-    package private(set) var files: [File] = []
+    package var files: [File] = []
+    /// Files that come from hooks.
+    package private(set) var fileHooks: [File: KubeHook] = [:]
     /// Secrets that must be there already.
     package private(set) var needs: [KubeDraft.Need] = []
+    /// In the order of the files.
     package private(set) var findings: [KeyFinding] = []
+    private var impacts: [KeyFinding: KubeImpact] = [:]
+
+    package func impact(of finding: KeyFinding) -> KubeImpact { impacts[finding] ?? KubeImpact(finding) }
+
+    /// The findings with refusals first, and then by their impact.
+    package var ranked: [KeyFinding] {
+        refused
+            + KubeImpact.allCases.flatMap { rank in findings.filter { $0.verdict != .refused && impact(of: $0) == rank }
+            }
+    }
 
     package var refused: [KeyFinding] { findings.filter { $0.verdict == .refused } }
+    /// A Job or Pod was left out because it is a test, delete or rollback hook.
+    package var hasSkippedHooks: Bool { findings.contains { $0.verdict == .ignored && impact(of: $0) == .notable } }
     package var isEmpty: Bool {
         apps.isEmpty && jobs.isEmpty && crons.isEmpty && files.isEmpty && policies.isEmpty && closed.isEmpty
-            && limits.isEmpty && egressClosed.isEmpty && externals.isEmpty
+            && limits.isEmpty && egressClosed.isEmpty && externals.isEmpty && opened.isEmpty && egressOpened.isEmpty
     }
 
     /// - Parameter namespace: of what names none.
@@ -135,7 +156,9 @@ package struct KubePlan: Sendable {
         // As with kubectl, the last of two counts.
         var seen: Set<String> = []
         objects = objects.reversed().filter { object in
-            let isLast = seen.insert("\(object.namespace ?? "")/\(object.kind)/\(object.name)").inserted
+            // Hooks may share a name, as each is created anew.
+            let events = ["Job", "Pod"].contains(object.kind) ? object.hook?.description ?? "" : ""
+            let isLast = seen.insert("\(object.namespace ?? "")/\(object.kind)/\(object.name)/\(events)").inserted
             if !isLast { draft.say(.changed, object.node, "it is in these files again, and that one counts") }
             return isLast
         }.reversed()
@@ -143,13 +166,26 @@ package struct KubePlan: Sendable {
         let space: @Sendable (String?) -> String = { $0 ?? standard }
 
         for object in all("ConfigMap", "Secret") {
-            draft.give(draft.data.add(object, &draft.findings), in: object.namespace)
+            let given = draft.data.add(object, &draft.findings)
+            draft.give(given, in: object.namespace)
+            if object.hook != nil { draft.hookSecrets.formUnion(given.map(\.name)) }
+            for file in given { fileHooks[File(namespace: object.namespace, file: file)] = object.hook }
+        }
+        let api = KubeAPIUse(documents)
+        for object in objects {
+            api.check(object, &draft)
+            guard object.hook != nil,
+                !["ConfigMap", "Secret", "Job", "Pod", "PersistentVolumeClaim"].contains(object.kind)
+            else { continue }
+            draft.say(.changed, object.node, "it is created with the other objects at every import, not as a hook")
         }
         for object in all("PersistentVolumeClaim") { KubeClaims.check(object.node["spec"], &draft) }
         var found: [KubeApp] = []
-        for object in all("Deployment", "StatefulSet", "DaemonSet", "Pod") {
+        for object in all("Deployment", "StatefulSet", "DaemonSet", "Pod")
+        where object.kind != "Pod" || object.hook == nil {
             let taken = Set(found.filter { $0.namespace == object.namespace }.map(\.name))
-            if let app = KubeApps.app(object, space: space(object.namespace), taken: taken, &draft) {
+            if var app = KubeApps.app(object, space: space(object.namespace), taken: taken, &draft) {
+                KubeWorkload.apply(object, to: &app, space: space(object.namespace), &draft)
                 found.append(app)
             }
         }
@@ -157,6 +193,7 @@ package struct KubePlan: Sendable {
         var services = KubeServices(
             found, hasDomains: ingresses.contains(where: KubeRoutes.hasDomain), space: space)
         for object in all("Service") { services.add(object, to: &found, &draft) }
+        services.finish(&found, &draft)
         externals = services.externals
         var ways = KubeRoutes()
         for object in ingresses { ways.add(object, &services, &found, &draft) }
@@ -172,15 +209,20 @@ package struct KubePlan: Sendable {
         let names = Set(found.map { ObjectKey(namespace: space($0.namespace), name: $0.name) })
         routes = ways.list.filter { names.contains(ObjectKey(namespace: space($0.namespace), name: $0.spec.app)) }
         autoscalers.removeAll { !names.contains(ObjectKey(namespace: space($0.namespace), name: $0.app)) }
-        for object in all("Job", "CronJob") { add(object, space: space(object.namespace), &draft) }
-        let guards = KubePolicies(all("NetworkPolicy"), found, callers(besides: found), space: space, &draft)
-        (policies, closed) = (guards.list, guards.closed)
-        let egress = KubeEgress(all("NetworkPolicy"), found, guards, &draft)
-        (limits, egressClosed) = (egress.list, egress.closed)
+        // Helm runs hooks by weight, and then by name.
+        let hooks = all("Job", "Pod").filter { $0.hook != nil }.sorted {
+            ($0.hook?.weight ?? 0, $0.name) < ($1.hook?.weight ?? 0, $1.name)
+        }
+        for object in all("Job", "CronJob").filter({ $0.hook == nil || $0.kind == "CronJob" }) + hooks {
+            add(object, space: space(object.namespace), &draft)
+        }
+        let rules = KubePolicies(all("NetworkPolicy"), subjects(besides: found), space: space, &draft)
+        (policies, closed, opened) = (rules.ingress, rules.ingressDefaults.closed, rules.ingressDefaults.opened)
+        (limits, egressClosed, egressOpened) = (rules.egress, rules.egressDefaults.closed, rules.egressDefaults.opened)
         draft.giveMade()
         check.close(&draft.findings)
 
-        findings = draft.findings.list
+        (findings, impacts) = (draft.findings.list, draft.findings.impacts)
         var known: Set<File> = []
         files = draft.files.filter { known.insert($0).inserted }
         needs = draft.needs.sorted { ($0.namespace ?? "", $0.name) < ($1.namespace ?? "", $1.name) }
@@ -188,11 +230,11 @@ package struct KubePlan: Sendable {
     }
 
     /// Apps, and jobs by the names that people know them by.
-    private func callers(besides apps: [KubeApp]) -> [KubePolicies.Caller] {
-        typealias Caller = KubePolicies.Caller
-        return apps.map { Caller(namespace: $0.namespace, name: $0.name, labels: $0.labels) }
-            + jobs.map { Caller(namespace: $0.namespace, name: $0.name, labels: $0.spec.service.labels) }
-            + crons.map { Caller(namespace: $0.namespace, name: $0.name, labels: $0.request.spec.service.labels) }
+    private func subjects(besides apps: [KubeApp]) -> [KubePolicies.Subject] {
+        typealias Subject = KubePolicies.Subject
+        return apps.map { Subject(namespace: $0.namespace, name: $0.name, labels: $0.labels, app: $0) }
+            + jobs.map { Subject(namespace: $0.namespace, name: $0.name, labels: $0.spec.service.labels) }
+            + crons.map { Subject(namespace: $0.namespace, name: $0.name, labels: $0.request.spec.service.labels) }
     }
 
     /// Said before anything is written.
@@ -216,6 +258,12 @@ package struct KubePlan: Sendable {
         let spec = isCron ? object.node["spec"]?["jobTemplate"]?["spec"] : object.node["spec"]
         guard var specs = KubeJobs.specs(spec, named: name, object, space: space, &draft) else { return }
         for index in specs.indices { draft.correct(&specs[index].service, of: object.node, in: object.namespace) }
+        if spec?["completionMode"]?.text == "Indexed" {
+            for index in specs.indices { KubeJobs.index(&specs[index].service) }
+        }
+        if object.kind == "Pod", spec?["restartPolicy"]?.text == "Never" {
+            for index in specs.indices { specs[index].retries = 0 }
+        }
         guard let last = specs.last else { return }
         for spec in specs {
             do throws(Problem) { _ = try Validation.job(spec, named: name) } catch {
@@ -239,7 +287,8 @@ package struct KubePlan: Sendable {
                 index == specs.count - 1
                 ? name
                 : ObjectName.make("\(name)-\(spec.service.name)", most: Validation.jobNameMax)
-            jobs.append(Job(namespace: object.namespace, name: own, spec: spec, isFollowing: index > 0))
+            jobs.append(
+                Job(namespace: object.namespace, name: own, spec: spec, isFollowing: index > 0, hook: object.hook))
         }
     }
 }

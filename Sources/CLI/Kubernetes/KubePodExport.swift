@@ -30,7 +30,7 @@ struct KubePodExport: Sendable {
     private static func seconds(_ milliseconds: Int64) -> JSONValue { .integer((milliseconds + 999) / 1000) }
 
     /// `$(NAME)` would be put in, and `$$` is one dollar sign.
-    private static func literal(_ text: String) -> JSONValue {
+    static func literal(_ text: String) -> JSONValue {
         .text(text.containsBytes("$(") || text.containsBytes("$$") ? text.replacingBytes("$", with: "$$") : text)
     }
 

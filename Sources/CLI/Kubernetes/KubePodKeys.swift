@@ -23,8 +23,9 @@ extension KubeSection {
         "hostUsers": .ignored("users of a container are those of the node", .flag),
         "securityContext": .done(.map(.podSecurity)),
         "imagePullSecrets": .changed("log in once for the whole cluster: hivemind image login REGISTRY"),
-        "hostname": .done(.text), "subdomain": .ignored("a container has the name alone"),
-        "setHostnameAsFQDN": .ignored("a container has the name alone"), "hostAliases": .done(.list(.hostAlias)),
+        "hostname": .done(.text), "subdomain": .done(.text),
+        "setHostnameAsFQDN": .changed("`hostname` prints the short name, `hostname -f` the full one", .flag),
+        "hostAliases": .done(.list(.hostAlias)),
         "schedulerName": .ignored("there is one"), "priorityClassName": .ignored(equals),
         "priority": .ignored(equals), "preemptionPolicy": .ignored(equals),
         "readinessGates": .refused("the probes of its containers say when it is ready"),
@@ -65,7 +66,7 @@ extension KubeSection {
         "httpGet": .done(.map(.httpGet)), "tcpSocket": .done(.map(.socket)), "grpc": .done(.map(.socket)),
         "exec": .done(.map(.exec)), "initialDelaySeconds": .done(.number), "periodSeconds": .done(.number),
         "timeoutSeconds": .done(.number), "failureThreshold": .done(.number),
-        "successThreshold": .ignored("one answer is enough"),
+        "successThreshold": .done(.number),
         "terminationGracePeriodSeconds": .ignored("that of the pod counts"),
     ]
 
@@ -133,7 +134,7 @@ extension KubeSection {
         "allocateLoadBalancerNodePorts": .ignored("a port is the same on every node"),
         "ipFamilies": .ignored("containers have IPv4 addresses"),
         "ipFamilyPolicy": .ignored("containers have IPv4 addresses"),
-        "publishNotReadyAddresses": .changed("names lead to what is ready", .flag),
+        "publishNotReadyAddresses": .done(.flag),
         "trafficDistribution": .ignored("every node leads to every replica"),
     ]
 }

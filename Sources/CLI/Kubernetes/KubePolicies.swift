@@ -3,216 +3,135 @@ internal import Compose
 internal import Model
 internal import Projects
 
-/// What NetworkPolicies say of who may call apps, as ours, where these say the same. `KubeEgress` has the rest.
-///
-/// Those for one app add up, here as there. So where one cannot be said, none is made for that app: the others would keep out whom
-/// it lets in.
+/// NetworkPolicies as network policies and namespace defaults. As in Kubernetes, the policies of one app add up.
 struct KubePolicies: Sendable {
-    /// An app or job, as callers are chosen.
-    struct Caller: Sendable {
+    /// An app, job or schedule that selectors can match.
+    struct Subject: Sendable {
         var namespace: String?
         var name: String
         var labels: [String: String]
+        /// Nil for a job or schedule.
+        var app: KubeApp?
     }
 
-    struct Fault: Error {
-        var node: KubeNode
-        var message: String
+    /// Namespaces by the default that the files ask for.
+    struct Defaults: Sendable {
+        var closed: [String?] = []
+        var opened: [String?] = []
+
+        /// An allow-all policy outweighs a deny-all policy.
+        mutating func set(_ namespace: String?, isOpen: Bool) {
+            guard !opened.contains(namespace) else { return }
+            closed.removeAll { $0 == namespace }
+            if isOpen { opened.append(namespace) } else { closed.append(namespace) }
+        }
     }
 
-    private enum Meaning {
-        case policies([NetworkPolicySpec])
-        /// It keeps nobody out.
-        case open
-        case unsaid(Fault)
-    }
-
-    /// What one of them says of one app.
-    private struct Statement {
-        var object: KubeObject
-        var app: String
-        var meaning: Meaning
-        /// It says nothing of others.
-        var isAlone: Bool
-
-        var isUnsaid: Bool { if case .unsaid = meaning { true } else { false } }
-        var isOpen: Bool { if case .open = meaning { true } else { false } }
-    }
-
-    private(set) var list: [KubePlan.Policy] = []
-    /// Namespaces in which nobody is called unless a policy says so.
-    private(set) var closed: [String?] = []
-    private let known: [Caller]
+    private(set) var ingress: [KubePlan.Policy] = []
+    private(set) var egress: [KubePlan.Limit] = []
+    private(set) var ingressDefaults = Defaults()
+    private(set) var egressDefaults = Defaults()
+    private let subjects: [Subject]
     private let space: @Sendable (String?) -> String
 
     init(
-        _ objects: [KubeObject], _ apps: [KubeApp], _ callers: [Caller], space: @escaping @Sendable (String?) -> String,
+        _ objects: [KubeObject], _ subjects: [Subject], space: @escaping @Sendable (String?) -> String,
         _ draft: inout KubeDraft
     ) {
-        known = callers
+        self.subjects = subjects
         self.space = space
-        var statements: [Statement] = []
-        for object in objects { statements += read(object, apps, &draft) }
-        for statement in statements { decide(statement, statements, &draft) }
+        for object in objects {
+            guard let spec = object.node["spec"] else {
+                draft.say(.refused, object.node, "it has no spec")
+                continue
+            }
+            let types = spec["policyTypes"]?.texts ?? []
+            if let place = spec["policyTypes"], !Set(types).isSubset(of: ["Ingress", "Egress"]) {
+                draft.say(.refused, place, "the types are Ingress and Egress")
+            }
+            if types.isEmpty || types.contains("Ingress") { add(object, spec, isEgress: false, &draft) }
+            if types.contains("Egress") || types.isEmpty && spec["egress"]?.items.isEmpty == false {
+                add(object, spec, isEgress: true, &draft)
+            }
+        }
     }
 
-    private mutating func read(_ object: KubeObject, _ apps: [KubeApp], _ draft: inout KubeDraft) -> [Statement] {
-        guard let spec = object.node["spec"] else {
-            draft.say(.refused, object.node, "it has no spec")
-            return []
-        }
-        let types = spec["policyTypes"]?.texts ?? []
-        guard types.isEmpty || types.contains("Ingress") else { return [] }
-        let selector = KubeSelector(spec["podSelector"]), rules = spec["ingress"]?.items ?? []
-        if selector.isEmpty, rules.isEmpty {
-            if !closed.contains(object.namespace) { closed.append(object.namespace) }
-            return []
-        }
-        let guarded = apps.filter { $0.namespace == object.namespace && selector.selects($0.labels) }
-        if guarded.isEmpty {
-            draft.say(
-                .changed, spec,
-                "it is not made: there is no app in these files\(selector.isEmpty ? "" : " with \(selector)"); "
-                    + Self.command(object, "APP"))
+    private mutating func add(_ object: KubeObject, _ spec: KubeNode, isEgress: Bool, _ draft: inout KubeDraft) {
+        let reader = KubePolicyRules(object: object, isEgress: isEgress, subjects: subjects, space: space)
+        let rules = reader.withoutDNS(spec[isEgress ? "egress" : "ingress"]?.items ?? [], &draft)
+        let selector = KubeSelector(spec["podSelector"]), place = spec["podSelector"] ?? spec
+        let isOpen = rules.contains(where: reader.allowsAll)
+        if selector.isEmpty, isOpen || rules.isEmpty {
+            if isEgress {
+                egressDefaults.set(object.namespace, isOpen: isOpen)
+            } else {
+                ingressDefaults.set(object.namespace, isOpen: isOpen)
+            }
+            if rules.isEmpty { return }
         } else if selector.isEmpty {
-            draft.say(.changed, spec["podSelector"] ?? spec, "it is for the apps in these files, not for later ones")
+            draft.say(.changed, place, "it applies to the apps in these files, not to others of the namespace")
         }
-        return guarded.map { app in
-            let meaning: Meaning
-            do throws(Fault) { meaning = try policies(rules, object, app).map { Meaning.policies($0) } ?? .open } catch
-            {
-                meaning = .unsaid(error)
+        let selected = subjects.filter { $0.namespace == object.namespace && selector.selects($0.labels) }
+        if selected.isEmpty, !(selector.isEmpty && isOpen) {
+            let command = isEgress ? "--egress --from APP --to GOAL" : "--to APP --from CALLER"
+            draft.warn(
+                spec,
+                "it selects nothing in these files: import it with its app, or run hivemind security network-policy create NAME \(command)"
+            )
+        }
+        for subject in selected where isEgress || subject.app != nil {
+            guard subject.app?.services.allSatisfy({ $0.options?.network == nil }) != false else {
+                draft.say(.changed, place, "it does not apply to `\(subject.name)`, which has the network of its node")
+                continue
             }
-            return Statement(object: object, app: app.name, meaning: meaning, isAlone: guarded.count == 1)
-        }
-    }
-
-    private static func command(_ object: KubeObject, _ app: String) -> String {
-        "hivemind security network-policy create \(ObjectName.make(object.name)) --to \(app) --from CALLER"
-    }
-
-    private mutating func decide(_ statement: Statement, _ all: [Statement], _ draft: inout KubeDraft) {
-        let object = statement.object, app = statement.app
-        let isClosed = closed.contains(object.namespace)
-        let place = object.node["spec"] ?? object.node
-        let same = all.filter { $0.app == app && $0.object.namespace == object.namespace }
-        func leaveOut() {
-            draft.say(
-                .changed, place,
-                "it is not made for `\(app)`, which \(isClosed ? "nobody" : "everybody") may call until you say who: "
-                    + Self.command(object, app))
-        }
-        switch statement.meaning {
-        case .unsaid(let fault):
-            draft.say(.changed, fault.node, fault.message)
-            leaveOut()
-        case .open: if isClosed { leaveOut() }
-        case .policies(let specs):
-            if !isClosed {
-                if same.contains(where: \.isUnsaid) { return leaveOut() }
-                if same.contains(where: \.isOpen) {
-                    return draft.say(.honoured, place, "another policy lets everybody call `\(app)`")
-                }
-            }
-            for spec in specs {
-                let taken = Set(list.filter { $0.namespace == object.namespace }.map(\.name))
-                let port = spec.to.port.map { "-\($0.number)" } ?? ""
-                let name = specs.count == 1 && statement.isAlone ? object.name : "\(object.name)-\(app)\(port)"
-                list.append(
-                    KubePlan.Policy(
-                        namespace: object.namespace, name: ObjectName.make(name, besides: taken), spec: spec))
+            var goals = rules.flatMap { reader.goals(of: $0, for: subject, &draft) }
+            if isOpen { goals = KubePolicyRules.everyone.map { PolicyGoal($0) } }
+            // A policy cannot be empty, and an app reaches itself in any case.
+            if goals.isEmpty { goals = [PolicyGoal(.app(subject.name, service: nil))] }
+            let isAlone = selected.count(where: { isEgress || $0.app != nil }) == 1
+            if isEgress {
+                limit(subject, to: goals, object, isAlone: isAlone)
+            } else {
+                admit(goals, to: subject, object, isAlone: isAlone)
             }
         }
     }
 
-    // MARK: - Rules
-
-    /// - Returns: one for each port that is named; nil when everybody may call.
-    private func policies(
-        _ rules: [KubeNode], _ object: KubeObject, _ app: KubeApp
-    ) throws(Fault) -> [NetworkPolicySpec]? {
-        if let service = app.services.first(where: { $0.options?.network != nil }) {
-            throw Fault(
-                node: object.node["spec"]?["podSelector"] ?? object.node,
-                message: "`\(service.name)` has the network of its node: guard its ports with the firewall there")
+    private mutating func admit(_ callers: [PolicyGoal], to subject: Subject, _ object: KubeObject, isAlone: Bool) {
+        let byPort = Dictionary(grouping: callers, by: \.port).sorted {
+            ($0.key?.description ?? "") < ($1.key?.description ?? "")
         }
-        // Its own services hear each other in any case.
-        guard !rules.isEmpty else {
-            return [NetworkPolicySpec(to: PolicyTarget(app: app.name), from: [.app(app.name, service: nil)])]
-        }
-        var found: [HostPort?: [PolicyCaller]] = [:]
-        for rule in rules {
-            let peers = rule["from"]?.items ?? []
-            var from: [PolicyCaller] = [], isOpen = peers.isEmpty
-            for peer in peers {
-                if let named = try callers(peer, object) { from += named } else { isOpen = true }
+        for (port, callers) in byPort {
+            let name =
+                byPort.count == 1 && isAlone
+                ? object.name : "\(object.name)-\(subject.name)\(port.map { "-\($0.number)" } ?? "")"
+            for part in Self.split(callers, most: NetworkPolicySpec.callersMax) {
+                let spec = NetworkPolicySpec(to: PolicyTarget(app: subject.name, port: port), from: part.map(\.place))
+                ingress.append(
+                    KubePlan.Policy(namespace: object.namespace, name: free(name, in: object.namespace), spec: spec))
             }
-            let ports = try ports(rule, app)
-            if isOpen {
-                if ports == [nil] { return nil }
-                throw Fault(node: rule["ports"] ?? rule, message: "who may call at one port has to be named")
-            }
-            for port in ports { found[port, default: []] += from }
         }
-        var specs: [NetworkPolicySpec] = []
-        for (port, from) in found.sorted(by: { ($0.key?.description ?? "") < ($1.key?.description ?? "") }) {
-            let spec = NetworkPolicySpec(to: PolicyTarget(app: app.name, port: port), from: from)
-            guard spec.from.count <= NetworkPolicySpec.callersMax else {
-                throw Fault(
-                    node: object.node["spec"]?["ingress"] ?? object.node,
-                    message: "it has more than \(NetworkPolicySpec.callersMax) callers: name their namespace")
-            }
-            specs.append(spec)
-        }
-        return specs
     }
 
-    /// Of the containers; nil for all.
-    private func ports(_ rule: KubeNode, _ app: KubeApp) throws(Fault) -> [HostPort?] {
-        var ports: [HostPort?] = []
-        for port in rule["ports"]?.items ?? [] {
-            if let end = port["endPort"] { throw Fault(node: end, message: "name each port by itself") }
-            guard let kind = PortProtocol(rawValue: (port["protocol"]?.text ?? "TCP").lowercased()) else {
-                throw Fault(node: port["protocol"] ?? port, message: "there are TCP and UDP here")
-            }
-            guard let target = app.target(port["port"], nil) else {
-                throw Fault(node: port["port"] ?? port, message: "no container of `\(app.name)` has such a port")
-            }
-            ports.append(HostPort(target.number, protocol: kind))
+    private mutating func limit(_ subject: Subject, to goals: [PolicyGoal], _ object: KubeObject, isAlone: Bool) {
+        var name = isAlone ? object.name : "\(object.name)-\(subject.name)"
+        if !name.hasSuffix("egress") { name += "-egress" }
+        for part in Self.split(goals, most: EgressPolicySpec.goalsMax) {
+            let spec = EgressPolicySpec(from: PolicyTarget(app: subject.name), to: part)
+            egress.append(
+                KubePlan.Limit(namespace: object.namespace, name: free(name, in: object.namespace), spec: spec))
         }
-        return ports.isEmpty ? [nil] : ports
     }
 
-    /// - Returns: nil for everybody.
-    func callers(_ peer: KubeNode, _ object: KubeObject) throws(Fault) -> [PolicyCaller]? {
-        if let block = peer["ipBlock"] {
-            if let holes = block["except"], !holes.texts.isEmpty {
-                throw Fault(node: holes, message: "a range has no exceptions: name the ranges that may call")
-            }
-            guard let range = IPSubnet(block["cidr"]?.text ?? "") else {
-                throw Fault(node: block["cidr"] ?? block, message: "it is no range of addresses")
-            }
-            return range.prefix == 0 ? nil : [.clients(range)]
-        }
-        let own = space(object.namespace), pods = KubeSelector(peer["podSelector"])
-        var namespace = own
-        if let place = peer["namespaceSelector"] {
-            let selector = KubeSelector(place)
-            if selector.isEmpty, pods.isEmpty { return nil }
-            guard let name = selector.only("kubernetes.io/metadata.name") ?? selector.only("name") else {
-                throw Fault(
-                    node: place, message: "namespaces have no labels: name one by kubernetes.io/metadata.name")
-            }
-            namespace = ObjectName.make(name)
-        }
-        guard !pods.isEmpty else { return [.namespace(namespace)] }
-        guard namespace == own else {
-            throw Fault(node: peer["podSelector"] ?? peer, message: "of another namespace all apps may call, or none")
-        }
-        let found = known.filter { $0.namespace == object.namespace && pods.selects($0.labels) }
-        guard !found.isEmpty else {
-            throw Fault(node: peer["podSelector"] ?? peer, message: "no app in these files has \(pods)")
-        }
-        return found.map { .app($0.name, service: nil) }
+    private static func split(_ goals: [PolicyGoal], most: Int) -> [[PolicyGoal]] {
+        let all = Set(goals).sorted { $0.description < $1.description }
+        return stride(from: 0, to: all.count, by: most).map { Array(all[$0...].prefix(most)) }
+    }
+
+    private func free(_ name: String, in namespace: String?) -> String {
+        let taken =
+            ingress.filter { $0.namespace == namespace }.map(\.name)
+            + egress.filter { $0.namespace == namespace }.map(\.name)
+        return ObjectName.make(name, besides: Set(taken))
     }
 }

@@ -39,7 +39,7 @@ extension KubeProbes {
     private static func seconds(_ milliseconds: Int64) -> JSONValue { .integer(max(1, (milliseconds + 999) / 1000)) }
 
     private static func handler(_ probe: HealthCheck.Probe) -> [String: JSONValue]? {
-        if case .command(let words) = probe { return ["exec": ["command": .array(words.map { .text($0) })]] }
+        if case .command(let words) = probe { return ["exec": ["command": .array(words.map(KubePodExport.literal))]] }
         guard let port = probe.port else { return nil }
         var entries: [String: JSONValue] = ["port": .integer(Int64(port))]
         switch probe {

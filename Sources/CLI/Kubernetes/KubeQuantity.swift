@@ -33,11 +33,17 @@ enum KubeQuantity {
         return amount.flatMap { $0.isFinite && $0 < 9e18 ? $0 : nil }
     }
 
+    /// Ignores the error of binary fractions, which makes 700 times 0.001 times 1000 a little more than 700.
+    static func roundedUp(_ amount: Double) -> Int64 {
+        let nearest = amount.rounded()
+        return Int64(min(9e18, abs(amount - nearest) <= 4 * amount.ulp ? nearest : amount.rounded(.up)))
+    }
+
     /// Bytes, or whatever is counted, rounded up.
-    static func whole(_ node: KubeNode?) -> Int64? { node.flatMap { value($0.value) }.map { Int64($0.rounded(.up)) } }
+    static func whole(_ node: KubeNode?) -> Int64? { node.flatMap { value($0.value) }.map(roundedUp) }
 
     /// Thousandths of a core.
     static func millis(_ node: KubeNode?) -> Int? {
-        node.flatMap { value($0.value) }.flatMap { $0 < 1e9 ? Int(($0 * 1000).rounded(.up)) : nil }
+        node.flatMap { value($0.value) }.flatMap { $0 < 1e9 ? Int(roundedUp($0 * 1000)) : nil }
     }
 }

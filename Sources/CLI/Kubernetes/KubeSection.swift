@@ -9,7 +9,7 @@ enum KubeSection: Sendable {
         setting
     case volume, configVolume, secretVolume, item, emptyDirectory, claimVolume, hostPath, projected, projectedSource
     case nfs, downwardVolume, downwardItem
-    case toleration, spread, hostAlias
+    case ordinals, toleration, spread, hostAlias
     case service, servicePort, ingress, ingressMetadata, tls, rule, paths, path, backend, ingressService, backendPort
     case autoscaler, scaleTarget, metric, resourceMetric, metricTarget
     case policy, policyRule, peer, addresses, policyPort, selector, labelRule
@@ -96,10 +96,10 @@ enum KubeSection: Sendable {
         case .httpGet:
             [
                 "path": .done(.text), "port": .done(.port), "host": .done(.text), "scheme": .done(.text),
-                "httpHeaders": .changed("it is asked without headers of its own"),
+                "httpHeaders": .done(.list(.setting)),
             ]
         case .socket:
-            ["port": .done(.port), "host": .done(.text), "service": .changed("it is enough that something listens")]
+            ["port": .done(.port), "host": .done(.text), "service": .done(.text)]
         case .exec: ["command": .done(.texts)]
         case .lifecycle:
             [
@@ -148,6 +148,7 @@ enum KubeSection: Sendable {
                 "effect": .ignored("a taint keeps new tasks away, and nothing else", .text),
                 "tolerationSeconds": .ignored("what runs stays"),
             ]
+        case .ordinals: ["start": .done(.number)]
         case .spread: Self.spreadKeys
         case .hostAlias: ["ip": .done(.text), "hostnames": .done(.texts)]
         case .service: Self.serviceKeys
@@ -217,7 +218,7 @@ enum KubeSection: Sendable {
 
     private static let metadataKeys: [String: KubeKey] = [
         "name": .done(.text), "namespace": .done(.text), "labels": .done(.pairs), "generateName": .done(.text),
-        "annotations": .ignored("nobody reads them here", .pairs),
+        "annotations": .ignored("only the annotations of hooks and Ingresses have an effect", .pairs),
         "uid": .ignored(formerCluster), "resourceVersion": .ignored(formerCluster),
         "generation": .ignored(formerCluster), "creationTimestamp": .ignored(formerCluster),
         "selfLink": .ignored(formerCluster), "managedFields": .ignored(formerCluster),
@@ -225,31 +226,27 @@ enum KubeSection: Sendable {
         "deletionTimestamp": .ignored(formerCluster), "deletionGracePeriodSeconds": .ignored(formerCluster),
     ]
 
-    private static let steps = "replicas are replaced one by one, and go back when they do not get well"
     private static let history = "the last ten releases are kept"
-    private static let wellFor =
-        "a release counts once its tasks have been well for 10 s: hivemind daemon --min-healthy"
 
     private static let deploymentKeys: [String: KubeKey] = [
         "replicas": .done(.number), "selector": .done(.any), "template": .done(.map(.template)),
-        "strategy": .done(.any), "minReadySeconds": .changed(wellFor), "revisionHistoryLimit": .ignored(history),
-        "progressDeadlineSeconds": .changed("the probes say how long a release may take"),
+        "strategy": .done(.any), "minReadySeconds": .done(.number), "revisionHistoryLimit": .ignored(history),
+        "progressDeadlineSeconds": .done(.number),
         "paused": .changed("it is deployed at once", .flag),
     ]
 
     private static let statefulSetKeys: [String: KubeKey] = [
         "replicas": .done(.number), "selector": .done(.any), "template": .done(.map(.template)),
         "volumeClaimTemplates": .done(.any), "updateStrategy": .done(.any),
-        "serviceName": .changed(
-            "replicas have no names of their own: each finds its number, from 1 on, in HIVEMIND_REPLICA", .text),
-        "podManagementPolicy": .ignored("replicas begin side by side"), "minReadySeconds": .changed(wellFor),
-        "revisionHistoryLimit": .ignored(history), "ordinals": .changed("replicas count from 1"),
+        "serviceName": .done(.text),
+        "podManagementPolicy": .done(.text), "minReadySeconds": .done(.number),
+        "revisionHistoryLimit": .ignored(history), "ordinals": .done(.map(.ordinals)),
         "persistentVolumeClaimRetentionPolicy": .changed("volumes stay: hivemind volume delete"),
     ]
 
     private static let daemonSetKeys: [String: KubeKey] = [
         "selector": .done(.any), "template": .done(.map(.template)), "updateStrategy": .done(.any),
-        "minReadySeconds": .changed(wellFor), "revisionHistoryLimit": .ignored(history),
+        "minReadySeconds": .done(.number), "revisionHistoryLimit": .ignored(history),
     ]
 
     private static let jobKeys: [String: KubeKey] = [

@@ -39,12 +39,11 @@ struct KubeSelector: Sendable, CustomStringConvertible {
         }
     }
 
-    /// The value that it asks of one label and of nothing else.
-    func only(_ key: String) -> String? {
-        guard rules.count == 1, rules[0].key == key, rules[0].sign == "In", rules[0].values.count == 1 else {
-            return nil
-        }
-        return rules[0].values[0]
+    /// The namespaces that it selects by name; nil when it uses other labels.
+    var namespaces: [String]? {
+        guard rules.count == 1, ["kubernetes.io/metadata.name", "name"].contains(rules[0].key), rules[0].sign == "In"
+        else { return nil }
+        return rules[0].values
     }
 
     var description: String {

@@ -20,8 +20,20 @@ struct KubeServices: Sendable {
         var ports: [String: KubeApp.Port]
     }
 
+    /// A port of a Service.
+    private struct Entry: Sendable {
+        var app: Int
+        var service: Int
+        var port: ServiceDiscovery.Port
+        var object: KubeObject
+        var node: KubeNode
+    }
+
     let space: @Sendable (String?) -> String
     private var known: [String: Known] = [:]
+    private var entries: [Entry] = []
+    /// Services that need a virtual address.
+    private var balanced: Set<String> = []
     /// Names that lead out of the cluster.
     private(set) var externals: [KubePlan.External] = []
     /// `80/tcp`; a port of the nodes is one app's.
@@ -60,41 +72,91 @@ struct KubeServices: Sendable {
         }
         guard let app = found.first else {
             let labels = selector.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
-            return draft.say(
-                .refused, spec["selector"] ?? spec,
-                "no app in these files has \(labels.joined(separator: ", ")): import them together")
+            let message = "no app in these files has \(labels.joined(separator: ", ")): import them together"
+            // Charts often keep the Service of a component that is switched off.
+            return apps.isEmpty
+                ? draft.say(.refused, spec["selector"] ?? spec, message) : draft.warn(spec["selector"] ?? spec, message)
         }
-        if found.count > 1 {
-            draft.say(
-                .changed, spec["selector"] ?? spec,
-                "it leads to `\(apps[app].name)` alone: a name is one service's")
+        let isHeadless = spec["clusterIP"]?.text == "None"
+        if found.count > 1, !isHeadless {
+            draft.warn(
+                spec["selector"] ?? spec,
+                "it leads to `\(apps[app].name)` alone: only a headless Service can have several apps")
         }
+        if !found.contains(where: { apps[$0].name == object.name }),
+            apps.contains(where: { $0.namespace == object.namespace && $0.name == object.name })
+        {
+            draft.warn(object.node, "the short name leads to the app `\(object.name)`: use \(names(object)[3])")
+        }
+        for app in isHeadless ? found : [app] { add(object, spec, type: type, to: app, &apps, &draft) }
+    }
+
+    private mutating func add(
+        _ object: KubeObject, _ spec: KubeNode, type: String, to app: Int, _ apps: inout [KubeApp],
+        _ draft: inout KubeDraft
+    ) {
         var ports: [String: KubeApp.Port] = [:]
         var main: Int?
         for port in spec["ports"]?.items ?? [] {
             let number = port["port"]?.integer
-            guard let target = apps[app].target(port["targetPort"], number) else {
-                draft.say(.refused, port["targetPort"] ?? port, "no container of `\(apps[app].name)` has such a port")
+            guard let outer = number.flatMap({ UInt16(exactly: $0) }), outer > 0 else {
+                draft.say(.refused, port["port"] ?? port, "the port must be in 1...65535")
                 continue
             }
-            if let main, main != target.service {
-                draft.say(.changed, port, "containers find it by the name `\(apps[app].services[target.service].name)`")
+            guard let target = apps[app].target(port["targetPort"], number) else {
+                draft.say(
+                    .changed, port["targetPort"] ?? port,
+                    "it is left out: no container of `\(apps[app].name)` has such a port")
+                continue
             }
             main = main ?? target.service
-            if let number { ports["\(number)"] = target }
+            ports["\(outer)"] = target
             if let name = port["name"]?.text { ports[name] = target }
-            if let number, number != Int(target.number) {
-                draft.addresses.add(
-                    names(object), in: object.namespace, port: number, leadsTo: target.number)
-                draft.say(
-                    .changed, port["port"] ?? port,
-                    "containers reach it at port \(target.number), as a name leads to the container itself; variables and "
-                        + "commands are put right, files are not")
-            }
             if type != "ClusterIP" { publish(port, type, target, &apps[app], &draft) }
+            guard let kind = PortProtocol(rawValue: port["protocol"]?.text?.lowercased() ?? "tcp") else {
+                if type == "ClusterIP" { draft.warn(port, "only TCP and UDP ports are forwarded") }
+                continue
+            }
+            // A headless name resolves to the containers, so nothing could forward its ports.
+            let entry = ServiceDiscovery.Port(
+                name: port["name"]?.text.flatMap { ObjectName.make($0, most: 63) == $0 ? $0 : nil },
+                port: spec["clusterIP"]?.text == "None" ? target.number : outer, containerPort: target.number,
+                protocol: kind)
+            entries.append(
+                Entry(app: app, service: target.service, port: entry, object: object, node: port["port"] ?? port))
         }
-        known["\(object.namespace ?? "")/\(object.name)"] = Known(app: app, ports: ports)
-        name(object, spec, &apps[app].services[main ?? apps[app].main], &draft)
+        let key = "\(object.namespace ?? "")/\(object.name)"
+        known[key] = known[key] ?? Known(app: app, ports: ports)
+        let service = main ?? apps[app].main
+        name(object, spec, &apps[app].services[service], &draft)
+    }
+
+    /// Gives the apps the ports of all their Services. An app has one virtual address, so a port that is in use there
+    /// cannot be forwarded to another one.
+    func finish(_ apps: inout [KubeApp], _ draft: inout KubeDraft) {
+        for entry in entries {
+            var service = apps[entry.app].services[entry.service], port = entry.port
+            guard service.isInCluster else { continue }
+            var discovery = service.discovery ?? ServiceDiscovery()
+            let isTaken =
+                entries.contains { $0.app == entry.app && $0.port.inner == port.outer }
+                || (discovery.ports ?? []).contains { $0.outer == port.outer && $0.inner != port.inner }
+            if port.port != port.containerPort, isTaken {
+                draft.addresses.add(
+                    names(entry.object), in: entry.object.namespace, port: Int(port.port), leadsTo: port.containerPort)
+                draft.warn(
+                    entry.node,
+                    "port \(port.port) of the app has another use, so clients must use \(port.containerPort); variables and commands are "
+                        + "rewritten, files are not")
+                port.port = port.containerPort
+            }
+            guard port.name != nil || port.port != port.containerPort, discovery.ports?.contains(port) != true else {
+                continue
+            }
+            discovery.ports = (discovery.ports ?? []) + [port]
+            service.discovery = discovery
+            apps[entry.app].services[entry.service] = service
+        }
     }
 
     /// Out of the cluster, as it did there.
@@ -122,16 +184,34 @@ struct KubeServices: Sendable {
     }
 
     /// It is found by every name that it had.
-    private func name(_ object: KubeObject, _ spec: KubeNode, _ service: inout ServiceSpec, _ draft: inout KubeDraft) {
+    private mutating func name(
+        _ object: KubeObject, _ spec: KubeNode, _ service: inout ServiceSpec, _ draft: inout KubeDraft
+    ) {
         guard service.isInCluster else {
-            return draft.say(.changed, object.node, "no name leads to it: it has the network of its node")
+            return draft.warn(object.node, "no name leads to it: it has the network of its node")
         }
         service.aliases = Set((service.aliases ?? []) + names(object)).subtracting([service.name]).sorted()
+        let key = "\(object.namespace ?? "")/\(service.name)", unready = spec["publishNotReadyAddresses"]
         if spec["clusterIP"]?.text == "None" {
-            service.endpointMode = .dnsrr
-        } else if let address = spec["clusterIP"], address.text?.isEmpty == false {
-            draft.say(.ignored, address, "addresses are given by the cluster")
+            var discovery = service.discovery ?? ServiceDiscovery()
+            let tolerates = object.node["metadata"]?["annotations"]?[
+                "service.alpha.kubernetes.io/tolerate-unready-endpoints"]
+            if unready?.isTrue == true || tolerates?.text == "true" {
+                discovery.unready = (discovery.unready ?? []) + names(object)
+            } else {
+                discovery.headless = (discovery.headless ?? []) + names(object)
+            }
+            service.discovery = discovery
+        } else {
+            balanced.insert(key)
+            if let address = spec["clusterIP"], address.text?.isEmpty == false {
+                draft.say(.ignored, address, "addresses are given by the cluster")
+            }
+            if let unready, unready.isTrue {
+                draft.warn(unready, "only a headless Service leads to replicas that are not ready")
+            }
         }
+        service.endpointMode = balanced.contains(key) ? .vip : .dnsrr
         if spec["sessionAffinity"]?.text == "ClientIP" { service.balance = .source }
     }
 

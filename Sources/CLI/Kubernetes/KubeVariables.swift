@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import ByteText
 internal import Model
 internal import Projects
 
@@ -10,16 +11,25 @@ struct KubeVariables: Sendable {
         case secret(String, [UInt8]?)
         /// Known once the container has its place.
         case fact(ContainerFact)
+        /// Refers to facts or secrets, which the node fills in.
+        case template(String)
     }
 
     struct Expanded: Sendable {
         var text = ""
+        /// The same with `$(NAME)` left in place for facts and secrets.
+        var template = ""
         /// It says what a secret says.
         var isSecret = false
         /// It should, and that is not known.
         var isUnknown = false
         /// It says where the container is, which nobody knows before.
         var isLate = false
+
+        mutating func add(_ part: some StringProtocol) {
+            text += part
+            template += part
+        }
     }
 
     private(set) var contents: [String: Content] = [:]
@@ -34,36 +44,42 @@ struct KubeVariables: Sendable {
         var result = Expanded()
         var rest = text[...]
         while let start = rest.firstIndex(of: "$") {
-            result.text += rest[..<start]
+            result.add(rest[..<start])
             rest = rest[start...].dropFirst()
             if rest.first == "$" {
                 rest = rest.dropFirst()
-                result.text += "$"
+                result.add("$")
             } else if rest.first == "(", let end = rest.firstIndex(of: ")") {
                 let name = String(rest[rest.index(after: rest.startIndex)..<end])
                 rest = rest[end...].dropFirst()
                 switch contents[name] {
-                case nil: result.text += "$(\(name))"
-                case .plain(let value): result.text += value
-                case .fact: result.isLate = true
+                case nil: result.add("$(\(name))")
+                case .plain(let value): result.add(value)
+                case .fact:
+                    result.isLate = true
+                    result.add("$(\(name))")
+                case .template(let value):
+                    result.isLate = true
+                    result.add(value)
                 case .secret(_, let bytes):
                     let value = bytes.flatMap { String(validating: $0, as: UTF8.self) }
                     result.isSecret = true
                     result.isUnknown = result.isUnknown || value == nil
                     result.text += value ?? ""
+                    result.template += "$(\(name))"
                 }
             } else {
-                result.text += "$"
+                result.add("$")
             }
         }
-        result.text += rest
+        result.add(rest)
         return result
     }
 
     func give(to spec: inout ServiceSpec) {
         for (name, content) in contents.sorted(by: { $0.key < $1.key }) {
             switch content {
-            case .plain(let value): spec.environment[name] = value
+            case .plain(let value), .template(let value): spec.environment[name] = value
             case .secret(let secret, _): spec[.secret].append(FileSpec(name: secret, variable: name))
             case .fact(let fact):
                 var options = spec.options ?? ContainerOptions()
@@ -71,6 +87,26 @@ struct KubeVariables: Sendable {
                 spec.options = options
             }
         }
+    }
+
+    /// Tells the node which references are left in the variables, command and probes of a finished container.
+    func markReferences(in spec: inout ServiceSpec) {
+        var texts = (spec.entrypoint ?? []) + (spec.command ?? [])
+        for case .template(let text) in contents.values { texts.append(text) }
+        let probes = [
+            spec.health?.probe, spec.health?.separate?.liveness?.probe, spec.health?.separate?.startup?.probe,
+        ]
+        for case .command(let words)? in probes { texts += words }
+        let names = contents.keys.filter { name in
+            switch contents[name] {
+            case .fact, .secret: texts.contains { $0.containsBytes("$(\(name))") }
+            case .plain, .template, nil: false
+            }
+        }
+        guard !names.isEmpty else { return }
+        var options = spec.options ?? ContainerOptions()
+        options.expand = names.sorted()
+        spec.options = options
     }
 }
 
@@ -96,22 +132,24 @@ struct VariableMapping {
         }
     }
 
-    static let late = "it has a name or address in it that is known only in the container: let a shell put it together"
-
     private mutating func write(_ text: String, _ item: KubeNode, as name: String, _ draft: inout KubeDraft) {
         let value = variables.expand(text)
-        guard !value.isLate else { return draft.say(.refused, item, Self.late) }
+        if value.isLate || value.isUnknown {
+            guard !value.template.containsBytes("$(\(name))") else {
+                return draft.say(
+                    .refused, item, "it refers to its own earlier value, which only the node knows: rename it")
+            }
+            variables[name] = .template(value.template)
+            return
+        }
         guard value.isSecret else {
             variables[name] = .plain(value.text)
             return
         }
-        guard !value.isUnknown else {
-            return draft.say(.refused, item, "it has a secret in it that is not in these files: import them together")
-        }
         let secret = KubeData.name(.secret, pod.app, name)
         variables[name] = .secret(secret, Array(value.text.utf8))
         draft.make(secret, value.text, in: pod.namespace)
-        draft.say(.changed, item["value"] ?? item, "it has a secret in it, and is one itself: `\(secret)`")
+        draft.note(item["value"] ?? item, "it has a secret in it, and is one itself: `\(secret)`")
     }
 
     private mutating func readAll(_ item: KubeNode, _ draft: inout KubeDraft) {
@@ -133,7 +171,7 @@ struct VariableMapping {
         _ name: String, _ entry: KubeData.Entry, isSecret: Bool, _ node: KubeNode, _ draft: inout KubeDraft
     ) {
         if isSecret, !entry.content.isEmpty {
-            variables[name] = .secret(entry.name, entry.content)
+            variables[name] = .secret(entry.name, draft.hookSecrets.contains(entry.name) ? nil : entry.content)
         } else if let text = String(validating: entry.content, as: UTF8.self) {
             variables[name] = .plain(text)
         } else {
@@ -161,10 +199,12 @@ struct VariableMapping {
             }
         }
         if let field = source["fieldRef"]?["fieldPath"] {
-            if let value = pod.fact(field.text ?? "") {
+            if let fact = Self.facts[field.text ?? ""] {
+                variables[name] = .fact(
+                    fact == .address && pod.spec["hostNetwork"]?.isTrue == true ? .nodeAddress : fact)
+                if fact == .nodeAddress { draft.note(field, "it is the node's address in the containers' network") }
+            } else if let value = pod.fact(field.text ?? "") {
                 variables[name] = .plain(value)
-            } else if let fact = Self.facts[field.text ?? ""] {
-                variables[name] = .fact(fact)
             } else {
                 draft.say(
                     .refused, field,
@@ -176,6 +216,11 @@ struct VariableMapping {
 
     private static let facts: [String: ContainerFact] = [
         "metadata.name": .hostname, "status.podIP": .address, "spec.nodeName": .node,
+        "status.podIPs": .address, "status.hostIP": .nodeAddress, "status.hostIPs": .nodeAddress, "metadata.uid": .task,
+        "metadata.labels['statefulset.kubernetes.io/pod-name']": .hostname,
+        "metadata.labels['apps.kubernetes.io/pod-index']": .ordinal,
+        "metadata.labels['batch.kubernetes.io/job-completion-index']": .ordinal,
+        "metadata.annotations['batch.kubernetes.io/job-completion-index']": .ordinal,
     ]
 
     /// `limits.memory` of the container itself.
@@ -183,13 +228,20 @@ struct VariableMapping {
         _ reference: KubeNode, _ container: KubeNode, as name: String, _ draft: inout KubeDraft
     ) {
         let parts = (reference["resource"]?.text ?? "").split(separator: ".", maxSplits: 1).map(String.init)
-        let other = reference["containerName"]?.text
-        guard parts.count == 2, other == nil || other == container["name"]?.text,
-            let amount = container["resources"]?[parts[0]]?[parts[1]].flatMap({ KubeQuantity.value($0.value) })
-        else {
-            return draft.say(.refused, reference, "the container names no such amount: write the value")
+        let all = (pod.spec["containers"]?.items ?? []) + (pod.spec["initContainers"]?.items ?? [])
+        let wanted = reference["containerName"]?.text ?? ""
+        guard parts.count == 2, ["limits", "requests"].contains(parts[0]),
+            let owner = wanted.isEmpty ? container : all.first(where: { $0["name"]?.text == wanted })
+        else { return draft.say(.refused, reference, "the pod has no such container or resource") }
+        // A missing request equals the limit, or 0 without one.
+        let given = owner["resources"]?[parts[0]]?[parts[1]] ?? owner["resources"]?["limits"]?[parts[1]]
+        guard let amount = given.flatMap({ KubeQuantity.value($0.value) }) ?? (parts[0] == "requests" ? 0 : nil) else {
+            return draft.say(
+                .changed, reference,
+                "the variable is not set: the container has no such limit, and Kubernetes would use the node's capacity"
+            )
         }
         let divisor = reference["divisor"].flatMap { KubeQuantity.value($0.value) } ?? 1
-        variables[name] = .plain(String(Int64((amount / (divisor > 0 ? divisor : 1)).rounded(.up))))
+        variables[name] = .plain(String(KubeQuantity.roundedUp(amount / (divisor > 0 ? divisor : 1))))
     }
 }

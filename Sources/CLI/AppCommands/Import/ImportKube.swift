@@ -33,8 +33,10 @@ struct ImportKube: AsyncParsableCommand {
     var dryRun = false
     @Flag(help: "Leave out what is refused, and make the rest.")
     var partly = false
-    @Flag(name: [.customShort("a"), .long], help: "With --dry-run: also the keys that are honoured or ignored.")
+    @Flag(name: [.customShort("a"), .long], help: "Also show routine findings; with --dry-run, every key.")
     var all = false
+    @Option(help: "Which Helm hooks run. `auto` runs upgrade hooks if an app was imported before, else install hooks.")
+    var hooks = KubeHookRunner.Choice.auto
     @Flag(name: [.customShort("y"), .long], help: "Do not ask before apps are replaced that were not imported.")
     var yes = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
@@ -53,9 +55,7 @@ struct ImportKube: AsyncParsableCommand {
             if !plan.refused.isEmpty, !partly { throw ExitCode(CLIExitStatus.usage.rawValue) }
             return
         }
-        for finding in plan.findings where KubeText.isNews(finding) && finding.verdict != .refused {
-            output.note(UpCommand.text(finding))
-        }
+        for line in KubeText.notes(plan, all: all) where plan.refused.isEmpty || partly { output.note(line) }
         guard plan.refused.isEmpty || partly else {
             let lines = plan.refused.prefix(20).map { String(UpCommand.text($0).dropFirst("note: ".count)) }
             let more = plan.refused.count > 20 ? "\nand \(plan.refused.count - 20) more: --dry-run shows all" : ""
@@ -65,12 +65,17 @@ struct ImportKube: AsyncParsableCommand {
         }
         for finding in plan.refused { terminal.note("left out: " + UpCommand.text(finding).dropFirst("note: ".count)) }
         guard !plan.isEmpty else {
+            if plan.hasSkippedHooks, plan.refused.isEmpty {
+                output.note("note: nothing was made: the files contain no object that an import runs")
+                if output.format.isForPrograms { try KubeText.show(plan, all: all, output) }
+                return
+            }
             throw CLIError.usage("there is nothing in it to make", hint: "see why: add --dry-run --all")
         }
         let writer = KubeWriter(output: output, wait: wait) { [global, scope] namespace in
             global.client(namespace: namespace ?? scope.namespace)
         }
-        try await writer.write(plan, yes: yes)
+        try await writer.write(plan, hooks: hooks, yes: yes)
         if output.format.isForPrograms { try KubeText.show(plan, all: all, output) }
         next(plan, output)
     }

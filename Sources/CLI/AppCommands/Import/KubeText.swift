@@ -45,7 +45,19 @@ enum KubeText {
             var name: String
             var external: String
         }
-        var findings: [KeyFinding]
+        /// A finding with its `impact` as one more key.
+        struct Finding: Encodable {
+            var finding: KeyFinding
+            var impact: KubeImpact
+            private enum CodingKeys: CodingKey { case impact }
+
+            func encode(to encoder: any Encoder) throws {
+                try finding.encode(to: encoder)
+                var container = encoder.container(keyedBy: CodingKeys.self)
+                try container.encode(impact, forKey: .impact)
+            }
+        }
+        var findings: [Finding]
         var apps: [KubePlan.App]
         var jobs: [KubePlan.Job]
         var schedules: [Schedule]
@@ -62,10 +74,35 @@ enum KubeText {
         var externalServices: [External]
     }
 
-    /// What somebody should know unasked: also whole objects that become nothing.
-    static func isNews(_ finding: KeyFinding) -> Bool {
-        finding.verdict == .changed || finding.verdict == .refused
-            || finding.verdict == .ignored && finding.key == "kind"
+    /// The findings that are shown without `--all`, the most important first. Those with the same message are one.
+    private static func news(_ plan: KubePlan) -> [KeyFinding] {
+        let all = plan.ranked.filter { plan.impact(of: $0) != .routine }
+        let counts = Dictionary(grouping: all.filter { $0.verdict != .refused }, by: \.message).mapValues(\.count)
+        var seen: Set<String> = []
+        return all.compactMap { finding in
+            guard finding.verdict != .refused, let count = counts[finding.message], count > 2 else { return finding }
+            var first = finding
+            first.message += " (and in \(count - 1) more places)"
+            return seen.insert(finding.message).inserted ? first : nil
+        }
+    }
+
+    /// Nil when there are no routine findings.
+    private static func summary(_ plan: KubePlan) -> String? {
+        let count = plan.findings.count { $0.verdict != .honoured && plan.impact(of: $0) == .routine }
+        return count == 0
+            ? nil
+            : "\(count) routine \(count == 1 ? "difference needs" : "differences need") no action; --all lists them"
+    }
+
+    /// The lines that an import prints before it writes anything.
+    static func notes(_ plan: KubePlan, all: Bool) -> [String] {
+        let shown = (all ? plan.ranked : news(plan)).filter { $0.verdict == .changed || $0.verdict == .ignored }
+        let lines = shown.map { finding in
+            let text = UpCommand.text(finding)
+            return plan.impact(of: finding) == .breaking ? "warning: " + text.dropFirst("note: ".count) : text
+        }
+        return lines + (all ? [] : summary(plan).map { ["note: \($0)"] } ?? [])
     }
 
     static func show(_ plan: KubePlan, all: Bool, _ output: Output) throws {
@@ -81,7 +118,8 @@ enum KubeText {
             Report.External(namespace: $0.namespace, name: $0.name, external: $0.place.description)
         }
         let report = Report(
-            findings: plan.findings, apps: plan.apps, jobs: plan.jobs,
+            findings: plan.ranked.map { Report.Finding(finding: $0, impact: plan.impact(of: $0)) }, apps: plan.apps,
+            jobs: plan.jobs,
             schedules: plan.crons.map {
                 Report.Schedule(namespace: $0.namespace, name: $0.name, schedule: $0.request, paused: $0.isPaused)
             }, configs: names(.config), secrets: names(.secret),
@@ -103,17 +141,19 @@ enum KubeText {
             style in
             var table = Table(["KIND", .wide("NAMESPACE"), "NAME", "WHAT"], rows)
             table.columns[1].isWide = rows.allSatisfy { $0[1].text == "-" }
-            let findings = plan.findings.filter { all || isNews($0) }.map { finding in
+            let findings = (all ? plan.ranked : news(plan)).map { finding in
                 [
                     Cell(finding.service), Cell(finding.key),
-                    Cell(finding.verdict.rawValue, finding.verdict == .refused ? .bad : .plain), Cell(finding.message),
+                    Cell(finding.verdict.rawValue, plan.impact(of: finding) == .breaking ? .bad : .plain),
+                    Cell(finding.message),
                     Cell("\(finding.file.split(separator: "/").last ?? ""):\(finding.line)"),
                 ]
             }
             let made = rows.isEmpty ? "nothing would be made\n" : table.rendered(style)
-            return findings.isEmpty
-                ? "\(made)\neverything is done as the files say\n"
-                : "\(made)\n\(Table(["OBJECT", "KEY", "VERDICT", "WHAT", "WHERE"], findings).rendered(style))"
+            let rest = all ? nil : summary(plan)
+            guard !findings.isEmpty else { return "\(made)\n\(rest ?? "everything is done as the files say")\n" }
+            let listed = Table(["OBJECT", "KEY", "VERDICT", "WHAT", "WHERE"], findings).rendered(style)
+            return "\(made)\n\(listed)\(rest.map { "\n\($0)\n" } ?? "")"
         }
     }
 
@@ -154,7 +194,11 @@ enum KubeText {
             + plan.crons.map {
                 row("schedule", $0.namespace, $0.name, "\($0.request.schedule), \($0.request.spec.service.image)")
             }
-            + plan.jobs.map { row("job", $0.namespace, $0.name, $0.spec.service.image) }
+            + plan.jobs.map { job in
+                row(
+                    "job", job.namespace, job.name,
+                    job.spec.service.image + (job.hook.map { ", \($0.description) hook" } ?? ""))
+            }
     }
 
     /// `web:8080, certificate shop.pem`

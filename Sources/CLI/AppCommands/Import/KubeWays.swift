@@ -180,6 +180,23 @@ struct KubeWays: Sendable {
         }
     }
 
+    /// Lifts a default deny where the files allow everything for the whole namespace.
+    func open(_ plan: KubePlan) async throws {
+        for (namespaces, isEgress) in [(plan.opened, false), (plan.egressOpened, true)] {
+            for namespace in namespaces {
+                let name = namespace ?? plan.namespace
+                let matrix = try await client(namespace).call(NetworkPolicyAPI.matrix).value
+                guard (isEgress ? matrix.egressClosedNamespaces ?? [] : matrix.closedNamespaces).contains(name) else {
+                    continue
+                }
+                _ = try await client(namespace).call(
+                    NetworkPolicyAPI.putDefault,
+                    body: NetworkDefaultRequest(default: .allow, egress: isEgress ? true : nil))
+                tell("namespace `\(name)` allows \(isEgress ? "egress" : "ingress") by default")
+            }
+        }
+    }
+
     // MARK: - Names of what is outside
 
     func putExternals(_ plan: KubePlan) async throws {

@@ -20,11 +20,19 @@ struct KubeWriter: Sendable {
     private struct Pending: Sendable {
         var app: KubePlan.App
         var answer: Answer<AppView>
+        var isOverdue = false
     }
 
-    func write(_ plan: KubePlan, yes: Bool) async throws {
-        try await check(plan, yes: yes)
+    /// How long an app or hook waits for other apps. These may in turn be waiting for it.
+    private static let patience = Duration.seconds(60)
+
+    func write(_ given: KubePlan, hooks choice: KubeHookRunner.Choice, yes: Bool) async throws {
+        try await check(given, yes: yes)
+        let hooks = try await KubeHookRunner(
+            given, choice, output: output, timeout: try wait.deadline(), client: client)
+        let plan = hooks.plan
         let uploads = try await KubeUploads(plan, client: client, terminal: terminal, timeout: try wait.deadline())
+        try await hooks.runBefore()
         for file in plan.files {
             let isFirst = try await uploads.comesFirst(file.file, in: file.namespace, client(file.namespace))
             if isFirst { try await file.file.put(client(file.namespace)) }
@@ -34,18 +42,58 @@ struct KubeWriter: Sendable {
         // An app is guarded from its first moment.
         try await ways.putPolicies(plan)
         try await ways.putLimits(plan)
+        try await ways.open(plan)
+        do {
+            try await deploy(plan, uploads, hooks)
+        } catch var error as CLIError {
+            if let more = hooks.retryHint { error.hint = error.hint.map { "\($0); \(more)" } ?? more }
+            throw error
+        }
+    }
+
+    private func deploy(_ plan: KubePlan, _ uploads: KubeUploads, _ hooks: KubeHookRunner) async throws {
         var pending: [Int: Pending] = [:]
         for (index, app) in plan.apps.enumerated() {
-            for before in app.after {
-                if let other = pending.removeValue(forKey: before) { try await finish(other) }
-            }
+            try await settle(app.after, of: &pending, for: "app `\(app.name)`")
             pending[index] = Pending(app: app, answer: try await put(app, uploads))
         }
         for cron in plan.crons { try await put(cron) }
-        try await run(plan.jobs)
-        for (_, app) in pending.sorted(by: { $0.key < $1.key }) { try await finish(app) }
+        try await run(plan.jobs.filter { $0.hook == nil })
+        if hooks.hasHooksAfter {
+            try await settle(pending.keys.sorted(), of: &pending, for: "the hooks")
+        } else {
+            try await finish(&pending)
+        }
         try await ways.putRoutes(plan)
         try await ways.putAutoscalers(plan)
+        try await hooks.runAfter()
+        try await finish(&pending)
+    }
+
+    /// Finishes those of these apps whose releases end within `patience`.
+    private func settle(_ indices: [Int], of pending: inout [Int: Pending], for waiter: String) async throws {
+        let started = terminal.elapsed()
+        for index in indices {
+            guard let app = pending[index], !app.isOverdue else { continue }
+            do {
+                try await finish(app, within: min(Self.patience, try wait.deadline() / 2), since: started)
+                pending[index] = nil
+            } catch let error as CLIError where error.exit == .timeout {
+                pending[index]?.isOverdue = true
+                output.note("note: app `\(app.app.name)` is not ready yet; starting \(waiter), which it may need")
+            }
+        }
+    }
+
+    private func finish(_ pending: inout [Int: Pending]) async throws {
+        for (_, app) in pending.sorted(by: { $0.key < $1.key }) {
+            // Without --timeout, wait as long as the release may take.
+            let checks = app.app.services.flatMap(\.containers).compactMap(\.health)
+            let slowest = Duration.milliseconds((checks.map(\.patienceMilliseconds).max() ?? 0) + 60_000)
+            let limit = try wait.timeout == nil ? max(slowest, wait.deadline()) : wait.deadline()
+            try await finish(app, within: limit, since: terminal.elapsed())
+        }
+        pending = [:]
     }
 
     private func tell(_ text: String) { if !output.format.isForPrograms { terminal.print(text.printable) } }
@@ -87,7 +135,7 @@ struct KubeWriter: Sendable {
         }
     }
 
-    private func finish(_ pending: Pending) async throws {
+    private func finish(_ pending: Pending, within limit: Duration, since started: Duration) async throws {
         let (name, answer) = (pending.app.name, pending.answer)
         // A new version of a file it mounts is a release, too.
         let operation = answer.operation ?? answer.value.rollout.flatMap { $0.state == .running ? $0.id : nil }
@@ -95,7 +143,7 @@ struct KubeWriter: Sendable {
         guard !wait.isNotWaiting else { return tell("app `\(name)` is on its way") }
         let client = client(pending.app.namespace)
         let watch = RolloutWatch(
-            client: client, app: name, terminal: terminal, timeout: try wait.deadline(), started: terminal.elapsed())
+            client: client, app: name, terminal: terminal, timeout: limit, started: started)
         guard let rollout = try await terminal.untilInterrupted({ try await watch.operation(operation) }) else {
             throw CLIError(
                 .interrupted, "stopped waiting; the deploy of `\(name)` goes on",

@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import ArgumentParser
+internal import CommandSupport
+internal import Console
+internal import Kubernetes
+internal import Model
+internal import Projects
+
+/// Runs the install or upgrade hooks of an import as Helm does: one after the other, each to its end.
+struct KubeHookRunner: Sendable {
+    enum Choice: String, CaseIterable, ExpressibleByArgument, Sendable { case auto, install, upgrade, none }
+
+    /// Without the files that an earlier import wrote for other hooks.
+    private(set) var plan: KubePlan
+    /// Nil when no hook runs.
+    private var action: KubeHook.Action?
+    private let output: Output
+    private let timeout: Duration
+    private let client: @Sendable (_ namespace: String?) -> Client
+
+    init(
+        _ plan: KubePlan, _ choice: Choice, output: Output, timeout: Duration,
+        client: @escaping @Sendable (_ namespace: String?) -> Client
+    ) async throws {
+        self.plan = plan
+        self.output = output
+        self.timeout = timeout
+        self.client = client
+        guard !plan.fileHooks.isEmpty || plan.jobs.contains(where: { $0.hook != nil }) else { return }
+        action = KubeHook.Action(rawValue: choice.rawValue)
+        if choice == .auto { action = try await isInstalled() ? .upgrade : .install }
+        for (file, hook) in plan.fileHooks {
+            if let action, hook.runs(before: action) || hook.runs(after: action) { continue }
+            // Charts generate passwords in pre-install hooks so that upgrades leave them alone.
+            if try await file.file.isThere(client(file.namespace)) { self.plan.files.removeAll { $0 == file } }
+        }
+    }
+
+    /// There is no record of a release, so the objects of an earlier import decide.
+    private func isInstalled() async throws -> Bool {
+        for app in plan.apps {
+            let current = try await CurrentApp.find(app.name, client(app.namespace))
+            if current?.services.contains(where: { $0.labels[OriginLabel.kubernetes] != nil }) == true { return true }
+        }
+        guard plan.apps.isEmpty else { return false }
+        for cron in plan.crons {
+            do {
+                _ = try await client(cron.namespace).call(CronAPI.get, cron.name)
+                return true
+            } catch let error as CLIError where error.exit == .notFound {}
+        }
+        guard plan.crons.isEmpty else { return false }
+        let first = plan.jobs.filter { job in
+            job.hook.map { $0.runs(before: .install) || $0.runs(after: .install) } ?? true
+        }
+        for job in first {
+            let runs = try await client(job.namespace).call(JobAPI.list, query: [("name", job.name)]).value.items
+            if !runs.contains(where: { $0.state == .completed }) { return false }
+        }
+        if !first.isEmpty { return true }
+        for file in plan.files where try await file.file.isThere(client(file.namespace)) { return true }
+        return false
+    }
+
+    private var before: [KubePlan.Job] {
+        plan.jobs.filter { job in action.flatMap { job.hook?.runs(before: $0) } == true }
+    }
+    private var after: [KubePlan.Job] {
+        plan.jobs.filter { job in action.flatMap { job.hook?.runs(after: $0) } == true }
+    }
+    var hasHooksAfter: Bool { !after.isEmpty }
+
+    /// What to add to an error that comes between the first app and the last hook.
+    var retryHint: String? {
+        action == .install && hasHooksAfter
+            ? "the next import counts as an upgrade; --hooks install repeats the install hooks" : nil
+    }
+
+    func runBefore() async throws {
+        guard let action else { return }
+        for job in plan.jobs where job.hook.map({ !$0.runs(before: action) && !$0.runs(after: action) }) == true {
+            tell("hook `\(job.name)` does not run: this is an \(action.rawValue)")
+        }
+        for job in before {
+            try await writeFiles(of: job)
+            try await run(job, as: "pre-\(action.rawValue)", consequence: "no app was changed")
+        }
+    }
+
+    func runAfter() async throws {
+        guard let action else { return }
+        for job in after { try await run(job, as: "post-\(action.rawValue)", consequence: "the apps stay deployed") }
+    }
+
+    /// Files of apps keep their content until the hooks have passed, because a new version would restart those apps.
+    private func writeFiles(of job: KubePlan.Job) async throws {
+        let client = client(job.namespace)
+        for file in plan.files where file.namespace == job.namespace {
+            let key = FileKey(file.file.kind, file.file.name)
+            guard job.spec.service.fileKeys.contains(key) else { continue }
+            let isOfApp = plan.apps.contains {
+                $0.namespace == file.namespace && $0.services.contains { $0.fileKeys.contains(key) }
+            }
+            if isOfApp, plan.fileHooks[file] == nil, try await file.file.isThere(client) { continue }
+            try await file.file.put(client)
+        }
+    }
+
+    private func run(_ job: KubePlan.Job, as event: String, consequence: String) async throws {
+        let client = client(job.namespace), terminal = output.terminal
+        let begun: Answer<JobView> = try await LoginHandover(client: client, terminal: terminal).retrying {
+            try await client.beginJob(JobRequest(name: job.name, spec: job.spec), terminal)
+        }
+        let id = begun.value.id, name = "\(event) hook `\(job.name)`"
+        tell("\(name) runs as job `\(id)`")
+        let watch = RolloutWatch(
+            client: client, app: id, terminal: terminal, timeout: timeout, started: terminal.elapsed())
+        let hint = "see its output with `hivemind job logs \(id)`; --hooks none imports without hooks"
+        let ended: JobView?
+        do {
+            ended = try await terminal.untilInterrupted { try await watch.job(id) }
+        } catch let error as CLIError where error.exit == .timeout {
+            throw CLIError(
+                .timeout,
+                "\(name) did not end within \(Format.duration(seconds: timeout.components.seconds)) and keeps running; \(consequence)",
+                hint: hint)
+        }
+        guard let ended else {
+            throw CLIError(.interrupted, "stopped waiting; \(name) keeps running, and \(consequence)", hint: hint)
+        }
+        guard ended.state == .completed else {
+            throw CLIError(
+                .deployFailed, "\(name) failed: \(ended.reason?.message ?? ended.state.rawValue); \(consequence)",
+                hint: hint)
+        }
+    }
+
+    private func tell(_ text: String) { if !output.format.isForPrograms { output.terminal.print(text.printable) } }
+}

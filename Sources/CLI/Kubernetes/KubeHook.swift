@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Projects
+
+/// When Helm would create an object that is annotated as a hook. Argo CD's hooks are read as their Helm equivalents.
+package struct KubeHook: Hashable, Encodable, Sendable {
+    /// What an import stands for.
+    package enum Action: String, CaseIterable, Sendable { case install, upgrade }
+
+    /// `pre-install`, `post-delete`, `test`, and so on.
+    package var events: [String]
+    /// Lower weights run first.
+    package var weight = 0
+
+    private static let importEvents = ["pre-install", "post-install", "pre-upgrade", "post-upgrade"]
+    private static let otherEvents = [
+        "pre-delete", "post-delete", "pre-rollback", "post-rollback", "test", "test-success", "test-failure",
+    ]
+    private static let argoEvents = [
+        "presync": ["pre-install", "pre-upgrade"], "postsync": ["post-install", "post-upgrade"],
+        "sync": ["post-install", "post-upgrade"], "predelete": ["pre-delete"], "postdelete": ["post-delete"],
+    ]
+
+    /// Nil for an ordinary object.
+    init?(_ object: KubeNode, _ findings: inout KubeFindings) {
+        let annotations = object["metadata"]?["annotations"]
+        let helm = annotations?["helm.sh/hook"]
+        guard let node = helm ?? annotations?["argocd.argoproj.io/hook"], let text = node.text else { return nil }
+        let words = text.lowercased().split { $0 == "," || $0.isWhitespace }.map(String.init)
+        events = helm == nil ? words.flatMap { Self.argoEvents[$0] ?? [$0] } : words
+        // Helm skips an object with an event that it does not know.
+        if helm != nil, let unknown = words.first(where: { !(Self.importEvents + Self.otherEvents).contains($0) }) {
+            events = [unknown]
+        }
+        let order = annotations?[helm == nil ? "argocd.argoproj.io/sync-wave" : "helm.sh/hook-weight"]
+        weight = order?.text.flatMap { Int($0) } ?? order?.integer ?? 0
+        guard isForImport else { return }
+        let skipped = events.filter { !Self.importEvents.contains($0) }
+        if skipped.isEmpty {
+            findings.say(.honoured, node, "it is a \(description) hook")
+        } else {
+            findings.say(.changed, node, "it does not run for \(skipped.joined(separator: ", "))")
+        }
+        if let order { findings.say(.honoured, order, "") }
+        if let policy = annotations?["helm.sh/hook-delete-policy"] {
+            findings.say(.changed, policy, "hooks are kept after they have run, jobs with their logs", impact: .routine)
+        }
+    }
+
+    package var description: String { events.filter { Self.importEvents.contains($0) }.joined(separator: ", ") }
+
+    var isForImport: Bool { events.contains { Self.importEvents.contains($0) } }
+
+    var reasonToSkip: String {
+        let names = events.joined(separator: ", ")
+        return events.allSatisfy { $0.hasPrefix("test") }
+            ? "it is left out: it is a Helm test hook"
+            : "it is left out: it is a \(names) hook, and only install and upgrade hooks run"
+    }
+
+    package func runs(before action: Action) -> Bool { events.contains("pre-\(action.rawValue)") }
+    package func runs(after action: Action) -> Bool { events.contains("post-\(action.rawValue)") }
+}

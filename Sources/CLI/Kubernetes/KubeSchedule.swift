@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Model
+internal import Projects
+
+/// Translates the schedule of a CronJob, whose dialect differs from a crontab's in a few places.
+enum KubeSchedule {
+    static func read(_ node: KubeNode, _ draft: inout KubeDraft) -> (text: String, zone: String?)? {
+        var fields = (node.text ?? "").split(whereSeparator: \.isWhitespace).map(String.init)
+        var zone: String?
+        if let first = fields.first, first.hasPrefix("TZ=") || first.hasPrefix("CRON_TZ=") {
+            zone = String(fields.removeFirst().drop { $0 != "=" }.dropFirst())
+        }
+        if fields.count == 2, fields[0] == "@every" {
+            guard let text = every(fields[1]) else {
+                draft.say(
+                    .refused, node, "@every needs whole minutes that divide an hour, or whole hours that divide a day")
+                return nil
+            }
+            draft.note(node, "it runs by the clock, as `\(text)`")
+            return (text, zone)
+        }
+        if fields.count == 5 { (fields[2], fields[4]) = days(fields[2], fields[4]) }
+        let text = fields.joined(separator: " ")
+        do throws(Schedule.Fault) { _ = try Schedule(text) } catch {
+            draft.say(.refused, node, "it \(error.message): \(error.hint)")
+            return nil
+        }
+        return (text, zone)
+    }
+
+    private static func every(_ duration: String) -> String? {
+        guard let time = try? DurationText.milliseconds(duration), time > 0, time % 60_000 == 0 else { return nil }
+        let minutes = time / 60_000
+        if minutes < 60 { return 60 % minutes == 0 ? "*/\(minutes) * * * *" : nil }
+        guard minutes % 60 == 0, 1440 % minutes == 0 else { return nil }
+        return minutes == 1440 ? "0 0 * * *" : "0 */\(minutes / 60) * * *"
+    }
+
+    /// When both are restricted, either day or weekday must match. Kubernetes counts `*/2` as restricted; a crontab does not.
+    private static func days(_ day: String, _ weekday: String) -> (String, String) {
+        func isAny(_ field: String) -> Bool {
+            field.split(separator: ",").contains { ["*", "?", "*/1", "?/1"].contains($0) }
+        }
+        func spelled(_ field: String, all: String) -> String {
+            field.hasPrefix("*/") || field.hasPrefix("?/") ? all + field.dropFirst() : field
+        }
+        // The week of Kubernetes ends with day 6, that of a crontab with 7.
+        let weekday = weekday.split(separator: ",", omittingEmptySubsequences: false).map { part -> String in
+            let halves = part.split(separator: "/")
+            let isOpen = halves.count == 2 && !halves[0].contains { "*?-".contains($0) }
+            return isOpen ? "\(halves[0])-6/\(halves[1])" : String(part)
+        }.joined(separator: ",")
+        guard !isAny(day), !isAny(weekday) else { return (isAny(day) ? "*" : day, isAny(weekday) ? "*" : weekday) }
+        return (spelled(day, all: "1-31"), spelled(weekday, all: "0-6"))
+    }
+}
