@@ -27,6 +27,22 @@ import Testing
         #expect(info.err.contains("1 service does not say how much it needs"), "\(info)")
     }
 
+    @Test func `limits on stored objects are set and listed`() async throws {
+        var limits = NamespaceQuota()
+        (limits.configs, limits.secretBytes, limits.headerRoutes) = (5, 1 << 20, 0)
+        var view = Self.view(limits)
+        view.setStored([.configs: 2, .routes: 1, .headerRoutes: 0], limits: limits)
+        let daemon = FakeDaemon().on("PUT /v1/quotas/team?", .ok(view))
+            .on("GET /v1/quotas", .ok(ItemList(items: [view], index: 1)))
+        let set = await hivemind(
+            "quota", "set", "team", "--reset", "--configs", "5", "--secret-size", "1Mi", "--header-routes", "0",
+            daemon: daemon)
+        guard case .bytes(let bytes)? = daemon.requests.last?.body else { throw CLIError(.general, "\(set)") }
+        #expect(try JSON.decode(NamespaceQuota.self, from: Data(bytes)) == limits)
+        let list = await hivemind("quota", "ls", daemon: daemon)
+        for text in ["CONFIGS", "HEADER-ROUTES", "2/5", "1/200"] { #expect(list.out.contains(text), "\(list)") }
+    }
+
     @Test func `what is not named stays, unless it is to begin anew`() async throws {
         let daemon = FakeDaemon().on("GET /v1/quotas/team?", .ok(Self.view(NamespaceQuota(tasks: 5))))
             .on("PUT /v1/quotas/team?", .ok(Self.view(NamespaceQuota(tasks: 5))))

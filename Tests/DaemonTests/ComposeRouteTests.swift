@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
 import Dispatch
+import HTTPAPI
 import Model
 import Synchronization
 import Testing
@@ -32,13 +33,17 @@ import Testing
             return ComposeCheckView(findings: [])
         }
         let request = ComposeCheckRequest(text: "")
-        async let first = desk.check(request, volumes: [])
-        async let second = desk.check(request, volumes: [])
-        let areBusy = await eventually { begun.withLock { $0 == 2 } }
-        #expect(areBusy)
-        await #expect(throws: Problem.self) { try await desk.check(request, volumes: []) }
+        func tenant(_ namespace: String) -> Caller {
+            Caller(kind: .token, name: "", token: namespace, role: .operator, namespace: namespace)
+        }
+        let (blue, green) = (tenant("blue"), tenant("green"))
+        async let first = desk.check(request, volumes: [], for: blue)
+        #expect(await eventually { begun.withLock { $0 == 1 } })
+        await #expect(throws: Problem.self) { try await desk.check(request, volumes: [], for: blue) }
+        async let second = desk.check(request, volumes: [], for: green)
+        #expect(await eventually { begun.withLock { $0 == 2 } }, "another namespace has its own share")
         for _ in 1...3 { end.signal() }
         _ = try await (first, second)
-        #expect(try await desk.check(request, volumes: []).findings.isEmpty, "there is room again")
+        #expect(try await desk.check(request, volumes: [], for: blue).findings.isEmpty, "there is room again")
     }
 }

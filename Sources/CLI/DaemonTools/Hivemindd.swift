@@ -2,6 +2,7 @@
 internal import APIClient
 internal import ArgumentParser
 internal import Console
+internal import DaemonSupport
 internal import DaemonVerbs
 internal import Glibc
 internal import Model
@@ -70,6 +71,7 @@ struct Hivemindd: AsyncParsableCommand {
 
 /// The entry point of `hivemindd`.
 package func runDaemonProgram() async -> Never {
+    QueryProcess.serveIfChild()
     let status = await Hivemindd.execute(Array(CommandLine.arguments.dropFirst()))
     fflush(nil)
     _exit(status)

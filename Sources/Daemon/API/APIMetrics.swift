@@ -12,6 +12,7 @@ package final class APIMetrics: Sendable {
     }
 
     private let counts = Mutex(Counts())
+    private let sharedPools = Mutex<RequestPools?>(nil)
     /// What requests took, one by one, for whoever wants that.
     package let traces = TraceQueue()
 
@@ -43,12 +44,12 @@ package final class APIMetrics: Sendable {
         }
     }
 
-    /// - Returns: false, and nothing is counted, when there are `max` already.
-    func streamBegan(max: Int) -> Bool {
-        counts.withLock { counts in
-            guard counts.streams < max else { return false }
-            counts.streams += 1
-            return true
+    /// Every listener of a node is given the same metrics, so they find their shared pools here.
+    func pools(_ limits: RequestLimits) -> RequestPools {
+        sharedPools.withLock { known in
+            let pools = known ?? RequestPools(limits)
+            known = pools
+            return pools
         }
     }
 

@@ -14,12 +14,15 @@ package protocol BodySource: Sendable {
     var resumes: Bool { get }
     /// Sent when nothing else was for a while, so that a client which has vanished is noticed; clients pass over it. Nil for none.
     var heartbeat: ByteBuffer? { get }
+    /// Its route limits how many there are, so it takes no slot of the node's streams.
+    var hasOwnLimit: Bool { get }
     /// Writes all of it. Each write waits until the connection takes it: a source never runs ahead of its client.
     func produce(to writer: BodyStreamWriter, limits: RequestLimits) async throws
 }
 
 extension BodySource {
     package var resumes: Bool { false }
+    package var hasOwnLimit: Bool { false }
     package var heartbeat: ByteBuffer? { nil }
 }
 

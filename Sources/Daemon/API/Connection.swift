@@ -24,6 +24,7 @@ struct LoopBoundConnection: ServerChildChannel {
     let base: HTTP1Channel
     /// How long a connection may last after shutdown began.
     let drain: Duration
+    private let connections: ClientConnections?
 
     init(_ responder: Responder) {
         // Counted from one message to the next: a head that comes byte by byte gains no time.
@@ -33,10 +34,12 @@ struct LoopBoundConnection: ServerChildChannel {
             responder: { request, writer, channel in try await responder.respond(request, writer, channel) },
             configuration: http)
         drain = responder.limits.drain + .seconds(1)
+        connections = responder.connections
     }
 
     func setup(channel: any Channel, logger: Logger) -> EventLoopFuture<HTTP1Channel.Value> {
-        base.setup(channel: channel, logger: logger)
+        connections?.opened(channel)
+        return base.setup(channel: channel, logger: logger)
     }
 
     func handle(value: HTTP1Channel.Value, logger: Logger) async {

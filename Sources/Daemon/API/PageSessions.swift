@@ -16,7 +16,7 @@ package final class PageSessions: Sendable {
 
     static let linkMilliseconds: Int64 = 120_000
     static let sessionMilliseconds: Int64 = 43_200_000
-    /// Of each; the oldest give way.
+    /// Of each. Beyond it the token that has the most loses its oldest.
     static let countMax = 1_000
 
     private struct Entry {
@@ -26,9 +26,31 @@ package final class PageSessions: Sendable {
         var proof: [UInt8] = []
     }
 
+    private struct Entries {
+        private(set) var all: [String: Entry] = [:]
+        private var pool = EvictingPool<String>(capacity: PageSessions.countMax)
+
+        mutating func add(_ entry: Entry, as key: String, now: Timestamp) {
+            if all.count >= pool.capacity {
+                for (key, entry) in all where entry.until <= now { remove(key) }
+            }
+            all[key] = entry
+            let caller = entry.caller
+            // A tenant can start many containers, but cannot make tokens.
+            let owner = caller.kind == .task ? caller.namespace ?? "" : caller.token ?? caller.name
+            if let evicted = pool.add(key, of: "\(caller.kind.rawValue) \(owner)") { all[evicted] = nil }
+        }
+
+        @discardableResult
+        mutating func remove(_ key: String) -> Entry? {
+            pool.remove(key)
+            return all.removeValue(forKey: key)
+        }
+    }
+
     private struct State {
-        var links: [String: Entry] = [:]
-        var sessions: [String: Entry] = [:]
+        var links = Entries()
+        var sessions = Entries()
     }
 
     private let state = Mutex(State())
@@ -40,13 +62,13 @@ package final class PageSessions: Sendable {
     /// - Returns: the code of a link.
     package func invite(_ caller: Caller, now: Timestamp) -> (code: String, until: Timestamp) {
         let code = Self.secret(), until = now + Self.linkMilliseconds
-        state.withLock { Self.add(Entry(caller: caller, until: until), code, to: &$0.links, now: now) }
+        state.withLock { $0.links.add(Entry(caller: caller, until: until), as: code, now: now) }
         return (code, until)
     }
 
     /// - Returns: nil for a link that is used or old.
     package func enter(_ code: String, now: Timestamp) -> Login? {
-        let link = state.withLock { $0.links.removeValue(forKey: code) }
+        let link = state.withLock { $0.links.remove(code) }
         return link.flatMap { $0.until > now ? begin($0.caller, now: now) : nil }
     }
 
@@ -54,27 +76,19 @@ package final class PageSessions: Sendable {
         let until = min(now + Self.sessionMilliseconds, caller.expiresAt ?? Timestamp(milliseconds: .max))
         let login = Login(cookie: Self.secret(), proof: Self.secret(), until: until)
         let entry = Entry(caller: caller, until: until, proof: Array(login.proof.utf8))
-        state.withLock { Self.add(entry, login.cookie, to: &$0.sessions, now: now) }
+        state.withLock { $0.sessions.add(entry, as: login.cookie, now: now) }
         return login
     }
 
     /// - Returns: who logged in, as they were then; nil where a half is wrong or it is over.
     package func caller(_ cookie: String, proof: String, now: Timestamp) -> Caller? {
-        guard let entry = state.withLock({ $0.sessions[cookie] }), entry.until > now,
+        guard let entry = state.withLock({ $0.sessions.all[cookie] }), entry.until > now,
             ConstantTime.isEqual(entry.proof, Array(proof.utf8))
         else { return nil }
         return entry.caller
     }
 
-    package func end(_ cookie: String) { state.withLock { _ = $0.sessions.removeValue(forKey: cookie) } }
-
-    private static func add(_ entry: Entry, _ key: String, to entries: inout [String: Entry], now: Timestamp) {
-        if entries.count >= countMax { entries = entries.filter { $0.value.until > now } }
-        if entries.count >= countMax, let oldest = entries.min(by: { $0.value.until < $1.value.until }) {
-            entries[oldest.key] = nil
-        }
-        entries[key] = entry
-    }
+    package func end(_ cookie: String) { state.withLock { _ = $0.sessions.remove(cookie) } }
 
     /// 256 random bits.
     private static func secret() -> String {

@@ -15,6 +15,9 @@ struct Responder: Sendable {
     let limits: RequestLimits
     let metrics: APIMetrics
     let logger: Logger
+    /// Nil on the socket that only administrators can open.
+    let connections: ClientConnections?
+    private let pools: RequestPools
 
     /// Bytes of an unwanted body that are read and dropped before the connection is closed.
     private static let discardBytesMax: Int64 = 64 << 20
@@ -24,15 +27,35 @@ struct Responder: Sendable {
     /// Thrown to close the connection after the answer was written.
     private struct ConnectionEnds: Error {}
 
+    init(
+        routes: RouteTable, authentication: Authentication, node: any APINode, spool: Spool, limits: RequestLimits,
+        metrics: APIMetrics, logger: Logger
+    ) {
+        self.routes = routes
+        self.authentication = authentication
+        self.node = node
+        self.spool = spool
+        self.limits = limits
+        self.metrics = metrics
+        self.logger = logger
+        pools = metrics.pools(limits)
+        if case .socket = authentication {
+            connections = nil
+        } else {
+            connections = ClientConnections(capacity: limits.connectionsMax)
+        }
+    }
+
     func respond(_ request: Request, _ writer: consuming ResponseWriter, _ channel: any Channel) async throws {
         let started = NIODeadline.now()
         let id = Self.requestID(request.headers[.requestID])
         var body: BodyReader?
         var attempt: (request: APIRequest, route: Route)?
         var reply: APIReply
+        var stream: CallerPool.Slot?
+        defer { stream?.release() }
         do {
-            reply = try await answer(request, id, &body, &attempt, writer, channel, started)
-            try admit(reply, request)
+            reply = try await answer(request, id, &body, &attempt, &stream, writer, channel, started)
         } catch let broken as BodyReader.Broken {
             throw broken.cause
         } catch {
@@ -65,16 +88,6 @@ struct Responder: Sendable {
         try await write(reply, request, id, &body, writer, channel)
     }
 
-    /// Counts a stream without an end.
-    private func admit(_ reply: APIReply, _ request: Request) throws(Problem) {
-        guard case .stream(let source) = reply.body, source.isEndless, request.method != .head else { return }
-        guard metrics.streamBegan(max: limits.streamsMax) else {
-            throw Problem(
-                .busy, "\(limits.streamsMax) streams are open on this node already",
-                hint: "end some of those that follow logs or events, or ask another node")
-        }
-    }
-
     /// The log with the request's id. Made when there is something to say: most requests say nothing.
     private func named(_ id: String) -> Logger {
         var logger = logger
@@ -84,11 +97,12 @@ struct Responder: Sendable {
 
     private func answer(
         _ request: Request, _ id: String, _ body: inout BodyReader?,
-        _ attempt: inout (request: APIRequest, route: Route)?, _ writer: borrowing ResponseWriter,
-        _ channel: any Channel, _ started: NIODeadline
+        _ attempt: inout (request: APIRequest, route: Route)?, _ stream: inout CallerPool.Slot?,
+        _ writer: borrowing ResponseWriter, _ channel: any Channel, _ started: NIODeadline
     ) async throws -> APIReply {
         let (route, names) = try routes.find(request.method, path: request.uri.path)
         let caller = route.isPublic ? .nobody : try await authentication.caller(request.headers, node, channel)
+        if !route.isPublic { try connections?.identify(channel, as: caller) }
         var context = try APIRequest(
             id: id, metrics: metrics, caller: caller, names: names, query: request.uri.query,
             headers: request.headers)
@@ -103,6 +117,8 @@ struct Responder: Sendable {
         if context.dryRun != nil { context.idempotencyKey = nil }
         let deadline = started + TimeAmount(route.isImageWork ? limits.image : limits.ordinary)
 
+        var upload: CallerPool.Slot?
+        defer { upload?.release() }
         if let take = route.take {
             var reader = BodyReader(request, deadline: .distantFuture)
             defer { body = reader }
@@ -112,6 +128,7 @@ struct Responder: Sendable {
             defer { body = reader }
             let jsonBytesMax = route.isPublic ? Int(Self.strangerBytesMax) : limits.jsonBytesMax
             try reader.refuse(above: route.body == .archive ? limits.archiveBytesMax : Int64(jsonBytesMax))
+            upload = try await pools.slot(for: reader, isArchive: route.body == .archive, caller)
             if request.headers[.expect]?.lowercased() == "100-continue" {
                 try await writer.writeInformationalHead(HTTPResponse(status: .continue))
             }
@@ -144,7 +161,11 @@ struct Responder: Sendable {
             await node.recordDurably(act)
         }
         if let archive = ready.archive { await spool.remove(archive, logger: named(id)) }
-        return try result.get()
+        let reply = try result.get()
+        if case .stream(let source) = reply.body, request.method != .head {
+            stream = try pools.slot(for: source, caller)
+        }
+        return reply
     }
 
     /// A body of any length has no deadline; each piece of it has that of images.
@@ -247,7 +268,8 @@ struct Responder: Sendable {
     ) async throws {
         var reply = reply
         reply.headers[.contentType] = source.contentType
-        if source.isEndless { reply.headers[.connection] = "close" } else { metrics.streamBegan() }
+        if source.isEndless { reply.headers[.connection] = "close" }
+        metrics.streamBegan()
         defer { metrics.streamEnded() }
         let acceptance =
             source.contentType == "text/event-stream" ? await WebSocket.acceptance(of: request, on: channel) : nil

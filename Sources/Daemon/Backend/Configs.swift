@@ -3,10 +3,21 @@ package import APIModel
 package import Model
 package import Store
 
+package struct ConfigPage: Sendable {
+    package var list: ItemList<ConfigView>
+    package var isLast: Bool
+}
+
 /// Small versioned documents.
 extension NodeBackend {
-    package func configs(namespace: String?, prefix: String) async throws -> ItemList<ConfigView> {
-        try await list { try $0.configs(namespace: namespace, prefix: prefix) }
+    /// About a megabyte of configs.
+    /// - Parameter after: the last config of the previous page.
+    package func configs(namespace: String?, prefix: String, after: ObjectKey?) async throws -> ConfigPage {
+        try await state.read { state in
+            let (items, isLast) = try state.configs(
+                namespace: namespace, prefix: prefix, after: after, bytesMax: 1 << 20)
+            return ConfigPage(list: ItemList(items: items, index: try state.meta().appliedIndex), isLast: isLast)
+        }
     }
 
     package func config(_ key: ObjectKey) async throws -> ConfigView {

@@ -13,8 +13,12 @@ extension NodeBackend {
         }
     }
 
-    /// - Throws: `conflict` when there is one of this name that says something else.
-    package func putEgressPolicy(_ key: ObjectKey, _ spec: EgressPolicySpec) async throws -> Written<EgressPolicyView> {
+    /// - Parameter isBound: the caller is bound to the namespace.
+    /// - Throws: `conflict` when there is one of this name that says something else; `forbidden` when it would widen an
+    ///   administrator's rule.
+    package func putEgressPolicy(_ key: ObjectKey, _ spec: EgressPolicySpec, isBound: Bool) async throws -> Written<
+        EgressPolicyView
+    > {
         if let open = try await serviceOfNode(spec.from, in: key.namespace) {
             throw Problem(
                 .conflict,
@@ -33,7 +37,8 @@ extension NodeBackend {
                 .conflict, "`\(named.key.name)` leads to the host \(named.place), whose addresses change",
                 hint: "name the range of its addresses: --to 192.0.2.0/24:443")
         }
-        let (index, effect) = try await write(.changeEgress(.put(policy: key, spec: spec)))
+        let (index, effect) = try await writeEgress(
+            .changeEgress(.put(policy: key, spec: spec)), asTenant: isBound ? .put(policy: key, spec: spec) : nil)
         let view = try await state.read { view -> EgressPolicyView? in
             guard let row = try view.egressPolicies(namespace: key.namespace).first(where: { $0.key == key }) else {
                 return nil
@@ -46,8 +51,21 @@ extension NodeBackend {
         return Written(value: view, created: effect == .created, index: index)
     }
 
-    package func setEgressDefault(_ namespace: String, denies: Bool) async throws -> UInt64 {
-        try await write(.changeEgress(.setDefault(namespace: namespace, denies: denies))).index
+    package func setEgressDefault(_ namespace: String, denies: Bool, isBound: Bool) async throws -> UInt64 {
+        try await writeEgress(
+            .changeEgress(.setDefault(namespace: namespace, denies: denies)),
+            asTenant: isBound ? .setDefault(namespace: namespace, denies: denies) : nil
+        ).index
+    }
+
+    /// Below feature level 6 the state does not know who made a rule, and a tenant's change is written like any other.
+    func writeEgress(
+        _ change: Change, asTenant tenants: TenantEgressChange?
+    ) async throws -> (index: UInt64, effect: Applied.Effect) {
+        guard let tenants, try await state.read({ try $0.meta().level }) >= .level6 else {
+            return try await write(change)
+        }
+        return try await write(.changeTenantEgress(tenants))
     }
 
     /// Policies are about containers with addresses of their own.

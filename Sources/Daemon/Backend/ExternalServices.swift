@@ -9,10 +9,17 @@ extension NodeBackend {
         try await list { try $0.externalServices(namespace: namespace).map { ExternalServiceView($0) } }
     }
 
-    /// - Throws: `conflict` when an app is called so.
-    package func putExternalService(_ key: ObjectKey, _ place: ExternalPlace) async throws -> Written<
-        ExternalServiceView
-    > {
+    /// - Parameter isBound: the caller is bound to the namespace.
+    /// - Throws: `conflict` when an app is called so; `forbidden` when it would redirect an administrator's egress policy.
+    package func putExternalService(
+        _ key: ObjectKey, _ place: ExternalPlace, isBound: Bool
+    ) async throws -> Written<ExternalServiceView> {
+        if isBound {
+            try await state.read { view in
+                guard try view.externalService(key)?.place != place else { return }
+                if let problem = try view.refusal(ofTenantRedirecting: key) { throw problem }
+            }
+        }
         let (index, effect) = try await write(.putExternalService(PutExternalService(service: key, place: place)))
         guard let row = try await state.read({ try $0.externalService(key) }) else {
             throw Problem(.notFound, "external service `\(key)` was taken away meanwhile", hint: "create it again")

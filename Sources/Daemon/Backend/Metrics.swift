@@ -7,7 +7,7 @@ internal import Store
 /// The state as SQL sees it, and numbers for scrapers.
 extension NodeBackend {
     package func query(_ sql: String, withSecrets: Bool) async throws -> QueryView {
-        try await state.query(sql, withSecrets: withSecrets)
+        try await QueryProcess.query(sql, withSecrets: withSecrets, of: state)
     }
 
     package func metrics() async -> String {

@@ -43,8 +43,10 @@ extension NodeBackend {
     }
 
     /// Also one for calls of an app.
-    package func removeNetworkPolicy(_ key: ObjectKey) async throws -> UInt64 {
-        try await write(.removeNetworkPolicy(NetworkPolicyChange(policy: key))).index
+    package func removeNetworkPolicy(_ key: ObjectKey, isBound: Bool) async throws -> UInt64 {
+        try await writeEgress(
+            .removeNetworkPolicy(NetworkPolicyChange(policy: key)), asTenant: isBound ? .remove(policy: key) : nil
+        ).index
     }
 
     package func setNetworkDefault(_ namespace: String, denies: Bool) async throws -> UInt64 {

@@ -12,23 +12,24 @@ package actor OpenSessions {
     private struct Entry {
         var session: any ContainerSession
         var owner: Caller
+        var slot: CallerPool.Slot
         var isRead = false
     }
 
     private var entries: [String: Entry] = [:]
+    private let pool = CallerPool(of: "sessions", capacity: OpenSessions.sessionsMax)
 
     /// Takes it over.
     /// - Returns: its id, which nobody can guess.
     /// - Throws: `busy`; the session is closed then.
     package func add(_ session: any ContainerSession, of owner: Caller) async throws(Problem) -> String {
-        guard entries.count < Self.sessionsMax else {
+        let slot: CallerPool.Slot
+        do { slot = try pool.take(for: owner) } catch {
             await session.close()
-            throw Problem(
-                .busy, "\(Self.sessionsMax) sessions are open on this node already",
-                hint: "end some, or ask another node")
+            throw error
         }
         let id = newID() + newID()
-        entries[id] = Entry(session: session, owner: owner)
+        entries[id] = Entry(session: session, owner: owner, slot: slot)
         Task { [weak self] in
             try? await Task.sleep(for: Self.patience)
             await self?.closeUnread(id)
@@ -55,7 +56,11 @@ package actor OpenSessions {
         return entry.session
     }
 
-    package func close(_ id: String) async { await entries.removeValue(forKey: id)?.session.close() }
+    package func close(_ id: String) async {
+        guard let entry = entries.removeValue(forKey: id) else { return }
+        entry.slot.release()
+        await entry.session.close()
+    }
 
     private func closeUnread(_ id: String) async {
         if entries[id]?.isRead == false { await close(id) }

@@ -8,20 +8,22 @@ extension NodeBackend {
     package func quotas(namespace: String?) async throws -> ItemList<QuotaView> {
         try await list { view in
             try view.quotas().filter { namespace == nil || $0.namespace == namespace }.map {
-                QuotaView(
-                    namespace: $0.namespace, limits: $0.limits, use: try view.use(of: $0.namespace),
-                    showsServices: false)
+                try Self.quota(of: $0.namespace, showsServices: false, view)
             }
         }
     }
 
     /// Also of a namespace without one: whoever wants to set it has to know what is there.
     package func quota(of namespace: String) async throws -> QuotaView {
-        try await state.read { view in
-            QuotaView(
-                namespace: namespace, limits: try view.quota(of: namespace)?.limits, use: try view.use(of: namespace),
-                showsServices: true)
-        }
+        try await state.read { try Self.quota(of: namespace, showsServices: true, $0) }
+    }
+
+    private static func quota(of namespace: String, showsServices: Bool, _ view: StateView) throws -> QuotaView {
+        var quota = QuotaView(
+            namespace: namespace, limits: try view.quota(of: namespace)?.limits, use: try view.use(of: namespace),
+            showsServices: showsServices)
+        quota.setStored(try view.stored(in: namespace), limits: try view.storageLimits(of: namespace))
+        return quota
     }
 
     package func putQuota(_ namespace: String, _ limits: NamespaceQuota) async throws -> Written<QuotaView> {

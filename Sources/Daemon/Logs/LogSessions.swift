@@ -5,9 +5,9 @@ internal import Raft
 
 /// Streams of log lines that other nodes read page by page. The session of a reader that stops asking is dropped.
 actor LogSessions {
-    /// Of one node, open at a time.
-    static let perNodeMax = 128
-    static let sessionsMax = 1_024
+    /// Of one node, open at a time. More than that node has streams, so that its administrator's reserve holds here too.
+    static let perNodeMax = 640
+    static let sessionsMax = 4_096
     /// A page waits so long for a first line.
     static let patience = Duration.seconds(1)
     /// Without a question for so long, a session ends.

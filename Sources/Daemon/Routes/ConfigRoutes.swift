@@ -10,9 +10,15 @@ package enum ConfigRoutes {
     package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(ConfigAPI.list, reads: .local) { request in
-                let list = try await backend.configs(
-                    namespace: try request.namespaceFilter(), prefix: request.query["prefix"] ?? "")
-                return try .json(list, index: list.index)
+                let namespace = try request.namespaceFilter(), prefix = request.query["prefix"] ?? ""
+                let first = try await backend.configs(namespace: namespace, prefix: prefix, after: nil)
+                if first.isLast { return try .json(first.list, index: first.list.index) }
+                var reply = APIReply(.ok, index: first.list.index)
+                reply.body = .stream(
+                    ConfigListStream(first: first.list) {
+                        try await backend.configs(namespace: namespace, prefix: prefix, after: $0)
+                    })
+                return JSONReply(untyped: reply)
             },
             Route(ConfigAPI.get, endsByItself: true, reads: .linearizable) { request in
                 let key = try request.configKey()

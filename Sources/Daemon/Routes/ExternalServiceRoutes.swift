@@ -15,7 +15,8 @@ package enum ExternalServiceRoutes {
             Route(ExternalServiceAPI.put, dryRun: .supported) { request in
                 let key = try request.key("service")
                 let wanted = try request.json(for: ExternalServiceAPI.put)
-                let written = try await backend.putExternalService(key, try ExternalPlace(wanted.external))
+                let written = try await backend.putExternalService(
+                    key, try ExternalPlace(wanted.external), isBound: request.caller.namespace != nil)
                 return try .json(
                     written.value, written.created ? .created : .ok, index: written.index,
                     version: written.value.version)

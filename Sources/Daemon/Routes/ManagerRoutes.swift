@@ -38,7 +38,7 @@ package enum ManagerRoutes {
                     known = [try await backend.weights(ObjectKey(namespace: own.namespace, name: own.name))]
                 }
                 let file = ServedModelCheckRequest(text: try model.definition(installed: known))
-                let report = try await backend.checkModel(file)
+                let report = try await backend.checkModel(file, for: request.caller)
                 let result = ManagerValidation(report.items + model.remarks(installed: known), at: Clock.now())
                 return answer(Array(try JSON.encodeExact(result)), result.valid ? .ok : .badRequest)
             },

@@ -11,8 +11,11 @@ internal import NodeMetrics
 /// What was used, and where Prometheus finds more.
 package enum MetricsRoutes {
     package static func routes(_ backend: NodeBackend) -> [Route] {
-        [
+        let reads = CallerPool(of: "metrics queries", capacity: 16)
+        return [
             Route(MetricsAPI.range, reads: .local) { request in
+                let slot = try await reads.take(for: request.caller, within: .seconds(10))
+                defer { slot.release() }
                 let index = await backend.appliedIndex()
                 let view = try await backend.metrics(try query(request, now: Clock.now()))
                 return .encoded(view.json, index: index)

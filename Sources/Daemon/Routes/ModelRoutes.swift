@@ -55,6 +55,6 @@ package enum ModelRoutes {
                 .payloadTooLarge, "text has \(file.text.utf8.count) bytes, more than \(definitionBytesMax)",
                 hint: "write one model a file")
         }
-        return try .json(try await backend.checkModel(file))
+        return try .json(try await backend.checkModel(file, for: request.caller))
     }
 }

@@ -4,47 +4,25 @@ internal import HTTPClient
 internal import Model
 internal import NIOCore
 internal import ServiceLifecycle
-internal import Synchronization
 
 /// Requests on their way to models, and their answers on the way back.
 final class OpenAICalls: Sendable {
     /// Each has a thread while it lasts.
-    static let callsMax = 256
+    static let callsMax = 1_024
     /// Without a byte of the answer; one that is not streamed comes when the model has thought to its end.
     private static let silence = Duration.seconds(600)
     private static let total = Duration.seconds(3600)
 
     private let client = HTTPClient(transfersMax: callsMax)
-    private let underWay = Mutex(0)
-
-    /// One of those that may be under way; it is free again when nobody holds it.
-    final class Place: Sendable {
-        private let calls: OpenAICalls
-        fileprivate init(_ calls: OpenAICalls) { self.calls = calls }
-        deinit { calls.underWay.withLock { $0 -= 1 } }
-    }
-
-    private func takePlace() throws(Problem) -> Place {
-        let isFree = underWay.withLock { count in
-            guard count < Self.callsMax else { return false }
-            count += 1
-            return true
-        }
-        guard isFree else {
-            throw Problem(
-                .busy, "\(Self.callsMax) requests to models are under way on this node",
-                hint: "try again, or ask another node")
-        }
-        return Place(self)
-    }
+    private let pool = CallerPool(of: "requests to models", capacity: callsMax)
 
     /// Returns with the head of the answer.
     /// - Parameter path: below `/v1/`.
     /// - Throws: `busy`, `runtimeUnavailable`, `timeout`.
     func send(
-        _ body: [UInt8], to address: IPv4Address, port: UInt16, path: String, of model: ObjectKey
+        _ body: [UInt8], to address: IPv4Address, port: UInt16, path: String, of model: ObjectKey, for caller: Caller
     ) async throws -> OpenAIAnswer {
-        let place = try takePlace()
+        let place = try pool.take(for: caller)
         let request = HTTPRequest(
             method: "POST", url: "http://\(address):\(port)/v1/\(path)",
             // The next request may be another replica's, and one that is to end must not wait for an idle connection.
@@ -76,12 +54,13 @@ struct OpenAIAnswer: BodySource {
     let status: Int
     let contentType: String
     fileprivate let body: HTTPBody
-    fileprivate let place: OpenAICalls.Place
+    fileprivate let place: CallerPool.Slot
 
     /// Whoever goes away in the middle of a stream wants no more of it: the model is told at once.
     var isEndless: Bool { contentType.hasPrefix("text/event-stream") }
     /// A client that takes nothing would keep a replica busy: it is not waited for without end.
     var resumes: Bool { true }
+    var hasOwnLimit: Bool { true }
 
     func produce(to writer: BodyStreamWriter, limits: RequestLimits) async throws {
         do {

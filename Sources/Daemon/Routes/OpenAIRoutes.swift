@@ -42,7 +42,8 @@ package enum OpenAIRoutes {
             }
             guard model.isReady, let address = model.address else { return try await silent(model, request, backend) }
             let answer = try await calls.send(
-                try body.asking(for: model.called), to: address, port: model.port, path: path, of: model.key)
+                try body.asking(for: model.called), to: address, port: model.port, path: path, of: model.key,
+                for: request.caller)
             var reply = APIReply(HTTPResponse.Status(code: answer.status))
             reply.body = .stream(answer)
             return reply

@@ -22,7 +22,10 @@ package enum PolicyRoutes {
                     version: written.value.version)
             },
             Route(NetworkPolicyAPI.delete, dryRun: .supported) { request in
-                APIReply(.noContent, index: try await backend.removeNetworkPolicy(try request.key("policy")))
+                APIReply(
+                    .noContent,
+                    index: try await backend.removeNetworkPolicy(
+                        try request.key("policy"), isBound: request.caller.namespace != nil))
             },
             Route(NetworkPolicyAPI.listEgress, reads: .local) { request in
                 let list = try await backend.egressPolicies(namespace: try request.namespaceFilter())
@@ -32,7 +35,8 @@ package enum PolicyRoutes {
                 let key = try request.key("policy")
                 let wanted = try request.json(for: NetworkPolicyAPI.putEgress)
                 let written = try await backend.putEgressPolicy(
-                    key, try EgressPolicySpec(from: wanted.from, to: wanted.to))
+                    key, try EgressPolicySpec(from: wanted.from, to: wanted.to),
+                    isBound: request.caller.namespace != nil)
                 return try .json(
                     written.value, written.created ? .created : .ok, index: written.index,
                     version: written.value.version)
@@ -48,7 +52,8 @@ package enum PolicyRoutes {
                 let denies = wanted.default == .deny
                 let index: UInt64
                 if wanted.egress == true {
-                    index = try await backend.setEgressDefault(namespace, denies: denies)
+                    index = try await backend.setEgressDefault(
+                        namespace, denies: denies, isBound: request.caller.namespace != nil)
                 } else {
                     index = try await backend.setNetworkDefault(namespace, denies: denies)
                 }

@@ -4,7 +4,9 @@ package import Raft
 
 /// Sessions of this node's containers that other nodes use for their clients.
 package actor ServedSessions {
+    /// For each other node, which shares that many among its callers.
     package static let sessionsMax = 256
+    private static let allSessionsMax = 4_096
     /// A page waits so long for a first byte.
     package static let patience = Duration.seconds(1)
     /// Without a word for so long, a session ends.
@@ -30,9 +32,10 @@ package actor ServedSessions {
     package init(silenceMax: Duration = .seconds(20)) { self.silenceMax = silenceMax }
 
     package func add(_ session: any ContainerSession, for member: MemberID) async throws(Problem) -> UInt64 {
-        guard entries.count < Self.sessionsMax else {
+        guard entries.count < Self.allSessionsMax, entries.keys.count(where: { $0.member == member }) < Self.sessionsMax
+        else {
             await session.close()
-            throw Problem(.busy, "\(Self.sessionsMax) sessions are open on that node already", hint: "end some of them")
+            throw Problem(.busy, "too many sessions are open on that node", hint: "end some of them")
         }
         let key = Key(member: member, number: next)
         next += 1

@@ -32,9 +32,6 @@ enum QuotaText {
     /// What is taken, and of how much: `3/20`.
     static func cells(_ quota: QuotaView) -> [Cell] {
         let (used, limits) = (quota.used, quota.limits)
-        func cell(_ used: Int64, _ limit: Int64?, _ text: (Int64) -> String) -> Cell {
-            Cell("\(text(used))/\(limit.map(text) ?? "-")", limit.map { used > $0 } == true ? .bad : .plain)
-        }
         func count(_ used: Int, _ limit: Int?) -> Cell { cell(Int64(used), limit.map(Int64.init)) { "\($0)" } }
         return [
             cell(Int64(used.cpuMillis), limits?.cpuMillis.map(Int64.init), cores),
@@ -44,6 +41,37 @@ enum QuotaText {
     }
 
     static let columns: [Table.Column] = ["CPUS", "MEMORY", "APPS", "TASKS", "VOLUMES"]
+
+    /// The kinds of stored objects that `quota ls` has a column for: the main ones, and any that a quota names.
+    static func listedKinds(_ quotas: [QuotaView]) -> [StoredKind] {
+        guard quotas.contains(where: { $0.stored != nil }) else { return [] }
+        let main: [StoredKind] = [.configs, .configBytes, .secrets, .secretBytes, .schedules, .routes, .policies]
+        return StoredKind.allCases.filter { kind in main.contains(kind) || quotas.contains { $0.limits?[kind] != nil } }
+    }
+
+    /// Its option without the dashes: `config-size`.
+    static func name(_ kind: StoredKind) -> String { String(kind.flag.dropFirst(2)) }
+
+    static func cell(_ kind: StoredKind, of quota: QuotaView) -> Cell {
+        guard let item = quota.stored?.first(where: { $0.kind == kind.rawValue }) else { return Cell("-") }
+        return cell(item.used, item.limit) { kind.isBytes ? Format.bytes($0) : "\($0)" }
+    }
+
+    /// Nil when the cluster does not count stored objects.
+    static func storage(_ quota: QuotaView) -> Table? {
+        guard let stored = quota.stored else { return nil }
+        let isLimited = stored.contains { $0.limit != nil }
+        return Table(
+            ["STORED", "USED", "LIMIT"],
+            StoredKind.allCases.map { kind in
+                let origin = quota.limits?[kind] != nil ? "set" : isLimited ? "default" : "none"
+                return [Cell(name(kind)), cell(kind, of: quota), Cell(origin)]
+            })
+    }
+
+    private static func cell(_ used: Int64, _ limit: Int64?, _ text: (Int64) -> String) -> Cell {
+        Cell("\(text(used))/\(limit.map(text) ?? "-")", limit.map { used > $0 } == true ? .bad : .plain)
+    }
 
     static func cores(_ millis: Int64) -> String {
         millis % 1000 == 0 ? "\(millis / 1000)" : "\(Double(millis) / 1000)"

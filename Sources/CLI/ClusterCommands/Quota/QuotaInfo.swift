@@ -34,6 +34,7 @@ struct QuotaInfo: AsyncParsableCommand {
             })
         try output.show(json: answer.body, names: [view.namespace]) { style in
             whole.rendered(style) + (services.isEmpty ? "" : "\n" + parts.rendered(style))
+                + (QuotaText.storage(view).map { "\n" + $0.rendered(style) } ?? "")
         }
         guard let limits = view.limits else {
             output.note("note: namespace `\(view.namespace)` has no quota")

@@ -22,8 +22,12 @@ struct QuotaList: AsyncParsableCommand {
         let quotas = try await global.client(namespace: scope.namespace)
             .call(QuotaAPI.list, query: read.query)
         let items = quotas.value.items
-        let table = Table(
-            ["NAMESPACE"] + QuotaText.columns, items.map { [Cell($0.namespace)] + QuotaText.cells($0) })
+        let kinds = QuotaText.listedKinds(items)
+        let stored = kinds.map { Table.Column(stringLiteral: QuotaText.name($0).uppercased()) }
+        let rows: [[Cell]] = items.map { quota in
+            [Cell(quota.namespace)] + QuotaText.cells(quota) + kinds.map { QuotaText.cell($0, of: quota) }
+        }
+        let table = Table(["NAMESPACE"] + QuotaText.columns + stored, rows)
         try output.show(json: quotas.body, names: items.map(\.namespace)) { table.rendered($0) }
         guard let first = items.first else { return output.next("quota set NAMESPACE --cpus 8 --memory 16Gi") }
         output.next("quota info \(first.namespace)", afterReading: true)

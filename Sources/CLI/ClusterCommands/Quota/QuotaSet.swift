@@ -18,9 +18,13 @@ struct QuotaSet: AsyncParsableCommand {
             --reserve-memory of `app deploy`), or else by their limits. While there is a
             quota of them, a service that names neither is refused.
 
+            Stored objects have default limits in every namespace that has a quota or
+            a bound token that may write.
+
             Examples:
               hivemind quota set team --cpus 8 --memory 16Gi --tasks 100
               hivemind quota set team --apps 20 --volumes 20
+              hivemind quota set team --configs 500 --config-size 16Mi --routes 20
               hivemind quota set team --cpus 12 --reset
             """)
 
@@ -35,8 +39,9 @@ struct QuotaSet: AsyncParsableCommand {
     var tasks: Int?
     @Option(help: ArgumentHelp("Volumes it may have, whatever their size.", valueName: "n"))
     var volumes: Int?
-    @Flag(help: "Begin anew: what is not named has no limit.")
+    @Flag(help: "Remove the limits that are not named; stored objects get their defaults.")
     var reset = false
+    @OptionGroup(title: "Stored objects") var storage: StorageLimitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
 
@@ -53,13 +58,16 @@ struct QuotaSet: AsyncParsableCommand {
         limits.apps = apps ?? limits.apps
         limits.tasks = tasks ?? limits.tasks
         limits.volumes = volumes ?? limits.volumes
-        guard cpus != nil || memory != nil || apps != nil || tasks != nil || volumes != nil else {
+        let stored = try storage.limits()
+        for (kind, limit) in stored { limits[kind] = limit }
+        guard !stored.isEmpty || cpus != nil || memory != nil || apps != nil || tasks != nil || volumes != nil else {
             throw CLIError.usage(
                 "what is to be limited? Nothing is named", hint: "--cpus 8 --memory 16Gi, or: hivemind quota rm NAME")
         }
         let answer = try await client.call(QuotaAPI.put, quota.namespace, body: limits)
         try output.show(json: answer.body, names: [quota.namespace]) { style in
             Table(QuotaText.columns, [QuotaText.cells(answer.value)]).rendered(style)
+                + (stored.isEmpty ? "" : QuotaText.storage(answer.value).map { "\n" + $0.rendered(style) } ?? "")
         }
         output.next("quota info \(quota.namespace)")
     }

@@ -15,9 +15,10 @@ const change = quota => open({
   body: form => [!quota && field('Namespace', input(form, 'namespace', { autofocus: true, placeholder: 'shop', 'data-test': 'namespace' })),
     h('div.fields', parts.map(([name, label]) => field(label, input(form, name, { inputmode: 'decimal', placeholder: 'no limit', 'data-test': name })))), h('p.dim', 'What runs stays. With a limit of CPU or memory, apps have to say how much they reserve.')],
   submit: async form => {
-    const limits = {};
+    const limits = { ...quota?.limits };
     for (const [name, label, size] of parts) {
       const text = form[name].trim(), value = Number(text);
+      delete limits[name];
       if (!text) continue;
       if (!(value >= 0)) throw new Error(`${label} must be a number, or empty for no limit.`);
       limits[name] = Math.round(value * size);

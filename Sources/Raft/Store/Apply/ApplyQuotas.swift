@@ -92,6 +92,9 @@ extension Applier {
 
     private func applyWithinTaskQuota(_ change: Change) throws -> Applied.Outcome {
         let view = StateView(db: db)
+        if case .restoreVolume(let restore) = change, let problem = try refusal(ofCreating: restore) {
+            return .refused(problem)
+        }
         var namespace = change.growingNamespace
         if namespace == nil, let other = change.overlappingNamespace, try StateMachine.level(db) >= .level6 {
             namespace = other
@@ -103,6 +106,18 @@ extension Applier {
             let problem = quota.limits.refusal(in: namespace, before: before, after: try view.use(of: namespace))
         else { return outcome }
         return .refused(problem)
+    }
+
+    /// Only a new volume is judged: the old copy that the restore of a lost one leaves must not block a recovery.
+    private func refusal(ofCreating restore: RestoreVolume) throws -> Problem? {
+        let (view, key) = (StateView(db: db), restore.volume)
+        guard restore.step == .begin || restore.step == .commit, let quota = try view.quota(of: key.namespace) else {
+            return nil
+        }
+        let before = try view.use(of: key.namespace)
+        var after = before
+        after.volumes.insert(key.name)
+        return quota.limits.refusal(in: key.namespace, before: before, after: after)
     }
 
     /// Why a job would wait for ever; nil when it has room as soon as others have ended.

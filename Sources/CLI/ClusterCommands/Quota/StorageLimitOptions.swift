@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import ArgumentParser
+internal import Model
+internal import Parse
+
+/// The options of `quota set` that limit stored objects.
+struct StorageLimitOptions: ParsableArguments {
+    @Option(help: Self.help("Maximum number of configs", .configs))
+    var configs: Int64?
+    @Option(help: Self.help("Maximum size of all configs with their kept versions", .configBytes))
+    var configSize: String?
+    @Option(help: Self.help("Maximum number of secrets", .secrets))
+    var secrets: Int64?
+    @Option(help: Self.help("Maximum size of all secrets with their kept versions, as stored", .secretBytes))
+    var secretSize: String?
+    @Option(help: Self.help("Maximum number of cron jobs and backup schedules", .schedules))
+    var schedules: Int64?
+    @Option(help: Self.help("Maximum number of routes", .routes))
+    var routes: Int64?
+    @Option(help: Self.help("Maximum number of routes that match a header", .headerRoutes))
+    var headerRoutes: Int64?
+    @Option(help: Self.help("Maximum number of network and egress policies", .policies))
+    var policies: Int64?
+    @Option(help: Self.help("Maximum number of external services", .externalServices))
+    var externalServices: Int64?
+    @Option(help: Self.help("Maximum number of jobs in the queue", .queuedJobs))
+    var queuedJobs: Int64?
+    @Option(help: Self.help("Maximum number of models", .models))
+    var models: Int64?
+    @Option(
+        help: Self.help("Maximum size of the specs of apps, queued jobs, cron jobs, routes and policies", .specBytes))
+    var specSize: String?
+
+    /// The limits that were given.
+    func limits() throws -> [StoredKind: Int64] {
+        var limits: [StoredKind: Int64?] = [
+            .configs: configs, .secrets: secrets, .schedules: schedules, .routes: routes, .headerRoutes: headerRoutes,
+            .policies: policies, .externalServices: externalServices, .queuedJobs: queuedJobs, .models: models,
+        ]
+        for (kind, text) in [(StoredKind.configBytes, configSize), (.secretBytes, secretSize), (.specBytes, specSize)] {
+            if let text { limits[kind] = text == "0" ? 0 : try SizeParser.bytes(text, flag: kind.flag) }
+        }
+        return limits.compactMapValues { $0 }
+    }
+
+    private static func help(_ text: String, _ kind: StoredKind) -> ArgumentHelp {
+        let standard = kind.isBytes ? "\(kind.defaultLimit >> 20)Mi" : "\(kind.defaultLimit)"
+        return ArgumentHelp("\(text) (default: \(standard)).", valueName: kind.isBytes ? "size" : "n")
+    }
+}

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Model
+
+/// The pools that all listeners of a node share.
+struct RequestPools: Sendable {
+    /// A body up to this size needs no slot.
+    private static let smallBodyBytes: Int64 = 128 << 10
+    private static let patience = Duration.seconds(30)
+
+    private let streams: CallerPool
+    private let bodies = CallerPool(of: "large requests", capacity: 128)
+    private let uploads = CallerPool(of: "uploads", capacity: 16)
+
+    init(_ limits: RequestLimits) { streams = CallerPool(of: "streams", capacity: limits.streamsMax) }
+
+    /// - Returns: nil for a stream that needs no slot.
+    /// - Throws: `busy`.
+    func slot(for source: any BodySource, _ caller: Caller) throws(Problem) -> CallerPool.Slot? {
+        guard !source.hasOwnLimit, source.isEndless || caller.poolClient != .administrator else { return nil }
+        return try streams.take(for: caller)
+    }
+
+    /// Bounds the memory and the disk space that request bodies take. Administrators need no slot.
+    /// - Throws: `busy`.
+    func slot(for body: BodyReader, isArchive: Bool, _ caller: Caller) async throws -> CallerPool.Slot? {
+        guard caller.poolClient != .administrator, caller.kind != .anybody, body.hasBody else { return nil }
+        if isArchive { return try await uploads.take(for: caller, within: Self.patience) }
+        guard body.declared ?? .max > Self.smallBodyBytes else { return nil }
+        return try await bodies.take(for: caller, within: Self.patience)
+    }
+}

@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+import APIModel
+import Foundation
+import Model
+import TestSupport
+import Testing
+
+@testable import Backend
+@testable import DaemonSupport
+@testable import HTTPAPI
+@testable import SimulatedEffects
+
+/// One caller cannot use up what all callers share.
+@Suite struct SharedPoolRouteTests {
+    private struct Tokens: Sendable {
+        var admin: String
+        var team: String
+        var shop: String
+    }
+
+    private static let tenant = Caller(kind: .token, name: "", token: "a", role: .operator, namespace: "team")
+
+    /// A server that asks for tokens.
+    private func withTokens(
+        _ limits: RequestLimits = RequestLimits(), _ body: @Sendable (TestServer, Tokens) async throws -> Void
+    ) async throws {
+        try await withSimulatedNode { node in
+            var headers: [String] = []
+            for (number, namespace) in [nil, "team", "shop"].enumerated() {
+                let token = try #require(APIToken(identity: [1, 2, 3, 4, UInt8(number)], secret: [UInt8](0..<20)))
+                try await node.putToken(token, name: "", role: number == 0 ? .admin : .operator, namespace: namespace)
+                headers.append("Bearer \(token.text)")
+            }
+            let tokens = Tokens(admin: headers[0], team: headers[1], shop: headers[2])
+            let authentication = Authentication.browser(RateLimitedLogger(SimulatedNode.quiet))
+            try await node.withServer(limits: limits, authentication: authentication) { try await body($0, tokens) }
+        }
+    }
+
+    /// Keeps a connection for each request open.
+    private static func hold(
+        _ count: Int, _ target: String, _ token: String, _ server: TestServer
+    ) async throws -> [(connection: RawConnection, status: Int)] {
+        let socket = server.socket
+        return try await onThread {
+            try (0..<count).map { _ in
+                let connection = try RawConnection(socket)
+                try connection.send("GET \(target) HTTP/1.1\r\nHost: localhost\r\nAuthorization: \(token)\r\n\r\n")
+                return (connection, try connection.head().status)
+            }
+        }
+    }
+
+    @Test(arguments: ["/v1/events", "/v1/apps"])
+    func `a token gets its share of streams and of connections, and others are still served`(target: String)
+        async throws
+    {
+        var limits = RequestLimits()
+        if target == "/v1/events" { limits.streamsMax = 16 } else { limits.connectionsMax = 32 }
+        try await withTokens(limits) { server, tokens in
+            let held = try await Self.hold(40, target, tokens.team, server)
+            #expect(held.map(\.status) == [200, 200, 200] + Array(repeating: 429, count: 37))
+            for token in [tokens.shop, tokens.admin] {
+                #expect(try await Self.hold(1, target, token, server).first?.status == 200)
+            }
+            for item in held { item.connection.hangUp() }
+            try await eventually("the slots are free again") {
+                try await Self.hold(1, target, tokens.team, server).first?.status == 200
+            }
+        }
+    }
+
+    @Test func `connections that send nothing make way for new ones`() async throws {
+        var limits = RequestLimits()
+        limits.connectionsMax = 32
+        try await withTokens(limits) { server, tokens in
+            let socket = server.socket
+            let known = try #require(try await Self.hold(1, "/v1/events", tokens.team, server).first?.connection)
+            let idle = try await onThread { try (0..<60).map { _ in try RawConnection(socket) } }
+            #expect(try await Self.hold(1, "/v1/apps", tokens.admin, server).first?.status == 200)
+            #expect(try await onThread { try idle[0].isAtEnd() })
+            try await server.node.putConfig("news", namespace: "team")
+            try await onThread { while try #require(try known.frames()).allSatisfy({ !"\($0)".contains("news") }) {} }
+        }
+    }
+
+    @Test func `a flood of page logins logs out only its own token`() {
+        let sessions = PageSessions(), now = Timestamp(milliseconds: 1_000)
+        let (login, link) = (sessions.begin(.root, now: now), sessions.invite(.root, now: now))
+        let first = sessions.begin(Self.tenant, now: now + 1)
+        for _ in 0..<PageSessions.countMax {
+            _ = sessions.begin(Self.tenant, now: now + 1)
+            _ = sessions.invite(Self.tenant, now: now + 1)
+        }
+        #expect(sessions.caller(login.cookie, proof: login.proof, now: now + 2) == .root)
+        #expect(sessions.enter(link.code, now: now + 2) != nil)
+        #expect(sessions.caller(first.cookie, proof: first.proof, now: now + 2) == nil)
+    }
+
+    @Test func `a token gets its share of sessions`() async throws {
+        let sessions = OpenSessions()
+        func open(_ caller: Caller) async -> Bool {
+            (try? await sessions.add(SimulatedProgram(ProgramSpec(command: ["exit"])), of: caller)) != nil
+        }
+        var count = 0
+        while await open(Self.tenant) { count += 1 }
+        #expect(count == 48)
+        #expect(await open(.root))
+    }
+
+    @Test func `a long list of configs is sent in pages and reads as one`() async throws {
+        try await withServer { server async throws in
+            let data = String(repeating: "é\"", count: 200_000)
+            for number in 1...5 { try await server.node.putConfig("c\(number)", data) }
+            let answer = try await server.request("GET", "/v1/configs")
+            #expect(answer.headers["transfer-encoding"] == "chunked")
+            let list = try answer.json(ItemList<ConfigView>.self)
+            #expect(list.items.map(\.name) == ["c1", "c2", "c3", "c4", "c5"])
+            #expect(list.items.allSatisfy { $0.data == data } && list.index > 0)
+        }
+    }
+
+    @Test func `the routes keep a bound token from lifting an administrator's egress rules`() async throws {
+        try await withTokens { server, tokens in
+            let (wide, pay) = (#"{"from":"web","to":["0.0.0.0/0"]}"#, #"{"from":"web","to":["pay"]}"#)
+            let steps: [(token: String, method: String, path: String, body: String?, status: Int)] = [
+                (tokens.admin, "PUT", "network-default", #"{"default":"deny","egress":true}"#, 200),
+                (tokens.admin, "PUT", "egress-policies/out", pay, 201),
+                (tokens.team, "PUT", "network-default", #"{"default":"allow","egress":true}"#, 403),
+                (tokens.team, "PUT", "egress-policies/wide", wide, 403),
+                (tokens.team, "DELETE", "network-policies/out", nil, 403),
+                (tokens.team, "PUT", "external-services/pay", #"{"external":"192.0.2.1"}"#, 403),
+                (tokens.admin, "DELETE", "network-policies/out", nil, 204),
+                (tokens.admin, "PUT", "network-default", #"{"default":"allow","egress":true}"#, 200),
+                (tokens.team, "PUT", "egress-policies/wide", wide, 201),
+                (tokens.team, "DELETE", "network-policies/wide", nil, 204),
+            ]
+            for step in steps {
+                let answer = try await server.request(
+                    step.method, "/v1/\(step.path)?namespace=team", headers: ["Authorization": step.token],
+                    body: step.body)
+                #expect(answer.status == step.status, "\(step.method) \(step.path): \(answer.text)")
+            }
+        }
+    }
+}

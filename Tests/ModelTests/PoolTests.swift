@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+import Model
+import Testing
+
+@Suite struct PoolTests {
+    /// - Returns: how many slots the client got.
+    private func fill(_ pool: inout SharedPool, _ client: SharedPool.Client) -> Int {
+        var count = 0
+        while pool.take(for: client) == nil { count += 1 }
+        return count
+    }
+
+    @Test func `a token leaves slots for its namespace, and a namespace for the others`() {
+        var pool = SharedPool(capacity: 512)
+        let first = SharedPool.Client.user(group: "team", member: "a")
+        #expect(fill(&pool, first) == 96)
+        #expect(fill(&pool, .user(group: "team", member: "b")) == 32)
+        #expect(pool.take(for: .user(group: "team", member: "c")) == .share(held: 128))
+        #expect(fill(&pool, .user(group: "shop", member: "d")) == 96)
+        pool.release(for: first)
+        #expect(fill(&pool, first) == 1)
+    }
+
+    @Test(arguments: [2, 4, 16, 256, 512])
+    func `no number of users takes the reserve`(capacity: Int) {
+        var pool = SharedPool(capacity: capacity)
+        for number in 0..<capacity { _ = fill(&pool, .user(group: "\(number)", member: "a")) }
+        #expect(pool.take(for: .user(group: "late", member: "a")) == .full)
+        #expect(fill(&pool, .administrator) == max(1, capacity / 8))
+        #expect(pool.count == capacity)
+    }
+
+    @Test func `a flood evicts only its own items, oldest first`() {
+        var pool = EvictingPool<Int>(capacity: 4)
+        #expect(pool.add(0, of: "quiet") == nil)
+        #expect((1...10).compactMap { pool.add($0, of: "flood") } == Array(1...7))
+        #expect(pool.add(11, of: "other") == 8)
+        pool.remove(0)
+        #expect(pool.add(12, of: "other") == nil)
+        #expect(pool.count == 4)
+    }
+}
