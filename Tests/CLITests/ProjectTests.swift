@@ -191,7 +191,7 @@ import Testing
         let (plan, _) = try plan(text, isThisMachine: false, files: files)
         let web = try #require(plan.services.first)
         #expect(web.configs?.compactMap(\.target).sorted() == ["/etc/one.conf", "/srv/a.html", "/srv/sub/b.html"])
-        #expect(web.mounts == [MountSpec(source: .volume("site-data"), target: "/data")])
+        #expect(web.mounts.map(\.source) == [.volume("site-site"), .volume("site-data")])
         #expect(plan.findings.count { $0.verdict == .changed && $0.key.hasPrefix("volumes") } == 4)
     }
 

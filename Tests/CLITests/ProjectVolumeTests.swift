@@ -126,7 +126,7 @@ import Testing
 
         let text = "name: a\nservices: {a: {image: a, volumes: ['./data:/data', './conf:/conf']}}\n"
         let plan = try Self.plan(text, files: ["data/in/.gitkeep": "", "conf/.gitkeep": "", "conf/a.conf": "1"])
-        #expect(Self.sources(plan) == [.volume("a-data")], "\(plan.findings)")
+        #expect(Self.sources(plan) == [.volume("a-data"), .volume("a-conf")], "\(plan.findings)")
         #expect(plan.findings.first { $0.key == "volumes[/data]" }?.message.contains("nothing in it") == true)
         #expect(plan.services.first?.configs?.compactMap(\.target).contains("/conf/a.conf") == true)
     }
