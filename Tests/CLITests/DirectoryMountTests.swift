@@ -53,6 +53,9 @@ import Testing
         for plan in [
             try plan("web: {image: a, volumes: ['./media:/media:ro']}"),
             try plan("web: {image: a, volumes: ['./media:/media'], deploy: {mode: global}}"),
+            try plan(
+                "web: {image: a, volumes: ['./media:/media'], deploy: {replicas: 2, placement: {max_replicas_per_node: 1}}}"
+            ),
             try plan(Self.web) { $0.copiesFiles = false },
         ] {
             #expect(plan.refused.isEmpty && plan.services[0].mounts == [Self.sealed], "\(plan.findings)")

@@ -11,7 +11,7 @@ internal import Parse
 struct MountMapping: Sendable {
     let app: String
     let service: String
-    let isGlobal: Bool
+    let needsSeveralNodes: Bool
     /// Of all mounts of the service.
     let targets: [String]
     let known: ProjectVolumes
@@ -39,12 +39,12 @@ struct MountMapping: Sendable {
     ]
 
     init(
-        app: String, service: String, isGlobal: Bool, targets: [String], known: ProjectVolumes,
+        app: String, service: String, needsSeveralNodes: Bool, targets: [String], known: ProjectVolumes,
         ground: ProjectPlan.Ground
     ) {
         self.app = app
         self.service = service
-        self.isGlobal = isGlobal
+        self.needsSeveralNodes = needsSeveralNodes
         self.targets = targets.map(PathText.clean)
         self.known = known
         self.ground = ground
@@ -196,7 +196,7 @@ struct MountMapping: Sendable {
         let found = all.filter { file in !inner.contains { "\(mount.target)/\(file.path)/".hasBytePrefix("\($0)/") } }
         let count = found.count == 1 ? "its one file goes" : "\(found.count) files go"
         let holder = volume(holdingWritesTo: mount, files: found.map(\.path))
-        let volume = holder == nil && !isGlobal ? known.name(ofPath: source) : nil
+        let volume = holder == nil && !needsSeveralNodes ? known.name(ofPath: source) : nil
         let before = (configs: configs.count, secrets: secrets.count)
         for file in found { _ = add(file.content, "\(source)/\(file.path)", "\(mount.target)/\(file.path)") }
         if let holder {
@@ -209,7 +209,8 @@ struct MountMapping: Sendable {
         guard let volume else {
             // The files are mounted one by one on top of it.
             mounts.append(MountSpec(source: .tmpfs(sizeBytes: nil), target: mount.target, readOnly: true, mode: "755"))
-            let why = isGlobal ? "a global service cannot have a volume" : "not all nodes run version 0.3.0 yet"
+            let why =
+                needsSeveralNodes ? "its replicas must run on several nodes" : "not all nodes run version 0.3.0 yet"
             let rest = mount.isReadOnly ? "" : ": writes fail, because \(why)"
             return (
                 .changed, "\(count) to the nodes as \(found.count == 1 ? "it is" : "they are") now, read-only\(rest)"
@@ -304,5 +305,8 @@ struct MountMapping: Sendable {
 }
 
 extension Project.Service {
-    var isGlobal: Bool { deploy?.mode == "global" }
+    /// Such a service could not run if a directory became a volume, which is on one node.
+    var needsSeveralNodes: Bool {
+        deploy?.mode == "global" || deploy?.replicasPerNodeMax.map { $0 > 0 && $0 < replicas } == true
+    }
 }

@@ -37,7 +37,7 @@ struct ProjectVolumes: Sendable {
                 let isVoid = ground.files.isVoid(source)
                 let isReadOnly =
                     mount.isReadOnly || mount.kind != .bind && mount.source.flatMap { bound[$0] }?.isReadOnly == true
-                let isWritten = !isReadOnly && !service.isGlobal && ground.copiesFiles
+                let isWritten = !isReadOnly && !service.needsSeveralNodes && ground.copiesFiles
                 guard isVoid || isWritten || MountMapping.smallFiles(in: source, on: ground) == nil else { continue }
                 uses.append(
                     Use(

@@ -37,7 +37,7 @@ struct ServiceMapping: Sendable {
             String(decoding: $0.utf8.prefix { $0 != UInt8(ascii: ":") }, as: UTF8.self)
         }
         mounts = MountMapping(
-            app: app, service: name, isGlobal: service.isGlobal,
+            app: app, service: name, needsSeveralNodes: service.needsSeveralNodes,
             targets: service.mounts.map(\.target) + borrowed.mounts.keys + memory,
             known: volumes, ground: ground)
     }

@@ -7,7 +7,7 @@ extension TarWriter {
     public static func write(
         source path: String, in root: Int32, _ pass: Pass? = nil, sparse: Bool = false, to output: @escaping Output
     ) throws(ArchiveError) {
-        guard path.hasSuffix("/.") else { return try write(path, in: root, pass, sparse: sparse, to: output) }
+        guard FilePath(path).isContent else { return try write(path, in: root, pass, sparse: sparse, to: output) }
         let directory = hm_open_in_root(root, path, O_RDONLY | O_DIRECTORY, 0)
         guard directory >= 0 else { throw .system("read", path, -directory) }
         defer { close(directory) }

@@ -18,6 +18,8 @@ struct FilePath: Hashable {
     var text: String { String(decoding: bytes, as: UTF8.self) }
     var isEmpty: Bool { bytes.isEmpty }
     var isDirectory: Bool { bytes.last == Self.slash }
+    /// Ends in `/.`, which means the entries of a directory.
+    var isContent: Bool { bytes.suffix(2).elementsEqual("/.".utf8) }
     /// Its names, without those that mean the same directory.
     var parts: [FilePath] { bytes.split(separator: Self.slash).map { FilePath($0) }.filter { $0 != FilePath(".") } }
 

@@ -104,7 +104,7 @@ public struct TarReader {
             close(there)
             return (FilePath(path), nil, nil)
         }
-        guard there == -ENOENT || there == -ENOTDIR, !path.hasSuffix("/") else {
+        guard there == -ENOENT || there == -ENOTDIR, !FilePath(path).isDirectory else {
             throw .system("copy to", path, -there)
         }
         var parts = FilePath(path).parts

@@ -46,7 +46,7 @@ public struct TarWriter {
     ) throws(ArchiveError) {
         var parts = FilePath(path).parts
         let name = parts.popLast()
-        let isFollowed = path.hasSuffix("/") || path.hasSuffix("/.")
+        let isFollowed = FilePath(path).isDirectory || FilePath(path).isContent
         let parent = hm_open_in_root(root, (FilePath("") / FilePath(joining: parts)).c, O_RDONLY | O_DIRECTORY, 0)
         guard parent >= 0 else { throw .system("read", path, -parent) }
         defer { close(parent) }

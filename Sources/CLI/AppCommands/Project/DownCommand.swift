@@ -83,7 +83,8 @@ package struct DownCommand: AsyncParsableCommand {
         let namespace = client.namespace ?? ObjectKey.defaultNamespace
         let declared = there.value.items.filter { volume in
             let isNamed = names.contains { ReplicaVolumes.stands($0, for: volume.name) }
-            return volume.namespace == namespace && (isNamed || plan.isAnonymous(volume.name))
+            let isAnonymous = plan.isAnonymous(volume.name) && !others.contains(volume.name)
+            return volume.namespace == namespace && (isNamed || isAnonymous)
         }
         let own = declared.filter { DryRun.remaining($0.usedBy).isEmpty }.map(\.name)
         if volumes {

@@ -88,7 +88,9 @@ package struct CopyCommand: AsyncParsableCommand {
     private static let partial = "what was copied until then is there"
 
     /// As `cp` understands it: `DIR/.` means what is in it.
-    private static func isContent(_ path: String) -> Bool { path == "." || path.hasSuffix("/.") }
+    private static func isContent(_ path: String) -> Bool {
+        path == "." || path.utf8.suffix(2).elementsEqual("/.".utf8)
+    }
 
     private func send(_ path: String, _ inside: String, _ task: TaskID, _ client: Client, _ terminal: Terminal)
         async throws
@@ -144,7 +146,7 @@ package struct CopyCommand: AsyncParsableCommand {
 
     /// A slash at the end asks for a directory.
     private static func kept(_ absolute: String, _ given: String) -> String {
-        given.hasSuffix("/") && !absolute.hasSuffix("/") ? "\(absolute)/" : absolute
+        given.utf8.last == UInt8(ascii: "/") && absolute.utf8.last != UInt8(ascii: "/") ? "\(absolute)/" : absolute
     }
 
 }
