@@ -37,7 +37,9 @@ import Testing
             mounts: [
                 MountSpec(source: .volume("data"), target: "/data"),
                 MountSpec(source: .bind("/etc/localtime"), target: "/etc/localtime", readOnly: true),
-                MountSpec(source: .tmpfs(sizeBytes: 1 << 20), target: "/t"),
+                MountSpec(
+                    source: .emptyDirectory(EmptyDirectory(name: "t", isInMemory: true, sizeBytes: 1 << 20)),
+                    target: "/t"),
             ], ports: [PortSpec(hostPort: 8080, containerPort: 80)],
             resources: Resources(
                 cpuMillis: 250, memoryBytes: 64 << 20, reservedCpuMillis: 50, reservedMemoryBytes: 1 << 20,
@@ -55,6 +57,7 @@ import Testing
             FileSpec(name: "key.pem", target: "/run/secrets/key"), FileSpec(name: "key.word", variable: "WORD"),
         ]
         web.configs = [FileSpec(name: "site.nginx.conf", target: "/etc/nginx.conf")]
+        (web.secrets![0].owner, web.configs![0].owner) = ("0:0", "0:0")
         let (export, text) = try Self.export(web)
         let secret = "---\nkind: Secret\nmetadata: {name: key}\nstringData: {pem: p, word: w}\n"
         let config = "---\nkind: ConfigMap\nmetadata: {name: site}\ndata: {nginx.conf: c}\n"

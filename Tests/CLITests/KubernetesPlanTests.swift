@@ -23,8 +23,8 @@ import Testing
                 FileSpec(name: "web.DATABASE_URL", variable: "DATABASE_URL"),
                 FileSpec(name: "db.password", variable: "DB_PASSWORD"),
             ])
-        #expect(web.configs == [FileSpec(name: "web-config.nginx.conf", target: "/etc/nginx/nginx.conf")])
-        #expect(web.mounts == [MountSpec(source: .tmpfs(sizeBytes: 64 << 20), target: "/tmp")])
+        #expect(web.configs?.map { [$0.name, $0.target] } == [["web-config.nginx.conf", "/etc/nginx/nginx.conf"]])
+        #expect(web.mounts.map(\.target) == ["/tmp"] && web.mounts.first?.emptyDirectory?.isInMemory == false)
         #expect(web.resources.cpuMillis == 500 && web.resources.reservedCpuMillis == 100)
         #expect(web.resources.memoryBytes == 128 << 20 && web.resources.reservedMemoryBytes == 64 << 20)
         #expect(web.health?.probe == .http(path: "/healthz", port: 8080) && web.health?.intervalMilliseconds == 5000)
@@ -141,49 +141,6 @@ import Testing
         #expect(optional.refused.isEmpty && optional.needs.isEmpty)
     }
 
-    @Test func `containers of a pod are services, and those that come first run to their end`() throws {
-        let plan = try KubernetesSample.app(
-            "volumeMounts: [{name: html, mountPath: /html}]",
-            pod: """
-                initContainers: [{name: fetch, image: git, volumeMounts: [{name: html, mountPath: /out}]},
-                {name: proxy, image: envoy, restartPolicy: Always}], volumes: [{name: html, emptyDir: {}}]
-                """, spec: "replicas: 2")
-        let services = try #require(plan.apps.first?.services)
-        #expect(plan.refused.isEmpty && services.map(\.name) == ["fetch", "proxy", "a"], "\(plan.refused)")
-        #expect(services.map(\.restart) == [.onFailure, .always, .always])
-        // Each replica has files of its own, so each needs somebody to fetch them.
-        #expect(services.map(\.replicas) == [2, 2, 2])
-        #expect(services[0].mounts.first?.source == .volume("a-html-{replica}"))
-        #expect(services[2].mounts.first?.source == .volume("a-html-{replica}"))
-        #expect(
-            services[2].dependsOn == [
-                ServiceDependency(service: "fetch", condition: .completed),
-                ServiceDependency(service: "proxy", condition: .started),
-            ])
-        let two = try KubernetesSample.plan(
-            """
-            kind: Pod
-            metadata: {name: pair}
-            spec: {restartPolicy: Never, containers: [{name: one, image: a}, {name: two, image: b}]}
-            """)
-        #expect(two.apps.first?.services.map(\.name) == ["one", "two"])
-        #expect(two.apps.first?.services.allSatisfy { $0.restart == .no } == true)
-        #expect(two.findings.contains { $0.verdict == .changed && $0.message.contains("localhost") })
-        let pair = try KubernetesSample.plan(
-            "kind: Pod\nmetadata: {name: pair}\nspec: {containers: [{name: one, image: a}, {name: two, image: b}]}\n")
-        #expect(pair.apps.first?.services.map(\.options?.networkOf) == [nil, "one"], "they share localhost")
-        let data = try KubernetesSample.plan(
-            """
-            kind: StatefulSet
-            metadata: {name: db}
-            spec:
-              volumeClaimTemplates: [{metadata: {name: data}, spec: {}}]
-              template: {spec: {containers: [{name: one, image: a, volumeMounts: [{name: data, mountPath: /d}]},
-                {name: two, image: b}]}}
-            """)
-        #expect(data.findings.contains { $0.verdict == .changed && $0.message.contains("localhost") })
-    }
-
     @Test func `volumes become files, memory, paths and volumes`() throws {
         let plan = try KubernetesSample.plan(
             """
@@ -217,12 +174,15 @@ import Testing
         #expect(plan.refused.isEmpty, "\(plan.refused)")
         #expect(agent.mode == .global && agent.options?.network == .host && agent.options?.hostProcesses == true)
         #expect(agent.configs?.compactMap(\.target) == ["/site/a.txt", "/site/run.sh", "/all/sub/b"])
-        #expect(agent.configs?.map(\.mode) == ["555", "555", nil], "\(agent.configs ?? [])")
-        #expect(agent.secrets == [FileSpec(name: "site.logo", target: "/site/logo", mode: "555")])
+        #expect(agent.configs?.map(\.mode) == ["755", "755", "644"], "\(agent.configs ?? [])")
+        #expect(agent.secrets?.map { [$0.name, $0.target, $0.mode] } == [["site.logo", "/site/logo", "755"]])
+        var logs = MountSpec(source: .bind("/var/log"), target: "/logs", readOnly: true)
+        logs.subPath = "pods"
         #expect(
             agent.mounts == [
-                MountSpec(source: .bind("/var/log/pods"), target: "/logs", readOnly: true),
-                MountSpec(source: .tmpfs(sizeBytes: nil), target: "/data"),
+                MountSpec(source: .tmpfs(sizeBytes: nil), target: "/site", readOnly: true, mode: "755"),
+                MountSpec(source: .tmpfs(sizeBytes: nil), target: "/all/", readOnly: true, mode: "755"), logs,
+                MountSpec(source: .emptyDirectory(EmptyDirectory(name: "data", isInMemory: true)), target: "/data"),
             ])
     }
 
@@ -339,10 +299,10 @@ import Testing
             metadata: {name: never}
             spec: {schedule: "every day", jobTemplate: {spec: {template: {spec: {containers: [{name: a, image: a}]}}}}}
             """)
-        #expect(plan.jobs.map(\.name) == ["import-fetch", "import"] && plan.jobs.map(\.isFollowing) == [false, true])
-        let load = plan.jobs[1].spec
+        #expect(plan.jobs.map(\.name) == ["import"])
+        let load = try #require(plan.jobs.first).spec
         #expect(load.service.replicas == 20 && load.parallel == 4 && load.retries == 6)
-        #expect(load.deadlineMilliseconds == 7_200_000 && plan.jobs[0].spec.service.replicas == 1)
+        #expect(load.deadlineMilliseconds == 7_200_000 && load.service.containerNames == ["load", "fetch"])
         let cron = try #require(plan.crons.first)
         #expect(plan.crons.count == 1 && cron.isPaused && cron.name.count <= Validation.jobNameMax)
         // Side by side is what Kubernetes does where nothing is said.

@@ -59,6 +59,12 @@ import Testing
         spec.identity = .viewer
         spec.balance = .source
         spec.reloadSignal = "SIGHUP"
+        var scratch = MountSpec(source: .emptyDirectory(EmptyDirectory(name: "e", isInMemory: true)), target: "/e")
+        (scratch.subPath, scratch.subPathExpression) = ("a", "$(A)")
+        var other = ServiceSpec(name: "prep", image: "a", mounts: [scratch], configs: spec.configs)
+        other.configs?[0].owner = "0:1"
+        spec.pod = PodSpec(containerName: "main", fileGroup: 1)
+        spec.add(other, as: .initial)
         return spec
     }
 
