@@ -103,7 +103,10 @@ struct UpdateTests {
         #expect(try there.written.first?.services == [ServiceChange.normalised(deployed)])
         // A field that is new in a service needs a flag above, if it is no matter of Compose files.
         for (old, new) in zip(Mirror(reflecting: bare).children, Mirror(reflecting: deployed).children)
-        where !["name", "imageDigest", "imageOwner", "mode", "attach", "networks", "confined", "rollback", "pod", "discovery"].contains(
+        where ![
+            "name", "imageDigest", "imageOwner", "mode", "attach", "networks", "confined", "rollback", "pod",
+            "discovery",
+        ].contains(
             old.label)
         {
             #expect(

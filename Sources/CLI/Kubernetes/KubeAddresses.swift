@@ -31,6 +31,10 @@ struct KubeAddresses: Sendable {
             spec.command = spec.command.map { $0.map(correct) }
             spec.entrypoint = spec.entrypoint.map { $0.map(correct) }
         }
+        for (index, var other) in spec.otherContainers.enumerated() {
+            changes += correct(&other.spec, in: namespace)
+            spec.pod?.containers?[index] = other
+        }
         return changes
     }
 

@@ -8,28 +8,24 @@ struct KubeApp: Sendable {
     struct Port: Sendable {
         var name: String?
         var number: UInt16
-        /// Position of the service that has it.
-        var service: Int
     }
 
     var namespace: String?
     var name: String
-    var services: [ServiceSpec]
+    /// Its pod.
+    var service: ServiceSpec
     /// Of its pods: Services find it by them.
     var labels: [String: String]
     var ports: [Port]
     let node: KubeNode
 
-    /// Where a Service leads to; one that no container names is the first one's.
+    /// The port that a Service leads to. No container has to declare it.
     func target(_ wanted: KubeNode?, _ standard: Int?) -> Port? {
         if let name = wanted?.text, Int(name) == nil { return ports.first { $0.name == name } }
         let number = wanted?.integer ?? wanted?.text.flatMap { Int($0) } ?? standard
         guard let number = number.flatMap({ UInt16(exactly: $0) }), number > 0 else { return nil }
-        return ports.first { $0.number == number } ?? Port(number: number, service: main)
+        return ports.first { $0.number == number } ?? Port(number: number)
     }
-
-    /// The first container's, behind those that come before it.
-    var main = 0
 }
 
 /// Deployments, StatefulSets, DaemonSets and Pods as apps.
@@ -60,12 +56,11 @@ enum KubeApps {
             replicas: isGlobal ? 1 : spec?["replicas"]?.integer ?? 1,
             mode: isGlobal ? .global : nil, template: template, labels: labels,
             templates: templates(spec, app: name, &draft), spec: pod)
-        guard let services = services(shared, restart: restart(object, pod, &draft), &draft) else { return nil }
-        var app = KubeApp(
-            namespace: object.namespace, name: name, services: services.specs, labels: own, ports: services.ports,
+        guard var service = shared.service(&draft) else { return nil }
+        service.restart = restart(object, pod, &draft)
+        return KubeApp(
+            namespace: object.namespace, name: name, service: service, labels: own, ports: shared.ports,
             node: object.node)
-        app.main = services.main
-        return app
     }
 
     private static func restart(_ object: KubeObject, _ pod: KubeNode, _ draft: inout KubeDraft) -> RestartPolicy {
@@ -90,15 +85,6 @@ enum KubeApps {
             KubeClaims.check(claim["spec"], &draft)
         }
         return names
-    }
-
-    /// A pod is one service.
-    static func services(
-        _ pod: KubePod, restart: RestartPolicy, _ draft: inout KubeDraft
-    ) -> (specs: [ServiceSpec], ports: [KubeApp.Port], main: Int)? {
-        guard var spec = pod.service(&draft) else { return nil }
-        spec.restart = restart
-        return ([spec], pod.ports, 0)
     }
 }
 

@@ -5,11 +5,10 @@ internal import Projects
 
 /// Jobs and CronJobs.
 enum KubeJobs {
-    /// What runs, with those before it whose end it waits for.
     /// - Parameter job: `spec` of a Job.
-    static func specs(
+    static func spec(
         _ job: KubeNode?, named name: String, _ object: KubeObject, space: String, _ draft: inout KubeDraft
-    ) -> [JobSpec]? {
+    ) -> JobSpec? {
         guard let job, let template = object.kind == "Pod" ? object.node : job["template"], let spec = template["spec"]
         else {
             draft.say(.refused, object.node, "it has no containers")
@@ -23,24 +22,16 @@ enum KubeJobs {
         let pod = KubePod(
             app: name, namespace: object.namespace, space: space, replicas: copies, mode: nil, template: template,
             labels: template["metadata"]?["labels"]?.pairs ?? [:], spec: spec)
-        guard let found = KubeApps.services(pod, restart: .no, &draft) else { return nil }
-        guard found.specs.count == found.main + 1 else {
-            draft.say(.refused, spec["containers"] ?? spec, "a job runs one container: write the others as Jobs")
-            return nil
-        }
+        guard var service = pod.service(&draft) else { return nil }
+        service.restart = .no
         if copies > 1, let limit = job["backoffLimit"], (limit.integer ?? 0) > 0 {
             draft.say(.changed, limit, "it counts for each copy, not for all together")
         }
         let deadline = job["activeDeadlineSeconds"]?.integer ?? spec["activeDeadlineSeconds"]?.integer
-        return found.specs.enumerated().map { index, service in
-            var service = service
-            service.restart = .no
-            service.dependsOn = nil
-            var result = JobSpec(service: service, retries: min(max(0, job["backoffLimit"]?.integer ?? 6), 100))
-            if index == found.main, parallel < copies { result.parallel = parallel }
-            result.deadlineMilliseconds = deadline.map { Int64(min(max(1, $0), 31_536_000)) * 1000 }
-            return result
-        }
+        var result = JobSpec(service: service, retries: min(max(0, job["backoffLimit"]?.integer ?? 6), 100))
+        if parallel < copies { result.parallel = parallel }
+        result.deadlineMilliseconds = deadline.map { Int64(min(max(1, $0), 31_536_000)) * 1000 }
+        return result
     }
 
     /// Gives each copy of an Indexed Job its number.

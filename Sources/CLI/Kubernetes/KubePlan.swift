@@ -24,8 +24,6 @@ package struct KubePlan: Sendable {
         package var namespace: String?
         package var name: String
         package var spec: JobSpec
-        /// The one before has to end first.
-        package var isFollowing = false
         /// Nil for a job that starts with the apps.
         package var hook: KubeHook?
         private enum CodingKeys: CodingKey { case namespace, name, spec, hook }
@@ -201,9 +199,7 @@ package struct KubePlan: Sendable {
             if let scaler = KubeScaling.autoscaler(object, &found, &draft) { autoscalers.append(scaler) }
         }
         for app in found.indices {
-            for service in found[app].services.indices {
-                draft.correct(&found[app].services[service], of: found[app].node, in: found[app].namespace)
-            }
+            draft.correct(&found[app].service, of: found[app].node, in: found[app].namespace)
         }
         found = found.filter { Self.isValid($0, space($0.namespace), &draft) }
         let names = Set(found.map { ObjectKey(namespace: space($0.namespace), name: $0.name) })
@@ -240,7 +236,7 @@ package struct KubePlan: Sendable {
     /// Said before anything is written.
     private static func isValid(_ app: KubeApp, _ space: String, _ draft: inout KubeDraft) -> Bool {
         do throws(Problem) {
-            _ = try Validation.app(AppSpec(key: ObjectKey(namespace: space, name: app.name), services: app.services))
+            _ = try Validation.app(AppSpec(key: ObjectKey(namespace: space, name: app.name), services: [app.service]))
             return true
         } catch {
             draft.say(.refused, app.node, error.detail + (error.hint.map { " (\($0))" } ?? ""))
@@ -256,25 +252,15 @@ package struct KubePlan: Sendable {
                 : jobs.filter { $0.namespace == object.namespace }.map(\.name))
         let name = KubeJobs.name(object, taken: taken, &draft)
         let spec = isCron ? object.node["spec"]?["jobTemplate"]?["spec"] : object.node["spec"]
-        guard var specs = KubeJobs.specs(spec, named: name, object, space: space, &draft) else { return }
-        for index in specs.indices { draft.correct(&specs[index].service, of: object.node, in: object.namespace) }
-        if spec?["completionMode"]?.text == "Indexed" {
-            for index in specs.indices { KubeJobs.index(&specs[index].service) }
-        }
-        if object.kind == "Pod", spec?["restartPolicy"]?.text == "Never" {
-            for index in specs.indices { specs[index].retries = 0 }
-        }
-        guard let last = specs.last else { return }
-        for spec in specs {
-            do throws(Problem) { _ = try Validation.job(spec, named: name) } catch {
-                return draft.say(.refused, object.node, error.detail + (error.hint.map { " (\($0))" } ?? ""))
-            }
+        guard var job = KubeJobs.spec(spec, named: name, object, space: space, &draft) else { return }
+        draft.correct(&job.service, of: object.node, in: object.namespace)
+        if spec?["completionMode"]?.text == "Indexed" { KubeJobs.index(&job.service) }
+        if object.kind == "Pod", spec?["restartPolicy"]?.text == "Never" { job.retries = 0 }
+        do throws(Problem) { _ = try Validation.job(job, named: name) } catch {
+            return draft.say(.refused, object.node, error.detail + (error.hint.map { " (\($0))" } ?? ""))
         }
         if isCron {
-            guard specs.count == 1 else {
-                return draft.say(.refused, object.node, "a schedule runs one container: do in it what comes first")
-            }
-            guard let request = KubeJobs.schedule(object, running: last, &draft) else { return }
+            guard let request = KubeJobs.schedule(object, running: job, &draft) else { return }
             let isPaused = object.node["spec"]?["suspend"]?.isTrue == true
             crons.append(Cron(namespace: object.namespace, name: name, request: request, isPaused: isPaused))
             return
@@ -282,14 +268,7 @@ package struct KubePlan: Sendable {
         if let waits = spec?["suspend"], waits.isTrue {
             return draft.say(.changed, waits, "it is not made: a job begins at once")
         }
-        for (index, spec) in specs.enumerated() {
-            let own =
-                index == specs.count - 1
-                ? name
-                : ObjectName.make("\(name)-\(spec.service.name)", most: Validation.jobNameMax)
-            jobs.append(
-                Job(namespace: object.namespace, name: own, spec: spec, isFollowing: index > 0, hook: object.hook))
-        }
+        jobs.append(Job(namespace: object.namespace, name: name, spec: job, hook: object.hook))
     }
 }
 
@@ -298,10 +277,10 @@ enum KubeOrder {
     static func sorted(_ apps: [KubeApp], _ files: [KubePlan.File]) -> [KubePlan.App] {
         let contents = Dictionary(
             files.map { ("\($0.namespace ?? "")/\($0.file.name)", $0.file.content) }, uniquingKeysWith: { $1 })
-        let names = apps.map { app in Set(app.services.flatMap { [$0.name] + ($0.aliases ?? []) } + [app.name]) }
+        let names = apps.map { app in Set((app.service.aliases ?? []) + [app.name]) }
         var speaksOf = apps.enumerated().map { index, app in
             var words: Set<String> = []
-            for service in app.services {
+            for service in app.service.containers {
                 var texts = Array(service.environment.values) + (service.command ?? []) + (service.entrypoint ?? [])
                 texts += (service[.secret] + service[.config]).compactMap { file in
                     contents["\(app.namespace ?? "")/\(file.name)"].map { String(decoding: $0.bytes, as: UTF8.self) }
@@ -324,7 +303,7 @@ enum KubeOrder {
         }
         return order.map { index in
             KubePlan.App(
-                namespace: apps[index].namespace, name: apps[index].name, services: apps[index].services,
+                namespace: apps[index].namespace, name: apps[index].name, services: [apps[index].service],
                 after: speaksOf[index].compactMap { order.firstIndex(of: $0) }.sorted())
         }
     }

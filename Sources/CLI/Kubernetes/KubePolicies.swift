@@ -80,7 +80,7 @@ struct KubePolicies: Sendable {
             )
         }
         for subject in selected where isEgress || subject.app != nil {
-            guard subject.app?.services.allSatisfy({ $0.options?.network == nil }) != false else {
+            guard subject.app?.service.options?.network == nil else {
                 draft.say(.changed, place, "it does not apply to `\(subject.name)`, which has the network of its node")
                 continue
             }

@@ -85,7 +85,7 @@ struct KubeRoutes: Sendable {
         _ host: KubeNode, _ path: KubeNode?, at place: KubeNode, _ goal: KubeServices.Goal, _ app: KubeApp,
         _ ingress: Ingress, _ draft: inout KubeDraft
     ) -> KubePlan.Route? {
-        let service = app.services[goal.service]
+        let service = app.service
         guard let (text, isStripped) = ingress.wishes.path(path?.text ?? "/") else {
             draft.say(
                 .refused, path ?? place,

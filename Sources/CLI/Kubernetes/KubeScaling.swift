@@ -28,25 +28,23 @@ enum KubeScaling {
                     + "hivemind app autoscale \(ObjectName.make(name)) --min \(least) --max \(most) --cpu 70")
             return nil
         }
-        let app = apps[position], service = app.services[app.main]
+        let app = apps[position], service = app.service
         if least == 0 {
             least = 1
             draft.say(
                 .changed, spec["minReplicas"] ?? spec,
                 "one runs at least; to let it sleep: hivemind app autoscale \(app.name) --min 0 --max \(most)")
         }
-        if app.services.count > app.main + 1 {
-            draft.say(.changed, target, "service `\(service.name)` is scaled, the others of the pod are not")
-        }
         var rule = AutoscaleRequest(service: service.name, min: least, max: most)
         if let share = spec["targetCPUUtilizationPercentage"] {
-            rule.cpuPercent = processors(service.resources, share: share.integer, cores: nil, share, &draft)
+            rule.cpuPercent = processors(service.totalResources, share: share.integer, cores: nil, share, &draft)
         }
         let metrics = spec["metrics"]?.items ?? []
-        for metric in metrics { read(metric, app.name, service.resources, &rule, &draft) }
+        for metric in metrics { read(metric, app.name, service.totalResources, &rule, &draft) }
         if metrics.isEmpty, rule.cpuPercent == nil {
             // As there, where nothing is said.
-            rule.cpuPercent = processors(service.resources, share: 80, cores: nil, spec["maxReplicas"] ?? spec, &draft)
+            rule.cpuPercent = processors(
+                service.totalResources, share: 80, cores: nil, spec["maxReplicas"] ?? spec, &draft)
         }
         guard rule.cpuPercent != nil || rule.memoryPercent != nil else {
             draft.say(.changed, object.node, "it is not made: it follows nothing that is measured here")
@@ -56,7 +54,7 @@ enum KubeScaling {
             draft.say(.refused, spec, error.detail)
             return nil
         }
-        apps[position].services[app.main].replicas = min(max(service.replicas, least), most)
+        apps[position].service.replicas = min(max(service.replicas, least), most)
         return KubePlan.Autoscaler(namespace: object.namespace, app: app.name, rule: rule)
     }
 

@@ -36,7 +36,7 @@ enum KubeSecurity {
             if UInt32(exactly: number) == nil { draft.say(.refused, owner, "it is not the number of a group") }
         }
         if let policy = pod?["fsGroupChangePolicy"], policy.text != "OnRootMismatch" {
-            draft.say(.changed, policy, "files change their group only when the volume's top directory has another one")
+            draft.note(policy, "files change their group only when the volume's top directory has another one")
         }
         if !groups.isEmpty { options.groupAdd = groups }
         let settings = (pod?["sysctls"]?.items ?? []).compactMap { setting in

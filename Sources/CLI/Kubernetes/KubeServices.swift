@@ -7,9 +7,8 @@ internal import Projects
 struct KubeServices: Sendable {
     /// A port of a container, and whose it is.
     struct Goal: Hashable, Sendable {
-        /// Positions of the app and of its service.
+        /// The position of the app.
         var app: Int
-        var service: Int
         var port: UInt16
     }
 
@@ -23,7 +22,6 @@ struct KubeServices: Sendable {
     /// A port of a Service.
     private struct Entry: Sendable {
         var app: Int
-        var service: Int
         var port: ServiceDiscovery.Port
         var object: KubeObject
         var node: KubeNode
@@ -46,7 +44,7 @@ struct KubeServices: Sendable {
         self.space = space
         web = hasDomains ? ["80/tcp", "443/tcp"] : []
         taken = web
-        for port in apps.flatMap(\.services).flatMap(\.ports) {
+        for port in apps.flatMap(\.service.ports) {
             if let host = port.hostPort { taken.insert("\(host)/\(port.protocol.rawValue)") }
         }
     }
@@ -96,7 +94,6 @@ struct KubeServices: Sendable {
         _ draft: inout KubeDraft
     ) {
         var ports: [String: KubeApp.Port] = [:]
-        var main: Int?
         for port in spec["ports"]?.items ?? [] {
             let number = port["port"]?.integer
             guard let outer = number.flatMap({ UInt16(exactly: $0) }), outer > 0 else {
@@ -109,7 +106,6 @@ struct KubeServices: Sendable {
                     "it is left out: no container of `\(apps[app].name)` has such a port")
                 continue
             }
-            main = main ?? target.service
             ports["\(outer)"] = target
             if let name = port["name"]?.text { ports[name] = target }
             if type != "ClusterIP" { publish(port, type, target, &apps[app], &draft) }
@@ -123,19 +119,18 @@ struct KubeServices: Sendable {
                 port: spec["clusterIP"]?.text == "None" ? target.number : outer, containerPort: target.number,
                 protocol: kind)
             entries.append(
-                Entry(app: app, service: target.service, port: entry, object: object, node: port["port"] ?? port))
+                Entry(app: app, port: entry, object: object, node: port["port"] ?? port))
         }
         let key = "\(object.namespace ?? "")/\(object.name)"
         known[key] = known[key] ?? Known(app: app, ports: ports)
-        let service = main ?? apps[app].main
-        name(object, spec, &apps[app].services[service], &draft)
+        name(object, spec, &apps[app].service, &draft)
     }
 
     /// Gives the apps the ports of all their Services. An app has one virtual address, so a port that is in use there
     /// cannot be forwarded to another one.
     func finish(_ apps: inout [KubeApp], _ draft: inout KubeDraft) {
         for entry in entries {
-            var service = apps[entry.app].services[entry.service], port = entry.port
+            var service = apps[entry.app].service, port = entry.port
             guard service.isInCluster else { continue }
             var discovery = service.discovery ?? ServiceDiscovery()
             let isTaken =
@@ -155,7 +150,7 @@ struct KubeServices: Sendable {
             }
             discovery.ports = (discovery.ports ?? []) + [port]
             service.discovery = discovery
-            apps[entry.app].services[entry.service] = service
+            apps[entry.app].service = service
         }
     }
 
@@ -222,7 +217,7 @@ struct KubeServices: Sendable {
         guard let kind = PortProtocol(rawValue: written.lowercased()) else {
             return draft.say(.refused, port["protocol"] ?? port, "there is no \(written) here")
         }
-        guard app.services[target.service].isInCluster else {
+        guard app.service.isInCluster else {
             return draft.say(.changed, port, "it has the ports of its node: nothing is to be published")
         }
         let wanted = port[type == "NodePort" ? "nodePort" : "port"]
@@ -234,7 +229,7 @@ struct KubeServices: Sendable {
                 .changed, wanted ?? port,
                 "port \(number) is \(owner): it gets one from 30000 on, see hivemind app ls")
         }
-        add(PortSpec(hostPort: host, containerPort: target.number, protocol: kind), to: &app.services[target.service])
+        add(PortSpec(hostPort: host, containerPort: target.number, protocol: kind), to: &app.service)
     }
 
     private func add(_ port: PortSpec, to service: inout ServiceSpec) {
@@ -263,19 +258,19 @@ struct KubeServices: Sendable {
             draft.say(.refused, backend, "Service `\(name)` has no port `\(key)`")
             return nil
         }
-        return Goal(app: service.app, service: target.service, port: target.number)
+        return Goal(app: service.app, port: target.number)
     }
 
     /// Where no domain is named: at a port of every node.
     mutating func publish(_ goal: Goal, at place: KubeNode, _ apps: inout [KubeApp], _ draft: inout KubeDraft) {
-        let published = apps[goal.app].services[goal.service].ports.first { $0.containerPort == goal.port }
+        let published = apps[goal.app].service.ports.first { $0.containerPort == goal.port }
         var shown = published?.hostPort.map { "port \($0)" }
         if published == nil {
             let isFree = taken.insert("80/tcp").inserted
             shown = isFree ? "port 80" : nil
             add(
                 PortSpec(hostPort: isFree ? 80 : nil, containerPort: goal.port),
-                to: &apps[goal.app].services[goal.service])
+                to: &apps[goal.app].service)
         }
         let port = shown ?? "a port from 30000 on, see hivemind app ls,"
         draft.say(

@@ -7,12 +7,10 @@ internal import Projects
 enum KubeWorkload {
     static func apply(_ object: KubeObject, to app: inout KubeApp, space: String, _ draft: inout KubeDraft) {
         guard let spec = object.node["spec"] else { return }
-        for index in app.services.indices {
-            name(&app.services[index], object, spec, space: space, &draft)
-            guard object.kind != "Pod" else { continue }
-            replace(&app.services[index], object, spec, &draft)
-            limit(&app.services[index], by: spec["progressDeadlineSeconds"], &draft)
-        }
+        name(&app.service, object, spec, space: space, &draft)
+        guard object.kind != "Pod" else { return }
+        replace(&app.service, object, spec, &draft)
+        limit(&app.service, by: spec["progressDeadlineSeconds"], &draft)
     }
 
     private static func name(

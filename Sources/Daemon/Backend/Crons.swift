@@ -44,7 +44,7 @@ extension NodeBackend {
         if RequestContext.current?.caller.namespace != nil { spec.service.forgetImageDigests() }
         spec.service = try await withImageOwners([spec.service], in: key.namespace) { _ in .always }[0]
         // So that a wrong name is noticed now; each run takes what the tag means then.
-        _ = try await resolve(spec.service.storedImage)
+        for container in spec.service.containers { _ = try await resolve(container.storedImage) }
         let (index, effect) = try await write(
             .putCron(
                 PutCron(

@@ -32,7 +32,6 @@ extension NodeBackend {
         for index in open {
             let found = chosen.spec.services.first { $0.name == name(index) }
             service.pod?.containers?[index].spec.imageDigest = found?.imageDigest
-            service.pod?.containers?[index].spec.imageOwner = found?.imageOwner
         }
         return (service, chosen.doubts)
     }

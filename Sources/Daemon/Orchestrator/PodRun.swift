@@ -133,7 +133,7 @@ extension NodeReconciler {
     }
 
     private static func isDone(_ step: Member) -> Bool {
-        guard step.role == .initial else { return step.local.isRunning }
+        guard step.role == .initial else { return step.local.isRunning && step.local.health?.hasStarted == true }
         guard case .cleaning(.stopped, _) = step.local.phase else { return false }
         return step.local.row.goal == .run
     }
@@ -251,4 +251,9 @@ extension Rollout {
 
 extension ServiceSpec {
     var hasInitContainers: Bool { otherContainers.contains { $0.role == .initial } }
+
+    /// The longest time that one of its containers may take to pass its health check; nil when none has a check.
+    var patienceMilliseconds: Int64? {
+        ([health] + otherContainers.map(\.spec.health)).compactMap { $0?.patienceMilliseconds }.max()
+    }
 }

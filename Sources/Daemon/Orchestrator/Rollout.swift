@@ -468,7 +468,7 @@ public struct Rollout: Sendable {
                 wakes.append(started + monitorMilliseconds(task.spec))
             } else if task.status.ready, runningRollout != nil, let at = provedAt(task), at > now {
                 wakes.append(at)
-            } else if !task.status.ready, !task.isPaused, let patience = task.spec.health?.patienceMilliseconds {
+            } else if !task.status.ready, !task.isPaused, let patience = task.spec.patienceMilliseconds {
                 let end = (since(task) ?? now) + (patience + 1)
                 if end > now { wakes.append(end) }
             }

@@ -103,7 +103,7 @@ extension Rollout {
 
     private func failure(_ task: TaskRow) -> Failure? {
         if let reason = reloadFault(task) { return Failure(reason: reason, task: task) }
-        if !task.isPaused, let patience = task.spec.health?.patienceMilliseconds, !task.status.ready,
+        if !task.isPaused, let patience = task.spec.patienceMilliseconds, !task.status.ready,
             task.status.pid != nil, picture.health[task.id]?.state ?? .starting == .starting,
             let started = since(task), now - started > patience
         {
@@ -159,7 +159,7 @@ extension Rollout {
     /// Who gives a service more time to get well, or between its replicas, gives it to its rollout.
     func deadline(of rollout: RolloutRow) -> Int64 {
         let services = picture.services.filter { !$0.removed }
-        let patience = services.compactMap { $0.spec.health?.patienceMilliseconds }.max() ?? 0
+        let patience = services.compactMap { $0.spec.patienceMilliseconds }.max() ?? 0
         let pauses = services.map { service in
             let rules = rules(of: service)
             return (rules?.delayMilliseconds ?? 0) + (rules?.monitorMilliseconds ?? 0)

@@ -120,7 +120,7 @@ public enum VolumeMovePlan {
         let well = tasks.count { isWell($0, since: move.changedAt, now) }
         if well > 0 { health.hasProof = true }
         if well < wanted - past { health.isComplete = false }
-        health.patience = max(health.patience, (service.spec.health?.patienceMilliseconds ?? 0) + 60_000)
+        health.patience = max(health.patience, (service.spec.patienceMilliseconds ?? 0) + 60_000)
         for task in tasks where health.failure == nil {
             guard task.status.state == .failed || task.status.restarts >= Rollout.restartsUntilCrashLoop else {
                 continue

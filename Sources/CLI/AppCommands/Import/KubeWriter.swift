@@ -165,21 +165,16 @@ struct KubeWriter: Sendable {
     }
 
     private func run(_ jobs: [KubePlan.Job]) async throws {
-        var before: String?
         for job in jobs {
             let client = client(job.namespace)
-            var spec = job.spec
-            if job.isFollowing, let before { spec.after = [before] }
             if let done = try await known(job, client) {
-                before = nil
                 tell("job `\(done)` is the same, and is not run again")
                 continue
             }
-            let body = JobRequest(name: job.name, spec: spec)
+            let body = JobRequest(name: job.name, spec: job.spec)
             let made: Answer<JobView> = try await LoginHandover(client: client, terminal: terminal).retrying {
                 try await client.call(JobAPI.create, body: body, timeout: .seconds(300))
             }
-            before = made.value.id
             tell("job `\(made.value.id)` begins")
         }
     }
