@@ -74,7 +74,12 @@ import Testing
             try Validation.app(AppSpec(key: ObjectKey(name: "web"), services: [web])).services.first)
         // Names and labels it gets as every app of manifests does; the time for the first answer is its patience.
         (after.aliases, after.labels) = (nil, [:])
+        #expect(after.health?.separate?.liveness?.probe == web.health?.probe && after.health?.separate?.startup != nil)
         after.health?.startPeriodMilliseconds = 0
+        after.health?.separate = nil
+        after.discovery = nil
+        // It writes a volume, so it is exported with the strategy Recreate.
+        before.update = UpdateRules(parallelism: 0, order: .stopFirst)
         before.secrets?.sort { $0.name < $1.name }
         after.secrets?.sort { $0.name < $1.name }
         // A name without a list of ports leads to addresses of replicas there.

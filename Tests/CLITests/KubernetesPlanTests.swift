@@ -35,7 +35,9 @@ import Testing
         #expect(
             db.mounts == [MountSpec(source: .volume("data-postgres-{replica}"), target: "/var/lib/postgresql/data")])
         #expect(db.endpointMode == .dnsrr && db.aliases?.contains("db") == true && db.ports.isEmpty)
-        #expect(db.health?.probe == .command(["pg_isready"]) && db.health?.retries == 6)
+        #expect(
+            db.health?.separate?.liveness
+                == RestartProbe(.command(["pg_isready"]), timeoutMilliseconds: 1000, retries: 6))
 
         let job = try #require(plan.jobs.first)
         #expect(plan.jobs.count == 1 && job.name == "migrate" && job.spec.retries == 2)
@@ -59,9 +61,8 @@ import Testing
         }
         #expect(finding("Deployment/web", "spec.replicas")?.verdict == .honoured)
         #expect(finding("Deployment/web", "spec.template.spec.containers[nginx].image")?.line == 32)
-        let port = try #require(finding("Service/web", "spec.ports[0].port"))
-        #expect(port.verdict == .changed && port.message.contains("8080"))
-        #expect(finding("StatefulSet/postgres", "spec.serviceName")?.verdict == .changed)
+        #expect(finding("Service/web", "spec.ports[0].port")?.verdict == .honoured)
+        #expect(finding("StatefulSet/postgres", "spec.serviceName")?.verdict == .honoured)
         #expect(finding("PersistentVolumeClaim/backups", "spec.resources")?.verdict == .ignored)
         #expect(finding("Namespace/default", "kind")?.verdict == .honoured)
         #expect(plan.findings.allSatisfy { $0.verdict == .honoured || !$0.message.isEmpty })
@@ -78,7 +79,7 @@ import Testing
             ("command: run", "spec.template.spec.containers[a].command"),
             ("env: [{name: A, value: 1}]", "spec.template.spec.containers[a].env[A].value"),
             (
-                "env: [{name: A, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}]",
+                "env: [{name: A, valueFrom: {fieldRef: {fieldPath: status.phase}}}]",
                 "spec.template.spec.containers[a].env[A].valueFrom.fieldRef.fieldPath"
             ),
             (
@@ -117,7 +118,7 @@ import Testing
         #expect(service.resources.reservedCpuMillis == 1500)
     }
 
-    @Test func `a container is told its name, address and node, and nothing is made of them before`() throws {
+    @Test func `a container is told its name, address and node, also inside commands and variables`() throws {
         let facts = """
             env: [{name: N, valueFrom: {fieldRef: {fieldPath: metadata.name}}},
             {name: A, valueFrom: {fieldRef: {fieldPath: status.podIP}}},
@@ -126,7 +127,10 @@ import Testing
         let plan = try KubernetesSample.app(facts)
         #expect(plan.refused.isEmpty, "\(plan.refused)")
         #expect(plan.apps.first?.services.first?.options?.facts == ["N": .hostname, "A": .address, "H": .node])
-        #expect(try KubernetesSample.app("\(facts), args: [\"$(A):80\"]").refused.first?.key.hasSuffix("args") == true)
+        let more = facts.dropLast() + #", {name: URL, value: "$(N).peers"}], args: ["$(A):80", "$(URL)"]"#
+        let service = try #require(try KubernetesSample.app(String(more)).apps.first?.services.first)
+        #expect(service.command == ["$(A):80", "$(N).peers"] && service.environment == ["URL": "$(N).peers"])
+        #expect(service.options?.expand == ["A", "N"])
     }
 
     @Test func `a secret that is elsewhere must be there, and one in a command is not shown`() throws {
@@ -135,7 +139,8 @@ import Testing
         #expect(plan.refused.isEmpty && plan.needs.map(\.name) == ["db.pass"])
         #expect(plan.apps.first?.services.first?.secrets == [FileSpec(name: "db.pass", variable: "P")])
         let shown = try KubernetesSample.app("\(reference), args: [\"$(P)\"]")
-        #expect(shown.refused.first?.key.hasSuffix("args") == true)
+        #expect(shown.apps.first?.services.first?.command == ["$(P)"])
+        #expect(shown.apps.first?.services.first?.options?.expand == ["P"])
         let optional = try KubernetesSample.app(
             "env: [{name: P, valueFrom: {secretKeyRef: {name: db, key: pass, optional: true}}}]")
         #expect(optional.refused.isEmpty && optional.needs.isEmpty)
@@ -244,7 +249,7 @@ import Testing
         #expect(plan.refused.map(\.key) == [key], "\(plan.refused)")
     }
 
-    @Test func `who asks a Service at its own port asks the container's`() throws {
+    @Test func `a Service port that the container uses itself is rewritten in its clients`() throws {
         let plan = try KubernetesSample.app(
             """
             args: ["--api=a-api:80,my-a-api:80"], env: [{name: A, value: "http://a-api/v1 a-api:8080 a-api:80"},
@@ -256,7 +261,7 @@ import Testing
                 ---
                 kind: Service
                 metadata: {name: a-api}
-                spec: {selector: {app: a}, ports: [{port: 80, targetPort: 3000}]}
+                spec: {selector: {app: a}, ports: [{port: 80, targetPort: 3000}, {port: 81, targetPort: 80}]}
                 ---
                 kind: Secret
                 metadata: {name: db}

@@ -224,26 +224,46 @@ import Testing
         #expect(plan.closed == [nil] && plan.policies.map(\.spec.from) == [[.app("api", service: nil)]])
     }
 
-    @Test(arguments: [
-        ("from: [{ipBlock: {cidr: 10.0.0.0/8, except: [10.1.0.0/16]}}]", "from[0].ipBlock.except"),
-        ("from: [{podSelector: {matchLabels: {app: no}}}]", "from[0].podSelector"),
-        ("from: [{namespaceSelector: {matchLabels: {team: a}}}]", "from[0].namespaceSelector"),
-        ("ports: [{port: 80}]", "ports"),
-    ])
-    func `where one policy cannot be said, none keeps out whom it lets in`(rule: String, key: String) throws {
+    private static let everyone = "0.0.0.0/0 ::/0 namespace:*"
+
+    @Test(
+        arguments: [
+            ("", ["api \(everyone)"]), ("from: [], ports: [{port: 80}]", ["api:80 \(everyone)"]),
+            ("from: [{namespaceSelector: {}}]", ["api namespace:*"]),
+            ("from: [{ipBlock: {cidr: 192.0.2.0/24, except: [192.0.2.64/26]}}]", ["api 192.0.2.0/26 192.0.2.128/25"]),
+            (
+                "from: [{podSelector: {}}], ports: [{port: 1, endPort: 2}]",
+                ["api:1 namespace:default", "api:2 namespace:default"]
+            ),
+        ] as [(String, [String])])
+    func `allow rules are kept beside a deny-all policy`(rule: String, policies: [String]) throws {
         let plan = try Self.plan(
-            Self.policy("good", "\(Self.api), ingress: [{from: [{podSelector: {matchLabels: {app: web}}}]}]")
-                + Self.policy("odd", "\(Self.api), ingress: [{\(rule)}]"))
-        #expect(plan.policies.isEmpty && plan.refused.isEmpty)
-        #expect(plan.findings.contains { $0.key == "spec.ingress[0].\(key)" && $0.verdict == .changed })
-        let commands = plan.findings.filter { $0.message.contains("network-policy create") }
-        #expect(commands.map(\.service) == ["NetworkPolicy/good", "NetworkPolicy/odd"])
+            Self.policy("deny", "podSelector: {}") + Self.policy("allow", "\(Self.api), ingress: [{\(rule)}]"))
+        let found = plan.policies.map { "\($0.spec.to) \($0.spec.from.map(\.description).joined(separator: " "))" }
+        #expect(found == policies && plan.closed == [nil])
+        #expect(plan.findings.allSatisfy { $0.verdict == .honoured }, "\(plan.ranked.prefix(3))")
+    }
+
+    @Test(arguments: [
+        ("podSelector: {matchLabels: {app: no}}", "from[0]"),
+        ("namespaceSelector: {matchLabels: {team: a}}", "from[0].namespaceSelector"),
+    ])
+    func `a peer that matches nothing here is the first finding, and the other rules stay`(peer: String, key: String)
+        throws
+    {
+        let plan = try Self.plan(
+            Self.policy("odd", "\(Self.api), ingress: [{from: [{\(peer)}, {podSelector: {matchLabels: {app: web}}}]}]"))
+        #expect(plan.policies.map(\.spec.from) == [[.app("web", service: nil)]] && plan.refused.isEmpty)
+        let first = try #require(plan.ranked.first)
+        #expect(first.key == "spec.ingress[0].\(key)" && plan.impact(of: first) == .breaking)
+        #expect(first.message.contains("network-policy create"))
     }
 
     @Test(arguments: [
         ("to: [{podSelector: {matchLabels: {app: web}}}], ports: [{port: 8080}]", ["api web:8080"]),
         ("to: [{podSelector: {}}, {ipBlock: {cidr: 0.0.0.0/0}}]", ["api 0.0.0.0/0 namespace:default"]),
-        ("ports: [{port: 53, protocol: UDP}]", ["api api"]), ("{}", []),
+        ("ports: [{port: 53, protocol: UDP}]", ["api api"]), ("{}", ["api \(everyone)"]),
+        ("ports: [{port: 443}]", ["api 0.0.0.0/0:443 [::/0]:443 namespace:*:443"]),
     ])
     func `what a policy says of calls is the same here, and names are always found`(
         rule: String, policies: [String]
@@ -256,14 +276,13 @@ import Testing
         #expect(plan.limits.allSatisfy { $0.name == "guard-egress" })
     }
 
-    @Test func `apps call nobody by default, and where one policy cannot be said, none cuts them off`() throws {
-        let plan = try Self.plan(
-            Self.policy("deny", "podSelector: {}, policyTypes: [Ingress, Egress]")
-                + Self.policy("good", "\(Self.api), egress: [{to: [{podSelector: {matchLabels: {app: web}}}]}]")
-                + Self.policy("odd", "\(Self.api), egress: [{ports: [{port: 443}]}]"))
-        #expect(plan.closed == [nil] && plan.egressClosed == [nil] && plan.limits.isEmpty)
-        #expect(plan.findings.contains { $0.key == "spec.egress[0].ports" && $0.verdict == .changed })
-        #expect(plan.findings.contains { $0.message.contains("--egress --from api") }, "\(plan.findings)")
+    @Test(arguments: [false, true])
+    func `allow-all for a namespace outweighs its deny-all, in either order`(isAllowFirst: Bool) throws {
+        let deny = Self.policy("deny", "podSelector: {}, policyTypes: [Ingress, Egress]")
+        let allow = Self.policy("allow", "podSelector: {}, policyTypes: [Egress], egress: [{}]")
+        let plan = try Self.plan(isAllowFirst ? allow + deny : deny + allow)
+        #expect(plan.closed == [nil] && plan.egressClosed.isEmpty && plan.egressOpened == [nil])
+        #expect(plan.limits.map(\.spec.from.app) == ["web", "api"])
     }
 
     @Test func `a Service that is a name for something outside leads there`() throws {

@@ -68,6 +68,16 @@ import Testing
         #expect(Self.callers(of: "front/front", rules) == nil)
     }
 
+    @Test func `a policy for all namespaces admits every app, and does not reveal their names`() throws {
+        let rules = try Self.limits(
+            [("tool", ["namespace:*:443"])], Self.rules([("shop", ["namespace:*"])], closed: ["default"]))
+        #expect(Self.callers(of: "shop/db", rules)?.count == Self.all.count)
+        let reachability = Reachability(Self.all, rules)
+        #expect(reachability.admissions(of: Self.member("shop/db"))?.last == "other namespaces")
+        let passage = reachability.passage(from: Self.member("tool/tool"), to: Self.member("ops/agent/agent"))
+        #expect(passage == .ports([HostPort(443, protocol: .tcp)]))
+    }
+
     @Test func `a policy for a service keeps out the others of its app`() throws {
         #expect(Self.callers(of: "shop/db", try Self.rules([("shop/db", ["front"])])) == ["front/front", "shop/db"])
         #expect(Self.callers(of: "shop/web", try Self.rules([("shop/db", ["front"])])) == nil)

@@ -78,7 +78,7 @@ final class Machine {
                 return [(after(5...50), .startFailed(request.task, attempt: request.attempt, reason))]
             }
             pid += 1
-            let readiness = Self.readiness(UInt64.random(in: 0..<4, using: &random))
+            let readiness = Self.readiness(UInt64.random(in: 0..<8, using: &random))
             let started = StartedContainer(pid: pid, startedAt: now + 20, readiness: readiness)
             if readiness == .running { answered.insert(request.container) }
             containers[request.container] = ObservedContainer(
@@ -136,7 +136,13 @@ final class Machine {
     private static func readiness(_ draw: UInt64) -> Readiness {
         switch draw {
         case 0: .healthy(HealthCheck(.tcp(port: 80)))
-        case 1: .listening(Listening([.init(80)]))
+        case 1:
+            .healthy(
+                HealthCheck(
+                    .tcp(port: 80),
+                    separate: SeparateProbes(
+                        liveness: RestartProbe(.tcp(port: 81)), startup: RestartProbe(.tcp(port: 82)))))
+        case 2, 3: .listening(Listening([.init(80)]))
         default: .running
         }
     }
