@@ -290,6 +290,8 @@ enum KubeOrder {
                         text.lowercased().split { !($0.isLetter || $0.isNumber || "-.".contains($0)) }.map(String.init))
                 }
             }
+            // A headless name that it shares with other apps says nothing about their order.
+            words.subtract(names[index])
             return Set(apps.indices.filter { $0 != index && !names[$0].isDisjoint(with: words) })
         }
         var order: [Int] = []
