@@ -17,6 +17,19 @@ public struct Secret: Hashable, Codable, Sendable {
     }
 }
 
+extension Secret {
+    /// Shorter values also occur by chance, and replacing them would garble the text.
+    private static let hiddenBytesMin = 4
+
+    /// Replaces the secrets in a message of another program or server, which may repeat what it was given.
+    public static func hide(_ secrets: [Secret], in text: String) -> String {
+        var bytes = Array(text.utf8)
+        let values = secrets.map { Array($0.text.utf8) }.filter { $0.count >= hiddenBytesMin }
+        for value in values.sorted(by: { $0.count > $1.count }) { bytes.replace(value, with: Array("<redacted>".utf8)) }
+        return String(decoding: bytes, as: UTF8.self)
+    }
+}
+
 extension Secret: CustomStringConvertible, CustomDebugStringConvertible, CustomReflectable {
     public var description: String { "<redacted>" }
     public var debugDescription: String { description }

@@ -81,7 +81,7 @@ extension SimulatedNode {
     /// - Parameter beforeBarrier: runs when the server asks the node to confirm which index is current.
     func withServer(
         limits: RequestLimits = RequestLimits(), authentication: Authentication = .socket, handler: TestHandler? = nil,
-        beforeBarrier: @escaping @Sendable () async throws -> Void = {},
+        routes table: RouteTable? = nil, beforeBarrier: @escaping @Sendable () async throws -> Void = {},
         _ body: @Sendable (TestServer) async throws -> Void
     ) async throws {
         let directory = try self.directory.subdirectory("api-\(UInt32.random(in: 0 ... .max))").path
@@ -89,7 +89,7 @@ extension SimulatedNode {
         let isListening = Noted(false)
         let server = APIServer(
             socketPath: directory + "/api.sock", dataDirectory: directory + "/data",
-            routes: try routes(replacing: handler), node: observed, logger: Self.quiet, limits: limits,
+            routes: try table ?? routes(replacing: handler), node: observed, logger: Self.quiet, limits: limits,
             authentication: authentication, onListening: { isListening.value = true })
         try await withServices([.init(service: server, successTerminationBehavior: .gracefullyShutdownGroup)]) {
             group in

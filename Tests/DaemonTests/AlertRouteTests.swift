@@ -52,7 +52,7 @@ import Testing
                     let answer = try await server.request("POST", "/v1/alerts/answer", headers: bound, body: body)
                     #expect(answer.status == status, "\(id): \(answer.text)")
                 }
-                #expect(server.observed.acts.map(\.namespace) == ["shop"])
+                #expect(try await node.audit().filter { $0.what == "answer" }.map(\.namespace) == ["shop"])
             }
             try await node.withServer { server async throws in
                 for (query, names) in [("", ["a", "b", "c"]), ("?namespace=shop", ["a", "c"])] {

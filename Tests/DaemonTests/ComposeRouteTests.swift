@@ -16,7 +16,7 @@ import Testing
             #expect(answer.status == 200)
             let view = try answer.json(ComposeCheckView.self)
             #expect(view.app == "shop" && view.findings.first?.verdict == .honoured)
-            #expect(server.observed.acts.isEmpty)
+            #expect(try await server.node.audit().isEmpty)
             #expect(try await server.request("POST", path, body: #"{"text":"a","name":"A b"}"#).status == 400)
             #expect(try await server.request("POST", path, body: #"{"name":"shop"}"#).status == 400)
             let large = String(repeating: "a", count: (1 << 20) + 1)

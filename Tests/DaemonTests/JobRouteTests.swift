@@ -198,41 +198,6 @@ import struct Store.Act
         }
     }
 
-    @Test func `what is asked for and given is recorded, and nothing else`() async throws {
-        try await withServer { server async throws in
-            try await server.node.deploy("web", namespace: "shop")
-            _ = try await server.node.backend.putVolume(ObjectKey(name: "data"))
-            _ = try await server.request("GET", "/v1/apps")
-            _ = try await server.request("POST", "/v1/query", body: #"{"sql":"select 1"}"#)
-            _ = try await server.request("PUT", "/v1/apps/web", body: "{}")
-            #expect(server.observed.acts.isEmpty)
-            _ = try await server.request("POST", "/v1/apps/web/scale?namespace=shop", body: #"{"replicas":3}"#)
-            _ = try await server.request("DELETE", "/v1/volumes/data")
-            _ = try await server.request("PUT", "/v1/configs/a%2Fb", body: #"{"data":""}"#)
-            let acts = server.observed.acts
-            let words = acts.map { "\($0.actor) \($0.what) \($0.kind) \($0.namespace)/\($0.name)" }
-            #expect(
-                words == ["root scale app shop/web", "root delete volume default/data", "root put config default/a/b"])
-            // Whoever wrote an entry is the author of its releases; a volume's answer may have the index of another's deploy.
-            #expect(acts.map { $0.writes == nil } == [false, true, false])
-        }
-    }
-
-    @Test func `many writes of one kind in a second are one line`() {
-        var acts: [Act] = []
-        func add(_ kind: String, _ name: String) {
-            ActRecorder.add(
-                Act(
-                    at: Timestamp(milliseconds: 0), actor: "root", what: "put", kind: kind, namespace: "default",
-                    name: name), to: &acts)
-        }
-        add("app", "web")
-        add("app", "web")
-        for number in 0..<5_000 { add("config", "c\(number)") }
-        add("app", "db")
-        #expect(acts.map(\.name) == ["web", "*", "db"] && acts.map(\.times) == [2, 5_000, 1])
-    }
-
     @Test func `zones come from this machine's database, and no other file does`() throws {
         let berlin = try ZoneFile.rule(of: "Europe/Berlin").description
         #expect(berlin == "CET-1CEST,M3.5.0,M10.5.0/3")

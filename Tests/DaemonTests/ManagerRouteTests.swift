@@ -25,7 +25,7 @@ import Testing
                     let large = String(repeating: "a", count: (1 << 20) + 1)
                     #expect(try await server.request("POST", path, body: #"{"text":"\#(large)"}"#).status == 413)
                 }
-                #expect(server.observed.acts.isEmpty, "nothing was changed")
+                #expect(try await server.node.audit().isEmpty, "nothing was changed")
                 let found = try await server.request("GET", "/huggingface/search?q=qwen&limit=5&endpoint=\(hub)")
                 #expect(try found.json(ItemList<HubModelSummary>.self).items.map(\.model) == ["a/m"])
                 #expect(try await server.request("GET", "/huggingface/search").status == 400)

@@ -8,14 +8,13 @@ import struct Store.Act
 @testable import Backend
 @testable import HTTPAPI
 
-/// Stands between the API server and a real node, and notes the read barriers and audit records that pass.
+/// Stands between the API server and a real node, and notes the read barriers that pass.
 final class ObservedNode: APINode {
     private let backend: NodeBackend
     private let beforeBarrier: @Sendable () async throws -> Void
-    private let noted = Mutex<(barriers: [ReadConsistency], acts: [Act])>(([], []))
+    private let noted = Mutex<[ReadConsistency]>([])
 
-    var barriers: [ReadConsistency] { noted.withLock { $0.barriers } }
-    var acts: [Act] { noted.withLock { $0.acts } }
+    var barriers: [ReadConsistency] { noted.withLock { $0 } }
 
     init(_ backend: NodeBackend, beforeBarrier: @escaping @Sendable () async throws -> Void) {
         self.backend = backend
@@ -23,21 +22,13 @@ final class ObservedNode: APINode {
     }
 
     func readBarrier(_ consistency: ReadConsistency) async throws -> UInt64 {
-        noted.withLock { $0.barriers.append(consistency) }
+        noted.withLock { $0.append(consistency) }
         try await beforeBarrier()
         return try await backend.readBarrier(consistency)
     }
 
-    func record(_ act: Act) {
-        noted.withLock { $0.acts.append(act) }
-        backend.record(act)
-    }
-
-    func recordDurably(_ act: Act) async {
-        noted.withLock { $0.acts.append(act) }
-        await backend.recordDurably(act)
-    }
-
+    func record(_ act: Act) { backend.record(act) }
+    func recordDurably(_ act: Act) async { await backend.recordDurably(act) }
     var appliedIndex: UInt64 { backend.appliedIndex }
     var leaderlessMilliseconds: Int64? { backend.leaderlessMilliseconds }
     var page: PageSessions { backend.page }

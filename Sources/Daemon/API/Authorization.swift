@@ -64,7 +64,7 @@ package enum Authorization {
     }
 
     /// Whether the caller may read the audit log, also where it is part of another answer.
-    package static func mayAudit(_ caller: Caller) -> Bool { caller.role == .admin && caller.namespace == nil }
+    package static func mayAudit(_ caller: Caller) -> Bool { caller.role == .admin }
 
     package static func judge(_ caller: Caller, _ verb: Verb, _ kind: Kind, namespace: String?) throws(Problem) {
         let need = need(verb, kind)

@@ -105,6 +105,7 @@ export function deed(entry) {
       suspect: 'answers slowly', failed: 'failed', completed: 'completed', cancelled: 'was cancelled', running: 'began',
       queued: 'waits for its turn', out_of_memory: 'ran out of memory' }[what] ?? what.replaceAll('_', ' ');
   }
+  if (what === 'refused') return 'was refused';
   return sessions[kind] ?? { put: kind === 'app' ? 'was deployed' : 'was set', create: 'was created', delete: 'was deleted', change: 'was changed',
     scale: 'was scaled', restart: 'was restarted', stop: 'was stopped', start: 'was started', rollback: 'was rolled back',
     cancel: 'was cancelled', retry: 'was tried again', trigger: 'was triggered', pause: 'was paused', resume: 'was resumed',

@@ -256,6 +256,9 @@ struct BucketClient: Sendable {
     /// For people, whatever was thrown.
     func problem(_ error: any Error, _ name: String? = nil) -> any Error {
         guard let fault = error as? BucketFault else { return error }
-        return fault.problem(path(name), host.authority, secret, now: now())
+        var redacted = fault
+        let keys = [Secret(credentials.id), credentials.key] + [credentials.token].compactMap { $0 }
+        redacted.message = Secret.hide(keys, in: fault.message)
+        return redacted.problem(path(name), host.authority, secret, now: now())
     }
 }

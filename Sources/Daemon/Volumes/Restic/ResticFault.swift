@@ -12,7 +12,7 @@ struct ResticFault: Hashable, Sendable {
     /// - Parameters:
     ///   - text: what it wrote to its standard error.
     ///   - status: it ended with. Before restic 0.17 it is 1, whatever the matter is.
-    init(_ text: String, status: Int32) {
+    init(_ text: String, status: Int32, hiding secrets: [Secret] = []) {
         let lines = text.split(whereSeparator: \.isNewline).map { Self.clean(String($0)) }.filter { !$0.isEmpty }
         func line(_ mark: String) -> String? {
             lines.last { $0.contains(mark) }.flatMap { line in
@@ -40,7 +40,7 @@ struct ResticFault: Hashable, Sendable {
             // What ssh says is more than that it has ended.
             (code, reason) = (.conflict, ssh ?? fatal ?? lines.last ?? "it ended with \(status)")
         }
-        reason = String(reason.prefix(Self.reasonMax))
+        reason = String(Secret.hide(secrets, in: reason).prefix(Self.reasonMax))
     }
 
     private static func clean(_ line: String) -> String {

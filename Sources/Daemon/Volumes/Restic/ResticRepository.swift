@@ -164,7 +164,7 @@ struct ResticRepository: Sendable {
     func finish(_ process: ResticProcess) async throws {
         let status = try await process.end()
         guard status != 0 else { return }
-        throw ResticFault(process.text, status: status).problem(place, secret)
+        throw ResticFault(process.text, status: status, hiding: keys.secrets).problem(place, secret)
     }
 }
 

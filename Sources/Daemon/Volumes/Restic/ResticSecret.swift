@@ -38,6 +38,9 @@ struct ResticSecret: Sendable {
         self.values = values
     }
 
+    /// The values that no message may repeat.
+    var secrets: [Secret] { values.filter { $0.key != "AWS_DEFAULT_REGION" }.map(\.value) }
+
     /// For the program: arguments are seen by everybody.
     func variables(for place: ResticPlace) -> [String: String] {
         var variables = values.mapValues(\.text)

@@ -12,7 +12,10 @@ enum StartFailure {
         }
         switch error.code {
         case .unknown, .internalError, .invalidArgument, .failedPrecondition, .notFound:
-            return RuntimeError(reason(text: error.message))
+            // The text may quote the command or the environment, which can hold secrets.
+            let secrets = container.files.filter { $0.kind == .secret && $0.spec.variable != nil }
+                .map { Secret(String(decoding: $0.content.bytes, as: UTF8.self)) }
+            return RuntimeError(reason(text: Secret.hide(secrets, in: error.message)))
         default:
             return RuntimeError.make(error, doing: "start container `\(container.id)`")
         }
