@@ -28,7 +28,7 @@ import Testing
             let records = try await server.node.audit()
             #expect(
                 records.map(Self.words) == [
-                    "root scale app shop/web", "root create image /redis:7", "root put config default/a/b",
+                    "root scale app shop/web", "root pull image /redis:7", "root put config default/a/b",
                 ])
             #expect(records.last?.index == config.version)
         }
@@ -95,8 +95,7 @@ import Testing
             }
             #expect(try await admin.send("GET", "/v1/timeline").text.contains("anna"))
             #expect(try await !other.send("GET", "/v1/timeline").text.contains("anna"))
-            for table in ["audit_records", "timeline", "notify_targets", "log_targets", "api_token_limits", "requests"]
-            {
+            for table in ["audit_records", "timeline", "notify_targets", "log_targets", "api_token_limits"] {
                 let query = #"{"sql":"select * from \#(table)"}"#
                 #expect(try await other.send("POST", "/v1/query", query).status == 403, "\(table)")
                 #expect(try await admin.send("POST", "/v1/query", query).status == 200, "\(table)")

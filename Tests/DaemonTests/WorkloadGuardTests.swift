@@ -40,7 +40,7 @@ import Testing
             let session = { (purpose: String) in #"{"task":"\#(task)","purpose":\#(purpose)}"# }
             let mounting = #"{"name":"spy","image":"x","mounts":[{"type":"volume","source":"data","target":"/d"}]}"#
             let feeding =
-                #"{"services":[{"name":"spy","image":"x","configs":[{"name":"script","target":"/s"}]}],"files":[{"kind":"config","name":"script","data":"env"}]}"#
+                #"{"services":[{"name":"spy","image":"x","configs":[{"name":"script","target":"/s"}]}],"files":[{"kind":"config","name":"script","data":"ZW52"}]}"#
             for (method, target, body) in [
                 ("PUT", "/v1/configs/script", #"{"data":"env"}"#),
                 ("PUT", "/v1/configs/script?dry_run=true", #"{"data":"env"}"#),

@@ -19,8 +19,8 @@ extension Authorization {
         let texts = Route.parts(of: route.endpoint.original.path).map { part in
             if case .text(let text) = part { text } else { "" }
         }
-        // `POST /v1/apps/{name}/scale` scales.
-        let last = texts.last.flatMap { $0.isEmpty || texts.count < 4 ? nil : $0 }
+        // `POST /v1/apps/{name}/scale` scales, and `POST /v1/images/pull` pulls.
+        let last = texts.last.flatMap { $0.isEmpty || texts.count < (kind == .image ? 3 : 4) ? nil : $0 }
         let what =
             last ?? ["POST": "create", "PUT": "put", "PATCH": "change", "DELETE": "delete"][route.method.rawValue]
         // An alert may be in none.
