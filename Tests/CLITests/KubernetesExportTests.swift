@@ -57,7 +57,8 @@ import Testing
             FileSpec(name: "key.pem", target: "/run/secrets/key"), FileSpec(name: "key.word", variable: "WORD"),
         ]
         web.configs = [FileSpec(name: "site.nginx.conf", target: "/etc/nginx.conf")]
-        (web.secrets![0].owner, web.configs![0].owner) = ("0:0", "0:0")
+        web.secrets?[0].owner = "0:0"
+        web.configs?[0].owner = "0:0"
         let (export, text) = try Self.export(web)
         let secret = "---\nkind: Secret\nmetadata: {name: key}\nstringData: {pem: p, word: w}\n"
         let config = "---\nkind: ConfigMap\nmetadata: {name: site}\ndata: {nginx.conf: c}\n"

@@ -41,7 +41,10 @@ private struct PodNode {
 
     /// The records of containers outlive the machine, their processes do not.
     mutating func reboot() {
-        for id in containers.keys { (containers[id]!.state, containers[id]!.isOfEarlierBoot) = (.created, true) }
+        for id in containers.keys {
+            containers[id]?.state = .created
+            containers[id]?.isOfEarlierBoot = true
+        }
         restartDaemon()
     }
 

@@ -22,6 +22,14 @@ package struct ComposeExport: Sendable {
 
     /// - Parameter configs: what they say, by name.
     package init(app: String, _ services: [ServiceSpec], routes: [ProjectRoute] = [], configs: [String: String] = [:]) {
+        for spec in services {
+            for other in spec.otherContainers { losses.append("`\(spec.name)`: the container \(other.spec.name)") }
+            if spec.pod?.fileGroup != nil { losses.append("`\(spec.name)`: the group that owns its volumes") }
+            for mount in spec.mainContainer.mounts where mount.subPath ?? mount.subPathExpression != nil {
+                losses.append("`\(spec.name)`: the subpath of \(mount.target)")
+            }
+        }
+        let services = services.map(\.mainContainer)
         let project = services.compactMap { $0.labels[OriginLabel.compose] }.first { ObjectName.make($0) == app } ?? app
         let files = ExportedFiles(app: app, services, configs: configs)
         let names = Names(

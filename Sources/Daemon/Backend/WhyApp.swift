@@ -77,7 +77,10 @@ enum WhyApp {
 
     /// With the limit that a task met, and the command for a higher one. At its end it had used all of it.
     static func explained(_ reason: Reason, of task: TaskRow) -> Reason {
-        guard reason.code == .outOfMemory, let limit = task.spec.resources.memoryBytes else { return reason }
+        // In a pod the limit may be that of another container.
+        guard reason.code == .outOfMemory, task.spec.otherContainers.isEmpty,
+            let limit = task.spec.resources.memoryBytes
+        else { return reason }
         let mebibytes: Int64 = max(1, limit >> 20)
         let command =
             "hivemind app update \(task.app.name) --service \(task.service) --memory \(mebibytes * 2)m"

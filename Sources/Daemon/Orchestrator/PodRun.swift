@@ -112,7 +112,8 @@ extension NodeReconciler {
             var local = member.local
             let isOver: Bool
             switch member.role {
-            case .initial: isOver = stops || main.isRunning  // Until then its exited container is the proof that it ran.
+            // Until the main container runs, the exited init container is the proof that it ran.
+            case .initial: isOver = stops || main.isRunning
             case .regular: isOver = stops
             case .sidecar:
                 isOver = stops && !isNeeded

@@ -182,6 +182,9 @@ package enum AppText {
         block.add("entrypoint", spec.entrypoint?.joined(separator: " "))
         block.add("command", spec.command?.joined(separator: " "))
         for (name, value) in spec.environment.sorted(by: { $0.key < $1.key }) { block.add("env", "\(name)=\(value)") }
+        for other in spec.otherContainers {
+            block.add("container", "\(other.spec.name) (\(other.role.rawValue)): \(other.spec.image)")
+        }
         for mount in spec.mounts { block.add("mount", Format.mount(mount)) }
         for kind in FileKind.allCases {
             for file in spec[kind] {

@@ -141,6 +141,7 @@ package enum Format {
     /// Where a secret or config is, never what it says.
     package static func file(_ file: FileSpec) -> String {
         "\(file.name) \(file.variable.map { "in the variable \($0)" } ?? "on \(file.target ?? "")")"
+            + (file.container.map { " in container \($0)" } ?? "")
     }
 
     /// `web.default.hive.internal`
