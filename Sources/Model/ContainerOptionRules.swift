@@ -40,6 +40,10 @@ extension Validation {
         }
         checkResolver(&options, field, &faults)
         checkHostNames(&options, field, &faults)
+        for (name, words) in [("post_start", options.postStart), ("pre_stop", options.preStop)] {
+            if words?.isEmpty == true { faults.add("\(field).\(name)", "is empty") }
+            checkArguments(words, "\(field).\(name)", &faults)
+        }
         options.expand = options.expand.flatMap { $0.isEmpty ? nil : Set($0).sorted() }
         for name in options.expand ?? []
         where !(1...256).contains(name.utf8.count)

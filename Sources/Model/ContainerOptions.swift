@@ -43,6 +43,10 @@ public struct ContainerOptions: Hashable, Codable, Sendable {
     public var domainName: String?
     /// Variables whose `$(NAME)` the node replaces in the command, the environment and probe commands.
     public var expand: [String]?
+    /// Runs in the container right after each start. The start fails if it does.
+    public var postStart: [String]?
+    /// Runs in the container before the stop signal, within the stop timeout.
+    public var preStop: [String]?
 
     public init(
         sysctls: [String: String]? = nil, ulimits: [String: ResourceLimit]? = nil, shmSize: Int64? = nil,
@@ -110,8 +114,8 @@ public enum ContainerFact: String, Hashable, Codable, Sendable, CaseIterable {
 }
 
 extension ContainerOptions {
-    var hasPodIdentity: Bool {
-        ordinals != nil || domainName != nil || expand != nil
+    var needsLevel6: Bool {
+        ordinals != nil || domainName != nil || expand != nil || postStart != nil || preStop != nil
             || (facts ?? [:]).values.contains { ![.hostname, .address, .node].contains($0) }
     }
 }

@@ -7,7 +7,7 @@ extension ServiceSpec {
         if hasCopiedFiles { return .level6 }
         if usesPodFields { return .level6 }
         if imageOwner != nil { return .level6 }
-        if discovery != nil || health?.needsLevel6 == true || options?.hasPodIdentity == true { return .level6 }
+        if discovery != nil || health?.needsLevel6 == true || options?.needsLevel6 == true { return .level6 }
         let fifth: [Bool] = [
             health != nil, attach != nil, noNewPrivileges != nil, secrets != nil, configs != nil, options != nil,
             aliases != nil, dependsOn != nil, networks != nil, confined != nil, update != nil, rollback != nil,

@@ -73,7 +73,7 @@ import Testing
     @Test(
         arguments: [
             ("volumeMounts: [{name: x, mountPath: /x}]", "spec.template.spec.containers[a].volumeMounts[/x]"),
-            ("lifecycle: {postStart: {exec: {command: [x]}}}", "spec.template.spec.containers[a].lifecycle.postStart"),
+            ("lifecycle: {postStart: {httpGet: {port: 80}}}", "spec.template.spec.containers[a].lifecycle.postStart"),
             ("volumeDevices: [{name: x, devicePath: /x}]", "spec.template.spec.containers[a].volumeDevices"),
             ("imagePullPolice: Always", "spec.template.spec.containers[a].imagePullPolice"),
             ("command: run", "spec.template.spec.containers[a].command"),

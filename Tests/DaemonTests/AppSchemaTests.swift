@@ -46,6 +46,8 @@ import Testing
         spec.options?.ordinals = Ordinals(prefix: "web", start: 1)
         spec.options?.domainName = "peers"
         spec.options?.expand = ["NODE"]
+        spec.options?.postStart = ["a"]
+        spec.options?.preStop = ["b"]
         spec.discovery = ServiceDiscovery(
             headless: ["a"], unready: ["b"], ports: [.init(name: "dns", port: 53, containerPort: 5353, protocol: .udp)])
         spec.dependsOn = [ServiceDependency(service: "db", condition: .healthy, restart: true)]

@@ -16,7 +16,7 @@ extension BlackBox {
               template:
                 metadata: {labels: {app: \(name)}}
                 spec:
-                  terminationGracePeriodSeconds: 0
+                  terminationGracePeriodSeconds: 2
                   containers: [{name: c, image: "\(image)", command: [/bin/sh, -c, '\(script)'], \(container)}]
             ---
 
@@ -86,6 +86,8 @@ extension BlackBox {
                         "Deployment", "web", image,
                         "echo >/tmp/alive; /bin/busybox sleep 2; echo >/tmp/ready; \(Self.serve)",
                         container: """
+                            lifecycle: {postStart: {exec: {command: [/bin/sh, -c, "echo start >>/tmp/hooks"]}}, \
+                            preStop: {exec: {command: [/bin/sh, -c, "echo stop >/proc/1/fd/1"]}}}, \
                             startupProbe: {tcpSocket: {port: 8080}, periodSeconds: 1, failureThreshold: 60}, \
                             readinessProbe: {httpGet: {path: /ready, port: 8080}, periodSeconds: 1, failureThreshold: 1, timeoutSeconds: 20}, \
                             livenessProbe: {httpGet: {path: /alive, port: 8080}, periodSeconds: 1, failureThreshold: 1, timeoutSeconds: 20}
@@ -94,6 +96,7 @@ extension BlackBox {
                 let jobs = try await daemon.json("job", "ls")["items"].array.map { $0["name"].string }
                 #expect(jobs.count == 2 && jobs.contains("pre-install") && jobs.contains("post-install"))
                 let task = try await daemon.waitRunning("web", 1)[0]
+                #expect(try await daemon.inContainer(task, "cat", "/tmp/hooks").stdout == "start\n")
                 try await daemon.inContainer(task, "rm", "/tmp/ready").checked()
                 try await eventually("it is not ready") {
                     try await daemon.cli("ps", "web", "-o", "json").stdout.contains("its readiness probe fails")
@@ -103,6 +106,9 @@ extension BlackBox {
                 try await daemon.inContainer(task, "rm", "/tmp/alive").checked()
                 try await eventually("it restarts") {
                     try await daemon.runningTasks("web").contains { $0.restarts == 1 }
+                }
+                try await eventually("its preStop hook ran") {
+                    try await daemon.cli("logs", "web", "--previous").stdout.contains("stop")
                 }
             }
         }

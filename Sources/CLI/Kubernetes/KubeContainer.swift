@@ -33,7 +33,7 @@ enum KubeContainer {
         KubeSecurity.secure(&spec, &options, container["securityContext"], pod.spec["securityContext"], &draft)
         surroundings(&spec, &options, pod, &draft)
         spec.options = options.isEmpty ? nil : options
-        if let lifecycle = container["lifecycle"] { end(lifecycle, &spec, &draft) }
+        if let lifecycle = container["lifecycle"] { hooks(lifecycle, &spec, &draft) }
         ports(container, &spec, &draft)
         reading.variables.markReferences(in: &spec)
         return spec
@@ -95,20 +95,20 @@ enum KubeContainer {
         }
     }
 
-    private static func end(_ lifecycle: KubeNode, _ spec: inout ServiceSpec, _ draft: inout KubeDraft) {
+    private static func hooks(_ lifecycle: KubeNode, _ spec: inout ServiceSpec, _ draft: inout KubeDraft) {
         spec.stopSignal = lifecycle["stopSignal"]?.text
-        guard let before = lifecycle["preStop"] else { return }
-        let words = (before["exec"]?["command"]?.texts ?? []).flatMap { $0.split(separator: " ") }
-        let isPause =
-            words.contains("sleep")
-            && words.allSatisfy { word in
-                ["sleep", "sh", "-c", "bash", "/bin/sh", "/bin/bash", "/bin/sleep"].contains(word)
-                    || word.allSatisfy { $0.isNumber || ".s".contains($0) }
-            }
-        if before["sleep"] != nil || isPause {
-            draft.say(.honoured, before, "open requests end before the stop signal in any case")
+        var options = spec.options ?? ContainerOptions()
+        options.postStart = lifecycle["postStart"]?["exec"]?["command"]?.texts
+        options.preStop = lifecycle["preStop"]?["exec"]?["command"]?.texts
+        spec.options = options.isEmpty ? nil : options
+        if let hook = lifecycle["postStart"], options.postStart == nil {
+            draft.say(.refused, hook, "only exec hooks run: write it as a command")
+        }
+        guard let hook = lifecycle["preStop"], options.preStop == nil else { return }
+        if hook["sleep"] != nil {
+            draft.note(hook, "there is no pause: open requests end before the stop signal in any case")
         } else {
-            draft.warn(before, "the hook does not run: the container gets only its stop signal")
+            draft.warn(hook, "it does not run: only exec hooks do")
         }
     }
 

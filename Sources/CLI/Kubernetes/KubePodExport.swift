@@ -142,6 +142,11 @@ struct KubePodExport: Sendable {
             "ports": Self.list(ports), "volumeMounts": Self.list(mounts), "resources": amounts(options),
             "securityContext": security(options),
         ]
+        let hooks = ["postStart": options.postStart, "preStop": options.preStop].compactMapValues {
+            words -> JSONValue? in
+            words.map { ["exec": ["command": .array($0.map { .text($0) })]] }
+        }
+        if !hooks.isEmpty { container["lifecycle"] = .object(hooks) }
         if let check = service.health {
             if let probes = KubeProbes.export(check) {
                 for (key, probe) in probes { container[key] = probe }

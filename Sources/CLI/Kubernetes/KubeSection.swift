@@ -104,7 +104,7 @@ enum KubeSection: Sendable {
         case .lifecycle:
             [
                 "preStop": .done(.any), "stopSignal": .done(.text),
-                "postStart": .refused("run it in the command, or in an init container of its own"),
+                "postStart": .done(.any),
             ]
         case .security: Self.securityKeys
         case .podSecurity: Self.podSecurityKeys

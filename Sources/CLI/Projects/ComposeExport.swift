@@ -49,6 +49,9 @@ package struct ComposeExport: Sendable {
             }
             if spec.health?.separate != nil { losses.append("`\(spec.name)`: separate liveness and startup probes") }
             if spec.discovery != nil { losses.append("`\(spec.name)`: headless names and forwarded ports") }
+            if spec.options?.postStart ?? spec.options?.preStop != nil {
+                losses.append("`\(spec.name)`: lifecycle commands")
+            }
             if spec.options?.ordinals != nil { losses.append("`\(spec.name)`: numbered host names") }
             for name in spec.options?.expand ?? [] { losses.append("`\(spec.name)`: the expansion of $(\(name))") }
             if let role = spec.identity { losses.append("`\(spec.name)`: that it may use the API as \(role.rawValue)") }

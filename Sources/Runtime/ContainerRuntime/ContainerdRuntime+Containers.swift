@@ -25,6 +25,8 @@ enum ContainerLabel {
     static let networkOf = "hivemind/network-of"
     /// Variables to expand in probe commands, one on each line.
     static let expand = "hivemind/expand"
+    /// The words of the pre-stop command, separated by NUL.
+    static let preStop = "hivemind/pre-stop"
 }
 
 extension ContainerdRuntime {
@@ -101,7 +103,9 @@ extension ContainerdRuntime {
             try Task.checkCancellation()
             // Whoever gives up now has to hear that it began: what is to run once would run again elsewhere.
             try await Task.detached { [self, start] in _ = try await client.unary.tasks.start(start) }.value
-            return StartedContainer(pid: Int32(bitPattern: pid), startedAt: Self.now(), readiness: readiness)
+            let startedAt = Self.now()
+            try await runPostStart(of: container)
+            return StartedContainer(pid: Int32(bitPattern: pid), startedAt: startedAt, readiness: readiness)
         } catch let error as RPCError where error.code == .alreadyExists {
             throw error
         } catch {
@@ -277,6 +281,7 @@ extension ContainerdRuntime {
     public func stop(_ id: ContainerID, signal: String?, timeoutMilliseconds: Int) async throws {
         try await explaining("stop container `\(id)`") {
             let number = try await stopSignal(id, signal)
+            let timeoutMilliseconds = await runPreStop(of: id, withinMilliseconds: timeoutMilliseconds)
             guard try await send(number, to: id) else { return }
             if try await hasExited(id, within: .milliseconds(max(0, timeoutMilliseconds))) { return }
             guard try await send(Signal.kill, to: id) else { return }

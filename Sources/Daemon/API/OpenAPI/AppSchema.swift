@@ -360,6 +360,8 @@ package enum AppSchema {
         Field("dns_search", .list(.text(), most: 16), "Where short names are looked for."),
         Field("dns_options", .list(.text(), most: 16), "Of its resolver, as ndots:2."),
         Field("unconfined", .list(words(Confinement.self), most: 3), "What it runs without."),
+        Field("post_start", .list(.text()), "A command that runs in the container after each start."),
+        Field("pre_stop", .list(.text()), "A command that runs in the container before the stop signal."),
         Field("ordinals", .object(.ordinals), "Numbered host names for the replicas."),
         Field("domain_name", .text(most: 200), "Follows the host name in /etc/hosts."),
         Field(

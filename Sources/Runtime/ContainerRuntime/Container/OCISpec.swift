@@ -59,7 +59,9 @@ struct OCISpec {
             annotations: [
                 ContainerLabel.stopSignal: service.stopSignal ?? image.stopSignal ?? "SIGTERM",
                 ContainerLabel.stopTimeout: "\(service.stopTimeoutMilliseconds)",
-            ].merging(service.options?.expand.map { [ContainerLabel.expand: $0.joined(separator: "\n")] } ?? [:]) { $1 }
+                ContainerLabel.expand: service.options?.expand?.joined(separator: "\n"),
+                ContainerLabel.preStop: service.options?.preStop?.joined(separator: "\0"),
+            ].compactMapValues { $0 }
         )
     }
 

@@ -23,7 +23,8 @@ extension ContainerdRuntime {
                 await self.webSocketFrames(of: request.pid)
             }
         case .check(.disabled): return ProbeResult(.passed)
-        case .check(.command(let words)): return try await run(words, request)
+        case .check(.command(let words)):
+            return try await run(words, in: request.container, timeoutMilliseconds: request.timeoutMilliseconds)
         case .check(.tcp(let port)):
             guard let port = await portToAsk(port, of: request) else { return Self.noPort }
             return await PortCheck.connect(
@@ -89,10 +90,10 @@ extension ContainerdRuntime {
     // MARK: - Commands
 
     /// Runs a command in the container as its own process runs.
-    private func run(_ words: [String], _ request: ProbeRequest) async throws -> ProbeResult {
-        let limit = Duration.milliseconds(request.timeoutMilliseconds)
+    func run(_ words: [String], in container: ContainerID, timeoutMilliseconds: Int64) async throws -> ProbeResult {
+        let limit = Duration.milliseconds(timeoutMilliseconds)
         var get = Containerd_Services_Containers_V1_GetContainerRequest()
-        get.id = request.container.raw
+        get.id = container.raw
         let record = try await client.unary.containers.get(get).container
         let document = try JSONDecoder().decode(ProcessOf.self, from: record.spec.value)
         var process = document.process
@@ -101,18 +102,18 @@ extension ContainerdRuntime {
         process.terminal = false
 
         let name = "check-\(UInt32.random(in: 0 ... .max))"
-        let output = try OutputPipe(path: "\(files.directory(request.container))/\(name)")
+        let output = try OutputPipe(path: "\(files.directory(container))/\(name)")
         let reader = Task { await output.tail() }
         defer { output.end() }
         var exec = Containerd_Services_Tasks_V1_ExecProcessRequest()
-        exec.containerID = request.container.raw
+        exec.containerID = container.raw
         exec.execID = name
         exec.stdout = output.path
         exec.stderr = output.path
         exec.spec.typeURL = "types.containerd.io/opencontainers/runtime-spec/1/Process"
         exec.spec.value = try JSONEncoder().encode(process)
         _ = try await client.unary.tasks.exec(exec)
-        let code = await Result.of { [self] in try await exitCode(of: name, in: request.container, within: limit) }
+        let code = await Result.of { [self] in try await exitCode(of: name, in: container, within: limit) }
         output.end()
         let said = await reader.value
         switch code {
@@ -124,7 +125,7 @@ extension ContainerdRuntime {
         case .success(0): return ProbeResult(.passed, said)
         case .success(nil):
             return ProbeResult(
-                .failed, "no answer within \(DurationText.text(milliseconds: request.timeoutMilliseconds))")
+                .failed, "no answer within \(DurationText.text(milliseconds: timeoutMilliseconds))")
         case .success(let code?): return ProbeResult(.failed, "exit code \(code)\(said.isEmpty ? "" : ": \(said)")")
         }
     }
