@@ -108,7 +108,7 @@ export const logIn = () => open({
 export function registryList() {
   const found = need('registries', () => get('/v1/registries'), { every: 30_000 });
   return [imageTabs('registries'), h('div.page', h('header.split', h('h1', 'Registries'), mayAll('operator') && button('Log in', { icon: 'plus', kind: 'primary', 'data-test': 'log-in-registry', onclick: logIn })),
-    refused(found.error), !found.value && !found.error && waiting(), found.value && (found.value.items.length ? small(['Registry', 'User', ''], found.value.items.map(login => ({ key: login.registry, cells: [h('b', login.registry), login.username,
-      button('Log out', { kind: 'quiet', busy: `registry/${login.registry}`, onclick: () => attempt(`registry/${login.registry}`, async () => { await ask('DELETE', at('registries', login.registry)); renew('registries'); }, `\`${login.registry}\` is asked without a login from now on.`) })] })), { label: 'Registries' })
+    refused(found.error), !found.value && !found.error && waiting(), found.value && (found.value.items.length ? small(['Registry', 'User', 'Namespace', ''], found.value.items.map(login => ({ key: `${login.namespace}/${login.registry}`, cells: [h('b', login.registry), login.username, login.namespace ?? 'all',
+      button('Log out', { kind: 'quiet', busy: `registry/${login.registry}`, onclick: () => attempt(`registry/${login.registry}`, async () => { await ask('DELETE', at('registries', login.registry), { query: login.namespace ? { owner: login.namespace } : {} }); renew('registries'); }, `\`${login.registry}\` is asked without a login from now on.`) })] })), { label: 'Registries' })
       : empty('No login is known: images that anybody may have need none.')))];
 }
