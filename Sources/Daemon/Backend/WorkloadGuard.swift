@@ -73,10 +73,13 @@ struct Workloads: Sendable {
 
     let caller: Caller
     let items: [Item]
+    /// A copy that a returning node kept holds the data of its original.
+    private let oldCopies: [OldCopyRow]
 
     /// - Parameter namespace: nil for all.
     init(_ view: StateView, namespace: String?, caller: Caller) throws {
         self.caller = caller
+        oldCopies = try view.oldCopies().filter { $0.volume.namespace == namespace }
         items =
             try view.services(namespace: namespace).map {
                 Item(text: "app `\($0.app.name)`", key: $0.app, spec: $0.spec)
@@ -119,7 +122,13 @@ struct Workloads: Sendable {
         case .putApp(let body):
             try judge(changing: body.spec.key)
             for file in body.files ?? [] { try judge(writing: file.kind, file.name) }
-        case .rollBackApp(let body): try judge(changing: body.app)
+        case .rollBackApp(let body):
+            try judge(changing: body.app)
+            // A rollback makes the old content of its files the newest, which the next run of a schedule gets.
+            let files = Set(deployed.flatMap(\.fileKeys))
+            try judge("restore the files of `\(body.app.name)`") {
+                $0.isSchedule && !files.isDisjoint(with: $0.spec.fileKeys)
+            }
         case .putCron(let body): try judge(changing: body.cron, isSchedule: true)
         case .deleteApp(let body): try judge(deleting: body.app)
         case .removeJob(let body): try judge(deleting: body.job)
@@ -143,7 +152,10 @@ struct Workloads: Sendable {
 
     /// - Parameter name: may have the placeholder for replicas.
     func judge(volume name: String, _ action: String) throws(Problem) {
-        try judge(action) { $0.spec.volumeNames.contains { Self.overlap($0, name) } }
+        let originals = oldCopies.filter { Self.overlap($0.volume.name, name) }.map(\.directory.name)
+        for name in [name] + originals {
+            try judge(action) { $0.spec.volumeNames.contains { Self.overlap($0, name) } }
+        }
     }
 
     func judge(_ purpose: SessionPurpose, in spec: ServiceSpec, of app: ObjectKey) throws(Problem) {
