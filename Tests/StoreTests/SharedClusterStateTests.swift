@@ -146,6 +146,7 @@ import Testing
             (.policies, .changeTenantEgress(.put(policy: key, spec: try .init(from: "web", to: ["a"])))),
             (.externalServices, .putExternalService(PutExternalService(service: key, place: try .init("192.0.2.1")))),
             (.queuedJobs, .putJob(PutJob(namespace: "default", name: "j", spec: job))),
+            (.configBytes, .stageFile(StageFile(kind: .config, file: key, data: "x"))),
             (.specBytes, F.put("other", [F.service("other")])),
             (.schedules, .putCron(cron)), (.routes, try route("a.example")),
             (.headerRoutes, try route("a.example#x-canary=always")),

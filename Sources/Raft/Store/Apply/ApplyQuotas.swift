@@ -66,6 +66,7 @@ extension Applier {
     /// Applies a change, unless a namespace would have more by it than it may. Whoever is refused has to take back what was written.
     func applyWithinQuota(_ change: Change) throws -> Applied.Outcome {
         let view = StateView(db: db)
+        if case .stageFile(let upload) = change { return try stageWithinQuota(upload) }
         guard let (namespace, kinds) = change.storedKinds, let limits = try view.storageLimits(of: namespace) else {
             return try applyWithinTaskQuota(change)
         }
@@ -75,6 +76,21 @@ extension Applier {
             let problem = limits.refusal(in: namespace, before: before, after: try view.stored(kinds, in: namespace))
         else { return outcome }
         return .refused(problem)
+    }
+
+    /// Uploads that wait for a deploy may be as large as the files of their kind. They are not added to those files, because a user
+    /// cannot delete them.
+    private func stageWithinQuota(_ upload: StageFile) throws -> Applied.Outcome {
+        let outcome = try stageFile(upload), namespace = upload.file.namespace
+        guard case .done = outcome, let limits = try StateView(db: db).storageLimits(of: namespace) else {
+            return outcome
+        }
+        let bytes = try db.row(
+            "SELECT sum(length(CAST(data AS BLOB))) AS n FROM staged_files WHERE namespace = ? AND kind = ?",
+            [namespace, upload.kind.rawValue])?.integer("n")
+        let kind: StoredKind = upload.kind == .config ? .configBytes : .secretBytes
+        return limits.refusal(in: namespace, before: [:], after: [kind: Int64(bytes ?? 0)]).map { .refused($0) }
+            ?? outcome
     }
 
     /// Whether a quota can refuse the change because of the objects that it stores.
