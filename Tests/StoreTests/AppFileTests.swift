@@ -214,6 +214,18 @@ import Testing
         #expect(try await rows("staged_files") == 1)
     }
 
+    @Test func `uploads and the files of a deploy are limited by the quota`() throws {
+        var limits = NamespaceQuota()
+        limits[.configBytes] = 10
+        try fixture.apply(.putQuota(PutQuota(namespace: "default", limits: limits)))
+        let large = String(repeating: "x", count: 11)
+        let upload = Change.stageFile(StageFile(kind: .config, file: Self.shop, data: large))
+        for change in [upload, .putApp(Self.deploy(large, "k"))] {
+            #expect(try fixture.refusal(change)?.detail.contains("quota") == true)
+        }
+        #expect(try newest() == [nil, nil])
+    }
+
     @Test func `files in a deploy need feature level 6`() throws {
         let change = Change.putApp(Self.deploy("c", "k"))
         #expect(change.level == .level6)

@@ -205,7 +205,17 @@ extension Applier {
                     "namespace `\(file.namespace)` has more than \(Self.stagedBytesMax >> 20) MiB of uploads that wait for a deploy",
                     hint: "put large files into the image or a volume; unused uploads expire after an hour"))
         }
-        return .done(.changed)
+        return try refusal(ofUploads: change.kind, in: file.namespace).map { .refused($0) } ?? .done(.changed)
+    }
+
+    /// Uploads cannot hold more than the quota would let a deploy store.
+    private func refusal(ofUploads kind: FileKind, in namespace: String) throws -> Problem? {
+        guard let limits = try StateView(db: db).storageLimits(of: namespace) else { return nil }
+        let bytes = try db.row(
+            "SELECT sum(length(CAST(data AS BLOB))) AS n FROM staged_files WHERE namespace = ? AND kind = ?",
+            [namespace, kind.rawValue])?.integer("n")
+        let measure: StoredKind = kind == .config ? .configBytes : .secretBytes
+        return limits.refusal(in: namespace, before: [:], after: [measure: Int64(bytes ?? 0)])
     }
 
     private func forgetExpiredUploads() throws {
