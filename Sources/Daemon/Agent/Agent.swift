@@ -38,6 +38,8 @@ package final class Agent: Service {
     private let slots: Slots
     /// Of starts that may wait for an NFS server, so that they hold up no others.
     private let exportSlots = Slots(8)
+    /// By namespace, of starts with a post-start command. Its author decides how long it runs, so it must hold up no other namespace.
+    private let hookSlots = Mutex<[String: Slots]>([:])
     /// Each runs a program in its container.
     private let checks = Slots(8)
 
@@ -231,10 +233,19 @@ package final class Agent: Service {
         starts.withLock { if $0[request.task] == work { $0[request.task] = nil } }
     }
 
+    private func slots(for request: StartRequest) -> Slots {
+        if request.service.mounts.contains(where: { $0.export != nil }) { return exportSlots }
+        guard request.service.options?.postStart != nil else { return slots }
+        return hookSlots.withLock { all in
+            let own = all[request.app.namespace] ?? Slots(4)
+            all[request.app.namespace] = own
+            return own
+        }
+    }
+
     private func startInSlot(_ request: StartRequest) async {
         do {
-            let turns = request.service.mounts.contains { $0.export != nil } ? exportSlots : slots
-            let started = try await turns.use { try await self.prepareAndStart(request) }
+            let started = try await slots(for: request).use { try await self.prepareAndStart(request) }
             report(.started(request.task, attempt: request.attempt, started))
         } catch {
             let reason = reason(for: error)
