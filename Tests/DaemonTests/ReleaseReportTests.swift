@@ -58,6 +58,7 @@ import Testing
             routes: [try WebAddress("shop.example.com")]
         ).map(\.message)
         #expect(messages.count == 4)
+        #expect(RollbackGaps.restoredSecrets(from: [got], to: [wanted]).count == 2)
         for (message, text) in zip(
             messages, ["`db`", "old content was deleted", "/srv/nginx.conf", "shop.example.com"])
         {

@@ -212,6 +212,8 @@ import Testing
         try up(try stage())
         #expect(try running() == ["k", "large"])
         #expect(try await rows("staged_files") == 1)
+        for _ in 0..<64 { try fixture.apply(.compareState, after: 3_600_000) }
+        #expect(try await rows("staged_files") == 0)
     }
 
     @Test func `uploads and the files of a deploy are limited by the quota`() throws {

@@ -80,8 +80,11 @@ extension NodeBackend {
         return isPlan ? String(repeating: "x", count: data.bytes.count * 16 / 9 + 40) : try await seal.seal(data.base64)
     }
 
-    /// What a rollback to `target` does not restore.
-    func unrestored(_ target: ReleaseRow, among releases: [ReleaseRow], of key: ObjectKey) async throws -> [Reason] {
+    /// What a rollback to `target` did not restore, and the secrets that it did: one of them may have been rotated on purpose.
+    /// - Parameter releases: as they were before the rollback.
+    func rollbackWarnings(_ target: ReleaseRow, among releases: [ReleaseRow], of key: ObjectKey) async throws
+        -> [Reason]
+    {
         // A deploy writes its routes after its release, and before the next one.
         let next = releases.filter { $0.number > target.number }.compactMap { $0.rollout?.deployIndex }.min()
         let (present, own, routes) = try await state.read { view in
@@ -91,5 +94,6 @@ extension NodeBackend {
             )
         }
         return RollbackGaps.reasons(wanted: target.services, got: present, own: own, routes: routes.map(\.address))
+            + RollbackGaps.restoredSecrets(from: releases.first?.inForce ?? [], to: present)
     }
 }

@@ -80,7 +80,7 @@ extension NodeBackend {
         let (index, effect) = try await write(
             .rollBackApp(RollBackApp(app: key, release: target.number)), idempotencyKey: idempotencyKey)
         var result = try await written(key, index, effect)
-        let gaps = try await unrestored(target, among: releases, of: key)
+        let gaps = try await rollbackWarnings(target, among: releases, of: key)
         if !gaps.isEmpty { result.value.warnings = (result.value.warnings ?? []) + gaps }
         return result
     }

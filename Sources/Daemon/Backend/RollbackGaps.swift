@@ -28,4 +28,21 @@ enum RollbackGaps {
         }
         return reasons
     }
+
+    /// Names the secrets that have an older version again.
+    static func restoredSecrets(from old: [ServiceSpec], to new: [ServiceSpec]) -> [Reason] {
+        var names: Set<String> = []
+        for service in new {
+            let before = old.first { $0.name == service.name }
+            for file in service[.secret] where file.version ?? 0 < before?.version(of: FileKey(.secret, file.name)) ?? 0
+            {
+                names.insert(file.name)
+            }
+        }
+        return names.sorted().map {
+            Reason(
+                .rolledBack, "secret `\($0)` has its earlier value again",
+                hint: "to change it: hivemind secret set \($0)")
+        }
+    }
 }

@@ -54,6 +54,7 @@ enum AppFileTables {
             name TEXT NOT NULL,
             version INTEGER NOT NULL,
             created_at INTEGER NOT NULL,
+            bytes INTEGER NOT NULL,
             data TEXT NOT NULL,
             PRIMARY KEY (namespace, kind, name)
         ) STRICT;

@@ -27,7 +27,6 @@ extension Applier {
         guard case .done = outcome else { return outcome }
         try giveNewest(written, in: app.namespace, except: Set([app.name] + (change.skipApps ?? [])))
         try forgetUnusedFiles(of: app)
-        try forgetExpiredUploads()
         return outcome
     }
 
@@ -190,13 +189,16 @@ extension Applier {
         let level = try StateMachine.level(db)
         guard level >= .level6 else { return .refused(LevelGap(.level6, since: level, []).problem) }
         let file = change.file
-        try forgetExpiredUploads()
+        try Self.forgetExpiredUploads(db, now: now)
         try db.run(
-            "INSERT OR REPLACE INTO staged_files VALUES (?, ?, ?, ?, ?, ?)",
-            [file.namespace, change.kind.rawValue, file.name, version, now.milliseconds, change.data])
+            "INSERT OR REPLACE INTO staged_files VALUES (?, ?, ?, ?, ?, ?, ?)",
+            [
+                file.namespace, change.kind.rawValue, file.name, version, now.milliseconds, change.data.utf8.count,
+                change.data,
+            ])
         // Each row counts for at least 4 KiB, which bounds their number too.
         let bytes = try db.row(
-            "SELECT sum(max(4096, length(CAST(data AS BLOB)))) AS n FROM staged_files WHERE namespace = ?",
+            "SELECT sum(max(4096, bytes)) AS n FROM staged_files WHERE namespace = ?",
             [file.namespace])?.integer("n")
         guard (bytes ?? 0) <= Self.stagedBytesMax else {
             return .refused(
@@ -205,20 +207,11 @@ extension Applier {
                     "namespace `\(file.namespace)` has more than \(Self.stagedBytesMax >> 20) MiB of uploads that wait for a deploy",
                     hint: "put large files into the image or a volume; unused uploads expire after an hour"))
         }
-        return try refusal(ofUploads: change.kind, in: file.namespace).map { .refused($0) } ?? .done(.changed)
+        return .done(.changed)
     }
 
-    /// Uploads cannot hold more than the quota would let a deploy store.
-    private func refusal(ofUploads kind: FileKind, in namespace: String) throws -> Problem? {
-        guard let limits = try StateView(db: db).storageLimits(of: namespace) else { return nil }
-        let bytes = try db.row(
-            "SELECT sum(length(CAST(data AS BLOB))) AS n FROM staged_files WHERE namespace = ? AND kind = ?",
-            [namespace, kind.rawValue])?.integer("n")
-        let measure: StoredKind = kind == .config ? .configBytes : .secretBytes
-        return limits.refusal(in: namespace, before: [:], after: [measure: Int64(bytes ?? 0)])
-    }
-
-    private func forgetExpiredUploads() throws {
+    static func forgetExpiredUploads(_ db: Database, now: Timestamp) throws {
+        guard try StateMachine.level(db) >= .level6 else { return }
         try db.run("DELETE FROM staged_files WHERE created_at < ?", [now.milliseconds - Self.stagedMilliseconds])
     }
 }

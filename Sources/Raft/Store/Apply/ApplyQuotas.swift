@@ -86,7 +86,7 @@ extension Applier {
             return outcome
         }
         let bytes = try db.row(
-            "SELECT sum(length(CAST(data AS BLOB))) AS n FROM staged_files WHERE namespace = ? AND kind = ?",
+            "SELECT sum(bytes) AS n FROM staged_files WHERE namespace = ? AND kind = ?",
             [namespace, upload.kind.rawValue])?.integer("n")
         let kind: StoredKind = upload.kind == .config ? .configBytes : .secretBytes
         return limits.refusal(in: namespace, before: [:], after: [kind: Int64(bytes ?? 0)]).map { .refused($0) }
