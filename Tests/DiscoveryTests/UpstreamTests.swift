@@ -81,8 +81,8 @@ import Testing
         let key = SharedQuestions.Key(
             question: AnswerCache.Key(question: [1], checkingDisabled: false), flags: 0, overTCP: false, limit: 512)
         let promise = loop.makePromise(of: [UInt8]?.self)
-        let first = shared.answer(key, on: loop) { promise.futureResult }
-        let second = shared.answer(key, on: loop) { loop.makeSucceededFuture([2]) }
+        let first = shared.answer(key, for: "default", on: loop) { promise.futureResult }
+        let second = shared.answer(key, for: "default", on: loop) { loop.makeSucceededFuture([2]) }
         promise.succeed([1])
         #expect(try await first.get() == [1])
         #expect(try await second.get() == [1])

@@ -16,7 +16,7 @@ enum CredentialProgram {
     static func login(
         _ name: String, server: String, limit: Duration = CredentialProgram.limit
     ) throws(CLIError) -> RegistryLogin? {
-        guard !name.isEmpty, !name.contains("/") else {
+        guard !name.isEmpty, !name.utf8.contains(UInt8(ascii: "/")) else {
             throw CLIError(.general, "\(Validation.shown(name)) is not the name of a credential helper")
         }
         return parse(try run(["docker-credential-\(name)", "get"], input: server, limit: limit))
