@@ -120,7 +120,7 @@ import Testing
         }
     }
 
-    @Test func `the routes keep a bound token from lifting an administrator's egress rules`() async throws {
+    @Test func `the routes keep a bound token from lifting an administrator's policies`() async throws {
         try await withTokens { server, tokens in
             let (wide, pay) = (#"{"from":"web","to":["0.0.0.0/0"]}"#, #"{"from":"web","to":["pay"]}"#)
             let steps: [(token: String, method: String, path: String, body: String?, status: Int)] = [
@@ -130,6 +130,9 @@ import Testing
                 (tokens.team, "PUT", "egress-policies/wide", wide, 403),
                 (tokens.team, "DELETE", "network-policies/out", nil, 403),
                 (tokens.team, "PUT", "external-services/pay", #"{"external":"192.0.2.1"}"#, 403),
+                (tokens.admin, "PUT", "network-default", #"{"default":"deny"}"#, 200),
+                (tokens.team, "PUT", "network-default", #"{"default":"allow"}"#, 403),
+                (tokens.team, "PUT", "network-policies/in", #"{"to":"web","from":["0.0.0.0/0"]}"#, 403),
                 (tokens.admin, "DELETE", "network-policies/out", nil, 204),
                 (tokens.admin, "PUT", "network-default", #"{"default":"allow","egress":true}"#, 200),
                 (tokens.team, "PUT", "egress-policies/wide", wide, 201),

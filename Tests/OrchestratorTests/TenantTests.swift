@@ -81,7 +81,7 @@ import Testing
             return tables.balancing.guards?.limits.first?.ranges.map(\.range.description)
         }
         let wide = try EgressPolicySpec(from: "web", to: ["0.0.0.0/0"])
-        try ground.apply(.changeTenantEgress(.put(policy: ObjectKey(name: "wide"), spec: wide)))
+        try ground.apply(.changeTenantPolicy(.putEgress(policy: ObjectKey(name: "wide"), spec: wide)))
         #expect(try ranges() == ["0.0.0.0/0"])
         try ground.apply(.changeEgress(.setDefault(namespace: key.namespace, denies: true)))
         #expect(try ranges() == [])
@@ -89,6 +89,25 @@ import Testing
         let narrow = try EgressPolicySpec(from: "web", to: ["192.0.2.0/24"])
         try ground.apply(.changeEgress(.put(policy: ObjectKey(name: "narrow"), spec: narrow)))
         #expect(try ranges() == ["192.0.2.0/24"])
+    }
+
+    @Test func `a tenant's older policy does not widen an administrator's ingress rule`() throws {
+        var ground = try ground()
+        try ground.deploy(key, [ServiceSpec(name: "web", image: "x:1")])
+        func guarding() throws -> [String] {
+            let reachability = try ground.state.read { try Reachability($0) }
+            return reachability.policies(for: try #require(reachability.members.first)).map(\.key.name)
+        }
+        for (name, caller) in [("inside", "api"), ("outside", "0.0.0.0/0")] {
+            let spec = try NetworkPolicySpec(to: "web", from: [caller])
+            try ground.apply(.changeTenantPolicy(.putIngress(policy: ObjectKey(name: name), spec: spec)))
+        }
+        #expect(try guarding() == ["inside", "outside"])
+        try ground.apply(.setNetworkDefault(SetNetworkDefault(namespace: key.namespace, denies: true)))
+        #expect(try guarding() == ["inside"])
+        let spec = try NetworkPolicySpec(to: "web", from: ["namespace:ops"])
+        try ground.apply(.putNetworkPolicy(PutNetworkPolicy(policy: ObjectKey(name: "ops"), spec: spec)))
+        #expect(try guarding() == ["ops"])
     }
 
     @Test func `the name table learns of a tenant when its token is made`() throws {

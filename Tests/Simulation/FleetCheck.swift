@@ -21,6 +21,11 @@ struct FleetCheck {
     private var written: [TaskID: [String]] = [:]
     private var shortSince: [ObjectKey: UInt64] = [:]
     private(set) var placed = 0
+    /// The tenant's tasks that count against its quota. One whose node was down does not: it has been replaced.
+    private var counted: Set<TaskID> = []
+
+    static let tenantApp = ObjectKey(namespace: "team", name: "tenant")
+    static let tenantTasks = 4
 
     func node(of task: TaskID) -> NodeID? { places[task] }
     mutating func forget(_ task: TaskID) { places[task] = nil }
@@ -33,6 +38,7 @@ struct FleetCheck {
         let next = Dictionary(rows.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
         nodes = next
         hasJoined.formUnion(next.keys)
+        counted = counted.filter { id in living[id].flatMap { next[$0.node] }.map { $0.liveness != .down } ?? false }
     }
 
     // MARK: - Task by task
@@ -45,6 +51,7 @@ struct FleetCheck {
         if let row { places[id] = row.node }
         guard let row, !row.status.state.isTerminal else {
             living[id] = nil
+            counted.remove(id)
             return nil
         }
         living[id] = row
@@ -76,6 +83,7 @@ struct FleetCheck {
             }
         }
         placed += 1
+        if row.app == Self.tenantApp, nodes[row.node]?.liveness != .down { counted.insert(id) }
         if !names.isEmpty { written[id] = names }
         if let fault = fault(of: row, on: nodes[row.node]), self.fault(of: row, on: nodesBefore[row.node]) != nil {
             return Violation(.placedWell, "task \(id) of \(row.app) on \(row.node): \(fault)")
@@ -128,6 +136,10 @@ struct FleetCheck {
 
     /// Whoever is short of tasks is so with a reason; no volume is written by two containers of one machine.
     mutating func look(at fleet: Fleet) throws -> Violation? {
+        // A rolling update may have one task more.
+        if counted.count > Self.tenantTasks + 1 {
+            return Violation(.quotasHold, "\(Self.tenantApp) has the tasks \(counted.sorted())")
+        }
         guard fleet.now % 1_000 == 0 else { return nil }
         let gone = Set(try fleet.state.read { try $0.nodeKeys() }.keys).subtracting(nodes.keys)
         if let node = gone.min() { return Violation(.keysBelong, "the state has a key of \(node)") }

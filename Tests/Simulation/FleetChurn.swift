@@ -86,7 +86,32 @@ extension Fleet {
             left -= replicas
         }
         appsMade = number
+        admitTenant()
         for number in 1...size.schedules { schedule(number) }
+    }
+
+    /// A namespace whose one app fills its quota.
+    private func admitTenant() {
+        let app = FleetCheck.tenantApp
+        var limits = NamespaceQuota(tasks: FleetCheck.tenantTasks)
+        limits.configs = 1
+        propose(.putQuota(PutQuota(namespace: app.namespace, limits: limits)))
+        propose(
+            .putAPIToken(
+                APITokenRow(
+                    id: "tenant", name: "", hash: "00", role: .operator, namespace: app.namespace, createdAt: time,
+                    expiresAt: time + 86_400_000)))
+        propose(.changeTenantPolicy(.setEgressDefault(namespace: app.namespace, denies: true)))
+        deployAsTenant()
+    }
+
+    /// Each time a new release, which wants to replace all tasks at once.
+    private func deployAsTenant() {
+        let app = FleetCheck.tenantApp
+        let spec = ServiceSpec(
+            name: app.name, image: "web:\(now)", imageDigest: "sha256:\(now)", replicas: FleetCheck.tenantTasks,
+            update: UpdateRules(parallelism: 0))
+        propose(.putApp(PutApp(spec: AppSpec(key: app, services: [spec]))))
     }
 
     private static func work(copies: Int) -> ServiceSpec {
@@ -147,6 +172,7 @@ extension Fleet {
                             replicas: Int.random(in: 0...most, using: &random))))
             }
         case 8..<11:
+            deployAsTenant()
             let number = Int.random(in: 1...appsMade, using: &random)
             deploy(
                 number, replicas: Int.random(in: 5...60, using: &random), release: Int.random(in: 1...9, using: &random)

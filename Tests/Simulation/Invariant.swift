@@ -39,6 +39,7 @@ enum Invariant: String, CaseIterable {
     case jobsCounted = "a job is tried as often as it may be, and a schedule fires once a time"
     case jobsOnce = "each requested run happens exactly once"
     case keysBelong = "nobody encrypts for a node that is gone"
+    case quotasHold = "a namespace runs no more tasks than its quota allows"
     case fleetSettles = "a healed fleet becomes what is wanted"
     /// A precondition of the product's code failed, or the process ended in another bad way.
     case noTrap = "nothing traps"

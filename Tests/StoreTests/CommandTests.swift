@@ -178,7 +178,7 @@ import Testing
                             PolicyGoal(.clients(IPSubnet.everywhere[1])),
                         ]))),
             .changeEgress(.setDefault(namespace: "team", denies: true)),
-            .changeTenantEgress(.remove(policy: key)),
+            .changeTenantPolicy(.remove(policy: key)),
             .putExternalService(
                 PutExternalService(
                     service: key,

@@ -143,7 +143,7 @@ import Testing
             (.secrets, .putSecret(PutSecret(secret: key, sealedData: "00"))),
             (.secretBytes, .putSecret(PutSecret(secret: key, sealedData: "00"))),
             (.policies, .putNetworkPolicy(PutNetworkPolicy(policy: key, spec: try .init(to: "web", from: ["a"])))),
-            (.policies, .changeTenantEgress(.put(policy: key, spec: try .init(from: "web", to: ["a"])))),
+            (.policies, .changeTenantPolicy(.putEgress(policy: key, spec: try .init(from: "web", to: ["a"])))),
             (.externalServices, .putExternalService(PutExternalService(service: key, place: try .init("192.0.2.1")))),
             (.queuedJobs, .putJob(PutJob(namespace: "default", name: "j", spec: job))),
             (.configBytes, .stageFile(StageFile(kind: .config, file: key, data: "x"))),
@@ -217,17 +217,43 @@ import Testing
         }
     }
 
-    // MARK: Egress
+    // MARK: Policies
+
+    @Test func `a tenant connects its own apps under an administrator's ingress default, and lifts no rule`() throws {
+        let fixture = try fixture(), key = ObjectKey(name: "db")
+        func tenants(_ change: TenantPolicyChange) throws -> Problem.Code? {
+            try fixture.refusal(.changeTenantPolicy(change))?.code
+        }
+        func put(_ name: String, to: String, from: String) throws -> Problem.Code? {
+            try tenants(.putIngress(policy: ObjectKey(name: name), spec: try NetworkPolicySpec(to: to, from: [from])))
+        }
+        for denies in [true, false, true] {
+            #expect(try tenants(.setIngressDefault(namespace: "default", denies: denies)) == nil)
+        }
+        try fixture.apply(.setNetworkDefault(SetNetworkDefault(namespace: "default", denies: true)))
+        try fixture.apply(
+            .putNetworkPolicy(PutNetworkPolicy(policy: key, spec: try .init(to: "db:5432", from: ["api"]))))
+        #expect(try tenants(.setIngressDefault(namespace: "default", denies: false)) == .forbidden)
+        #expect(try tenants(.remove(policy: key)) == .forbidden)
+        #expect(try put("db", to: "db", from: "api") == .forbidden)
+        #expect(try put("more", to: "db", from: "api") == .forbidden)
+        #expect(try put("more", to: "db:5432", from: "web") == .forbidden)
+        for caller in ["0.0.0.0/0", "namespace:ops", "namespace:*"] {
+            #expect(try put("in", to: "api", from: caller) == .forbidden)
+        }
+        #expect(try put("in", to: "api", from: "web") == nil)
+        #expect(try tenants(.remove(policy: ObjectKey(name: "in"))) == nil)
+    }
 
     @Test func `a tenant cannot delete, replace or widen an administrator's egress policy`() throws {
         let fixture = try fixture(), key = ObjectKey(name: "out")
         func tenants(_ name: String, from: String, to: String) throws -> Problem.Code? {
             let spec = try EgressPolicySpec(from: from, to: [to])
-            return try fixture.refusal(.changeTenantEgress(.put(policy: ObjectKey(name: name), spec: spec)))?.code
+            return try fixture.refusal(.changeTenantPolicy(.putEgress(policy: ObjectKey(name: name), spec: spec)))?.code
         }
         try fixture.apply(
             .changeEgress(.put(policy: key, spec: try .init(from: "web", to: ["192.0.2.0/24:443", "pay"]))))
-        #expect(try fixture.refusal(.changeTenantEgress(.remove(policy: key)))?.code == .forbidden)
+        #expect(try fixture.refusal(.changeTenantPolicy(.remove(policy: key)))?.code == .forbidden)
         #expect(try tenants("out", from: "web", to: "0.0.0.0/0") == .forbidden)
         for goal in ["0.0.0.0/0", "192.0.2.0/24", "192.0.0.0/16:443", "::/0", "namespace:ops", "db"] {
             #expect(try tenants("wide", from: "web", to: goal) == .forbidden, "\(goal)")
@@ -235,7 +261,7 @@ import Testing
         }
         #expect(try tenants("narrow", from: "web", to: "192.0.2.7:443") == nil)
         #expect(try tenants("own", from: "other", to: "0.0.0.0/0") == nil)
-        #expect(try fixture.refusal(.changeTenantEgress(.remove(policy: ObjectKey(name: "own")))) == nil)
+        #expect(try fixture.refusal(.changeTenantPolicy(.remove(policy: ObjectKey(name: "own")))) == nil)
         #expect(try fixture.state.read { try $0.refusal(ofTenantRedirecting: ObjectKey(name: "pay")) } != nil)
         #expect(try fixture.state.read { try $0.refusal(ofTenantRedirecting: ObjectKey(name: "mail")) } == nil)
     }
@@ -243,7 +269,7 @@ import Testing
     @Test func `a tenant lifts its own egress default, but not one that an administrator has set or repeated`() throws {
         let fixture = try fixture()
         func tenants(denies: Bool) throws -> Problem.Code? {
-            try fixture.refusal(.changeTenantEgress(.setDefault(namespace: "team", denies: denies)))?.code
+            try fixture.refusal(.changeTenantPolicy(.setEgressDefault(namespace: "team", denies: denies)))?.code
         }
         #expect(try [tenants(denies: true), tenants(denies: false), tenants(denies: true)] == [nil, nil, nil])
         try fixture.apply(.changeEgress(.setDefault(namespace: "team", denies: true)))

@@ -37,8 +37,8 @@ extension NodeBackend {
                 .conflict, "`\(named.key.name)` leads to the host \(named.place), whose addresses change",
                 hint: "name the range of its addresses: --to 192.0.2.0/24:443")
         }
-        let (index, effect) = try await writeEgress(
-            .changeEgress(.put(policy: key, spec: spec)), asTenant: isBound ? .put(policy: key, spec: spec) : nil)
+        let (index, effect) = try await writePolicy(
+            .changeEgress(.put(policy: key, spec: spec)), asTenant: isBound ? .putEgress(policy: key, spec: spec) : nil)
         let view = try await state.read { view -> EgressPolicyView? in
             guard let row = try view.egressPolicies(namespace: key.namespace).first(where: { $0.key == key }) else {
                 return nil
@@ -52,20 +52,20 @@ extension NodeBackend {
     }
 
     package func setEgressDefault(_ namespace: String, denies: Bool, isBound: Bool) async throws -> UInt64 {
-        try await writeEgress(
+        try await writePolicy(
             .changeEgress(.setDefault(namespace: namespace, denies: denies)),
-            asTenant: isBound ? .setDefault(namespace: namespace, denies: denies) : nil
+            asTenant: isBound ? .setEgressDefault(namespace: namespace, denies: denies) : nil
         ).index
     }
 
     /// Below feature level 6 the state does not know who made a rule, and a tenant's change is written like any other.
-    func writeEgress(
-        _ change: Change, asTenant tenants: TenantEgressChange?
+    func writePolicy(
+        _ change: Change, asTenant tenants: TenantPolicyChange?
     ) async throws -> (index: UInt64, effect: Applied.Effect) {
         guard let tenants, try await state.read({ try $0.meta().level }) >= .level6 else {
             return try await write(change)
         }
-        return try await write(.changeTenantEgress(tenants))
+        return try await write(.changeTenantPolicy(tenants))
     }
 
     /// Policies are about containers with addresses of their own.

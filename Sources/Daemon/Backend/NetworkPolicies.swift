@@ -15,7 +15,7 @@ extension NodeBackend {
 
     /// - Throws: `conflict` when there is one of this name that says something else.
     package func putNetworkPolicy(
-        _ key: ObjectKey, _ spec: NetworkPolicySpec
+        _ key: ObjectKey, _ spec: NetworkPolicySpec, isBound: Bool
     ) async throws -> Written<NetworkPolicyView> {
         if let open = try await serviceOfNode(spec.to, in: key.namespace) {
             throw Problem(
@@ -24,7 +24,9 @@ extension NodeBackend {
                 hint: "deploy it without --network host, or guard its port with the firewall of the node")
         }
         let before: Reachability = try await state.read { try Reachability($0) }
-        let (index, effect) = try await write(.putNetworkPolicy(PutNetworkPolicy(policy: key, spec: spec)))
+        let (index, effect) = try await writePolicy(
+            .putNetworkPolicy(PutNetworkPolicy(policy: key, spec: spec)),
+            asTenant: isBound ? .putIngress(policy: key, spec: spec) : nil)
         let view = try await state.read { view -> NetworkPolicyView? in
             guard let row = try view.networkPolicies(namespace: key.namespace).first(where: { $0.key == key }) else {
                 return nil
@@ -44,13 +46,16 @@ extension NodeBackend {
 
     /// Also one for calls of an app.
     package func removeNetworkPolicy(_ key: ObjectKey, isBound: Bool) async throws -> UInt64 {
-        try await writeEgress(
+        try await writePolicy(
             .removeNetworkPolicy(NetworkPolicyChange(policy: key)), asTenant: isBound ? .remove(policy: key) : nil
         ).index
     }
 
-    package func setNetworkDefault(_ namespace: String, denies: Bool) async throws -> UInt64 {
-        try await write(.setNetworkDefault(SetNetworkDefault(namespace: namespace, denies: denies))).index
+    package func setNetworkDefault(_ namespace: String, denies: Bool, isBound: Bool) async throws -> UInt64 {
+        try await writePolicy(
+            .setNetworkDefault(SetNetworkDefault(namespace: namespace, denies: denies)),
+            asTenant: isBound ? .setIngressDefault(namespace: namespace, denies: denies) : nil
+        ).index
     }
 
     package func networkMatrix(namespace: String?) async throws -> NetworkMatrixView {

@@ -11,7 +11,7 @@ struct EgressRules: Sendable {
     private let policies: [ObjectKey: [EgressPolicyRow]]
     private let closedNamespaces: Set<String>
     private let externals: [ObjectKey: IPAddress]
-    private let administrator: AdministratorEgress
+    private let administrator: AdministratorPolicies
 
     init(_ rules: Reachability.Rules) {
         policies = Dictionary(grouping: rules.egressPolicies) {
@@ -19,7 +19,7 @@ struct EgressRules: Sendable {
         }
         closedNamespaces = rules.egressClosedNamespaces
         externals = rules.externals
-        administrator = rules.administratorEgress
+        administrator = rules.administratorPolicies
     }
 
     /// Those that say something about a service, by name.
@@ -30,7 +30,7 @@ struct EgressRules: Sendable {
         let own = all.filter { ($0.spec.from.service ?? caller.service) == caller.service }
         // Policies add up, so a tenant's policy would widen an administrator's rule. It may be older than that rule.
         let protected = own.filter { administrator.policies.contains($0.key) }
-        return protected.isEmpty && !administrator.defaults.contains(caller.app.namespace) ? own : protected
+        return protected.isEmpty && !administrator.egressDefaults.contains(caller.app.namespace) ? own : protected
     }
 
     func isLimited(_ caller: Reachability.Member, _ policies: [EgressPolicyRow]) -> Bool {

@@ -37,7 +37,7 @@ public struct Reachability: Sendable {
         public var closedNamespaces: Set<String> = []
         public var egressPolicies: [EgressPolicyRow] = []
         public var egressClosedNamespaces: Set<String> = []
-        public var administratorEgress = AdministratorEgress()
+        public var administratorPolicies = AdministratorPolicies()
         /// Of external services that are no host names; none while no policy asks.
         public var externals: [ObjectKey: IPAddress] = [:]
         /// Names of jobs by their apps, which have a number behind it; none while no policy asks.
@@ -50,9 +50,11 @@ public struct Reachability: Sendable {
             closedNamespaces = Set(try state.closedNamespaces())
             egressPolicies = try state.egressPolicies()
             egressClosedNamespaces = Set(try state.egressClosedNamespaces())
-            if !policies.isEmpty || !egressPolicies.isEmpty { jobs = try state.runningJobs() }
+            if !policies.isEmpty || !egressPolicies.isEmpty {
+                jobs = try state.runningJobs()
+                administratorPolicies = try state.administratorPolicies()
+            }
             guard !egressPolicies.isEmpty else { return }
-            administratorEgress = try state.administratorEgress()
             for service in try state.externalServices() {
                 if case .address(let address) = service.place.host { externals[service.key] = address }
             }
@@ -86,6 +88,7 @@ public struct Reachability: Sendable {
     public let members: [Member]
     private let closedNamespaces: Set<String>
     private let policies: [ObjectKey: [NetworkPolicyRow]]
+    private let administrator: AdministratorPolicies
     private let egress: EgressRules
     private let jobs: [ObjectKey: ObjectKey]
     // Indices into `members`: whoever is called looks at few of them.
@@ -102,6 +105,7 @@ public struct Reachability: Sendable {
         policies = Dictionary(grouping: rules.policies) {
             ObjectKey(namespace: $0.key.namespace, name: $0.spec.to.app)
         }
+        administrator = rules.administratorPolicies
         egress = EgressRules(rules)
         byApp = Dictionary(grouping: members.indices) { members[$0].app }
         jobs = rules.jobs.reduce(into: [:]) { jobs, job in
@@ -141,7 +145,12 @@ public struct Reachability: Sendable {
 
     /// Those that say something about a service, by name.
     public func policies(for callee: Member) -> [NetworkPolicyRow] {
-        (policies[callee.app] ?? []).filter { $0.spec.to.service.map { $0 == callee.service } ?? true }
+        let all = (policies[callee.app] ?? []).filter { $0.spec.to.service.map { $0 == callee.service } ?? true }
+        // Policies add up, so a tenant's policy would widen an administrator's rule. It may be older than that rule.
+        let protected = all.filter { administrator.policies.contains($0.key) }, namespace = callee.app.namespace
+        guard protected.isEmpty else { return protected }
+        guard administrator.ingressDefaults.contains(namespace) else { return all }
+        return all.filter { $0.spec.from.allSatisfy { $0.isWithin(namespace) } }
     }
 
     private func isRestricted(_ callee: Member, _ policies: [NetworkPolicyRow]) -> Bool {

@@ -16,7 +16,8 @@ package enum PolicyRoutes {
                 let key = try request.key("policy")
                 let wanted = try request.json(for: NetworkPolicyAPI.put)
                 let written = try await backend.putNetworkPolicy(
-                    key, try NetworkPolicySpec(to: wanted.to, from: wanted.from))
+                    key, try NetworkPolicySpec(to: wanted.to, from: wanted.from),
+                    isBound: request.caller.namespace != nil)
                 return try .json(
                     written.value, written.created ? .created : .ok, index: written.index,
                     version: written.value.version)
@@ -55,7 +56,8 @@ package enum PolicyRoutes {
                     index = try await backend.setEgressDefault(
                         namespace, denies: denies, isBound: request.caller.namespace != nil)
                 } else {
-                    index = try await backend.setNetworkDefault(namespace, denies: denies)
+                    index = try await backend.setNetworkDefault(
+                        namespace, denies: denies, isBound: request.caller.namespace != nil)
                 }
                 return try .json(wanted, index: index)
             },

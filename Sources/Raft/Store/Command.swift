@@ -105,7 +105,7 @@ public enum Change: Hashable, Sendable {
     case removeNetworkPolicy(NetworkPolicyChange)
     case setNetworkDefault(SetNetworkDefault)
     case changeEgress(EgressChange)
-    case changeTenantEgress(TenantEgressChange)
+    case changeTenantPolicy(TenantPolicyChange)
     case putExternalService(PutExternalService)
     case removeExternalService(ExternalServiceChange)
     case pauseTasks(PauseTasks)
@@ -150,7 +150,7 @@ public enum Change: Hashable, Sendable {
         case .putExternalService, .removeExternalService: .level5
         case .pauseTasks, .changeService, .removeQuota: .level5
         case .putQuota(let body): body.limits.level
-        case .changeTenantEgress: .level6
+        case .changeTenantPolicy: .level6
         case .renameApp, .renameVolume, .recordDevices, .recordNodeKey, .putLogTarget, .removeLogTarget: .level5
         case .stageFile: .level6
         case .putApp(let body) where body.files != nil || body.skipApps != nil: .level6

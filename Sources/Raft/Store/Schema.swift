@@ -94,7 +94,7 @@ enum Schema {
         (AuditTable.statements, AuditTable.tables),
         (QuotaLimitTable.statements, QuotaLimitTable.tables),
         (TenantTable.statements, TenantTable.tables),
-        (TenantEgressTable.statements, TenantEgressTable.tables),
+        (TenantPolicyTable.statements, TenantPolicyTable.tables),
         (WebRenewalTable.statements, WebRenewalTable.tables),
         (AppFileTables.statements, AppFileTables.tables),
     ]

@@ -28,7 +28,8 @@ struct StorageLimitOptions: ParsableArguments {
     @Option(help: Self.help("Maximum number of models", .models))
     var models: Int64?
     @Option(
-        help: Self.help("Maximum size of the specs of apps, queued jobs, cron jobs, routes and policies", .specBytes))
+        help: Self.help("Maximum size of the specs of apps, releases, jobs, cron jobs, routes and policies", .specBytes)
+    )
     var specSize: String?
 
     /// The limits that were given.

@@ -29,7 +29,7 @@ extension Change {
         case .changeService(let change): change.action == .stop
         case .guideRollout(let change): change.step == .take(.abort)
         case .setNode(let change): change.availability == .drained
-        case .changeTenantEgress(let change): if case .remove = change { true } else { false }
+        case .changeTenantPolicy(let change): if case .remove = change { true } else { false }
         case .setCron(let change): change.paused
         case .putAutoscaler(let change): change.rule == nil
         case .putVolumeBackup(let change): change.rule == nil

@@ -125,11 +125,13 @@ final class Applier {
         case .setWebFronts(let change): try setWebFronts(change)
         case .putAutoscaler(let change): try putAutoscaler(change)
         case .recordScalingFault(let change): try recordScalingFault(change)
-        case .putNetworkPolicy(let change): try putNetworkPolicy(change)
+        case .putNetworkPolicy(let change):
+            try takeOver(change.policy.namespace, change.policy.name, after: try putNetworkPolicy(change))
         case .removeNetworkPolicy(let change): try removeNetworkPolicy(change)
-        case .setNetworkDefault(let change): try setNetworkDefault(change)
+        case .setNetworkDefault(let change):
+            try takeOver(change.namespace, TenantPolicyTable.ingressDefault, after: try setNetworkDefault(change))
         case .changeEgress(let change): try changeEgress(change)
-        case .changeTenantEgress(let change): try changeTenantEgress(change)
+        case .changeTenantPolicy(let change): try changeTenantPolicy(change)
         case .putExternalService(let change): try putExternalService(change)
         case .removeExternalService(let change): try removeExternalService(change)
         case .pauseTasks(let change): try pauseTasks(change)

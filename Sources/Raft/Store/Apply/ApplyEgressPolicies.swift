@@ -8,17 +8,11 @@ extension Applier {
     func changeEgress(_ change: EgressChange) throws -> Applied.Outcome {
         let level = try StateMachine.level(db)
         guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
-        let outcome: Applied.Outcome, rule: ObjectKey
-        switch change {
-        case .put(let key, let spec): (outcome, rule) = (try putEgressPolicy(key, spec), key)
+        return switch change {
+        case .put(let key, let spec): try takeOver(key.namespace, key.name, after: try putEgressPolicy(key, spec))
         case .setDefault(let namespace, let denies):
-            (outcome, rule) = (try setEgressDefault(namespace, denies), ObjectKey(namespace: namespace, name: ""))
+            try takeOver(namespace, TenantPolicyTable.egressDefault, after: try setEgressDefault(namespace, denies))
         }
-        // An administrator who repeats a tenant's rule takes it over.
-        guard case .done = outcome, try markEgressRule(rule.namespace, rule.name, isTenants: false) else {
-            return outcome
-        }
-        return .done(.changed)
     }
 
     func putEgressPolicy(_ key: ObjectKey, _ spec: EgressPolicySpec) throws -> Applied.Outcome {

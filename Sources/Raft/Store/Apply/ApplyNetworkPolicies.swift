@@ -51,7 +51,7 @@ extension Applier {
                     .notFound, "no network policy `\(change.policy)`",
                     hint: "`hivemind security network-policy ls` shows what there is"))
         }
-        try markEgressRule(change.policy.namespace, change.policy.name, isTenants: false)
+        try markPolicy(change.policy.namespace, change.policy.name, isTenants: false)
         touched.policies = true
         return .done(.changed)
     }

@@ -70,6 +70,7 @@ extension Applier {
         guard let (namespace, kinds) = change.storedKinds, let limits = try view.storageLimits(of: namespace) else {
             return try applyWithinTaskQuota(change)
         }
+        if case .putConfig(let put) = change, try !addsBytes(put) { return try apply(change) }
         let before = try view.stored(kinds, in: namespace)
         let outcome = try applyWithinTaskQuota(change)
         guard case .done = outcome,
@@ -91,6 +92,16 @@ extension Applier {
         let kind: StoredKind = upload.kind == .config ? .configBytes : .secretBytes
         return limits.refusal(in: namespace, before: [:], after: [kind: Int64(bytes ?? 0)]).map { .refused($0) }
             ?? outcome
+    }
+
+    /// False when it replaces a config that no app uses by one that is not larger. Measuring a namespace reads all its configs.
+    private func addsBytes(_ put: PutConfig) throws -> Bool {
+        let old = try db.row(
+            """
+            SELECT length(CAST(data AS BLOB)) AS n FROM configs WHERE namespace = ?1 AND name = ?2
+                AND NOT EXISTS (SELECT 1 FROM config_versions WHERE namespace = ?1 AND name = ?2)
+            """, [put.config.namespace, put.config.name])?.integer("n")
+        return put.data.utf8.count > old ?? -1
     }
 
     /// Whether a quota can refuse the change because of the objects that it stores.
@@ -173,6 +184,7 @@ extension Change {
     /// The kinds of stored objects that a change can add to.
     fileprivate var storedKinds: (namespace: String, kinds: [StoredKind])? {
         switch self {
+        case .putApp(let change) where change.files == nil: (change.spec.key.namespace, [.specBytes])
         case .putApp(let change):
             (change.spec.key.namespace, [.configs, .configBytes, .secrets, .secretBytes, .specBytes])
         case .putConfig(let change): (change.config.namespace, [.configs, .configBytes])
@@ -181,7 +193,8 @@ extension Change {
         case .putVolumeBackup(let change): (change.volume.namespace, [.schedules])
         case .putWebRoute(let change): (change.namespace, [.routes, .headerRoutes, .specBytes])
         case .putNetworkPolicy(let change): (change.policy.namespace, [.policies, .specBytes])
-        case .changeEgress(.put(let key, _)), .changeTenantEgress(.put(let key, _)):
+        case .changeEgress(.put(let key, _)), .changeTenantPolicy(.putEgress(let key, _)),
+            .changeTenantPolicy(.putIngress(let key, _)):
             (key.namespace, [.policies, .specBytes])
         case .putExternalService(let change): (change.service.namespace, [.externalServices])
         case .putJob(let change): (change.namespace, [.queuedJobs, .specBytes])

@@ -62,7 +62,7 @@ extension StoredKind {
         case .models: return [count("weights")]
         case .specBytes:
             return ["specs", "crons", "web_routes", "network_policies", "egress_policies"].map { bytes("spec", $0) }
-                + [bytes("spec", "jobs", "state = 'queued'")]
+                + [bytes("spec", "jobs"), bytes("services", "releases"), bytes("given_up", "release_notes")]
         }
     }
 }
