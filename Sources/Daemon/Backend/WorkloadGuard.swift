@@ -103,6 +103,8 @@ struct Workloads: Sendable {
         case .putConfig(let body): body.config.namespace
         case .putSecret(let body): body.secret.namespace
         case .renameVolume(let body): body.volume.namespace
+        case .deleteVolume(let body): body.volume.namespace
+        case .putWeights(let body): body.weights.namespace
         default: nil
         }
     }
@@ -141,6 +143,9 @@ struct Workloads: Sendable {
         case .putSecret(let body): try judge(writing: .secret, body.secret.name)
         case .renameVolume(let body):
             for name in [body.volume.name, body.name] { try judge(volume: name, "rename volume `\(body.volume)`") }
+        case .deleteVolume(let body): try judge(volume: body.volume.name, "delete volume `\(body.volume)`")
+        case .putWeights(let body):
+            for place in body.places { try judge(volume: place.volume, "install a model into `\(place.volume)`") }
         default: break
         }
         for name in deployed.flatMap(\.volumeNames) { try judge(volume: name, "mount volume `\(name)`") }
