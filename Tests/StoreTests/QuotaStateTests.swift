@@ -95,10 +95,13 @@ import Testing
         try fixture.endRollout("a", .succeeded)
         try fixture.apply(F.put("a", [Self.service("a", replicas: 2, memory: 1 << 30)]))
         try fixture.apply(Self.quota(NamespaceQuota(memoryBytes: 2 << 30)))
-        let back = Change.rollBackApp(RollBackApp(app: ObjectKey(name: "a"), release: 1))
-        #expect(try fixture.refusal(back)?.detail.contains("2 GiB are taken, and this takes 2 GiB more") == true)
         try fixture.fail("a")
         #expect(try use(fixture).memoryBytes == 4 << 30, "the release before runs again")
+        try fixture.endRollout("a", .rolledBack)
+        try fixture.apply(F.put("a", [Self.service("a", replicas: 2, memory: 1 << 30)]))
+        try fixture.endRollout("a", .succeeded)
+        let back = Change.rollBackApp(RollBackApp(app: ObjectKey(name: "a"), release: 1))
+        #expect(try fixture.refusal(back)?.detail.contains("2 GiB are taken, and this takes 2 GiB more") == true)
     }
 
     @Test func `memory counts as it is reserved, else by its limit, and somebody has to say it`() throws {
