@@ -23,6 +23,45 @@ extension BlackBox {
             http.server.ThreadingHTTPServer(("", 8000), Receiver).serve_forever()
             """
 
+        /// Stands in front of pebble and adds renewal information, which Debian's version lacks. While the file `outage` exists,
+        /// certificates cannot be downloaded. Once `revoked` exists, every certificate is to be renewed now.
+        private static let front = """
+            import base64, http.client, http.server, json, os, ssl, sys
+            os.chdir(sys.argv[1])
+            class Front(http.server.BaseHTTPRequestHandler):
+                def answer(self, status, body, headers=()):
+                    self.send_response(status)
+                    for name, value in headers:
+                        if name.lower() not in ("content-length", "transfer-encoding"):
+                            self.send_header(name, value)
+                    self.send_header("Content-Length", str(len(body)))
+                    self.end_headers()
+                    self.wfile.write(body)
+                def do_GET(self):
+                    body = self.rfile.read(int(self.headers["Content-Length"] or 0))
+                    if self.path.startswith("/ari/"):
+                        year = 2000 if os.path.exists("revoked") else 2999
+                        window = {"start": f"{year}-01-01T00:00:00Z", "end": f"{year}-01-02T00:00:00Z"}
+                        return self.answer(200, json.dumps({"suggestedWindow": window}).encode(), [("Retry-After", "1")])
+                    if self.path.startswith("/certZ/") and os.path.exists("outage"):
+                        return self.answer(500, b"")
+                    if self.path == "/order-plz":
+                        print(base64.urlsafe_b64decode(json.loads(body)["payload"] + "==").decode(), flush=True)
+                    pebble = http.client.HTTPSConnection("\(remote)", 14000, context=ssl.create_default_context(cafile="pebble.crt"))
+                    pebble.request(self.command, self.path, body, dict(self.headers))
+                    reply = pebble.getresponse()
+                    body = reply.read()
+                    if self.path == "/dir":
+                        body = json.dumps(json.loads(body) | {"renewalInfo": f"https://{self.headers['Host']}/ari"}).encode()
+                    self.answer(reply.status, body, reply.getheaders())
+                do_HEAD = do_POST = do_GET
+            tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            tls.load_cert_chain("pebble.crt", "pebble.key")
+            server = http.server.ThreadingHTTPServer(("", 14001), Front)
+            server.socket = tls.wrap_socket(server.socket, server_side=True)
+            server.serve_forever()
+            """
+
         private static let mailServer = """
             import signal
             from aiosmtpd.controller import Controller
@@ -50,7 +89,7 @@ extension BlackBox {
             let (certificate, key) = (directory.file("pebble.crt"), directory.file("pebble.key"))
             try await Shell.run([
                 "openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", key, "-out", certificate,
-                "-subj", "/CN=pebble", "-addext", "subjectAltName=IP:\(remote)",
+                "-subj", "/CN=pebble", "-addext", "subjectAltName=IP:\(remote),IP:\(TestDaemon.outsideAddress)",
             ]).checked()
             let pebble = try directory.write(
                 """
@@ -61,6 +100,7 @@ extension BlackBox {
             let commands: [(name: String, port: Int, words: [String])] = [
                 ("pebble", 14000, ["pebble", "-config", pebble]),
                 ("proxy", 3128, ["tinyproxy", "-d", "-c", tinyproxy]), ("receiver", 8000, ["python3", "-c", receiver]),
+                ("front", 14001, ["python3", "-c", front, directory.path]),
             ]
             let environment = ["PEBBLE_VA_NOSLEEP": "1", "PEBBLE_VA_ALWAYS_VALID": "1", "PEBBLE_WFE_NONCEREJECT": "30"]
             for (name, port, words) in commands {
@@ -130,6 +170,44 @@ extension BlackBox {
             try await waitForCertificates()
             let log = try daemon.directory.read("pebble.log")
             #expect(log.contains("now 1 accounts") && !log.contains("now 2 accounts"), "\(log)")
+        }
+
+        @Test func `an issued certificate survives a crash, and is renewed when its authority asks`() async throws {
+            try await withTestDaemon("renewal", ["--runtime", "simulated"]) { daemon in
+                var servers: [ChildProcess] = []
+                defer { for server in servers { server.signalGroup(SIGKILL) } }
+                try await Self.startServers(daemon, &servers)
+                let directory = daemon.directory
+                func issued() throws -> Int {
+                    try directory.read("pebble.log").split(separator: "\n").count { $0.contains("Issued certificate") }
+                }
+                let outage = try directory.write("", to: "outage")
+                try await daemon.cli("app", "deploy", "shop", "--image", "shop:1").checked()
+                try await daemon.cli(["secret", "set", "eab"], input: Self.bindingKey).checked()
+                try await daemon.cli(
+                    "route", "authority", "--directory", "https://\(TestDaemon.outsideAddress):14001/dir", "--ca",
+                    directory.file("pebble.crt"), "--eab-kid", "team", "--eab-secret", "eab"
+                ).checked()
+                try await daemon.cli("route", "add", "a.example.com", "--app", "shop", "--port", "80").checked()
+                try await eventually("the download fails", within: .seconds(60)) {
+                    try directory.read("front.log").contains("POST /certZ/")
+                }
+                try await daemon.kill9()
+                unlink(outage)
+                try await daemon.start()
+                try await eventually("the renewal window is fetched", within: .seconds(60)) {
+                    try directory.read("front.log").contains("GET /ari/")
+                }
+                let first = try #require(try await daemon.ask("/v1/routes").items.first)
+                #expect(try issued() == 1 && first["certificate_source"].string == "acme", "\(first)")
+
+                try directory.write("", to: "revoked")
+                try await eventually("it is renewed", within: .seconds(60)) {
+                    try await daemon.ask("/v1/routes").items.first?["certificate_ends_at"].string
+                        != first["certificate_ends_at"].string
+                }
+                #expect(try issued() == 2 && directory.read("front.log").contains(#""replaces":"#))
+            }
         }
 
         @Test func `a recipient that the mail server rejects does not stop the mail for the others`() async throws {
