@@ -44,6 +44,7 @@ public struct VolumeView: Hashable, Codable, Sendable {
 
     private enum CodingKeys: String, CodingKey {
         case name, namespace, driver, node, path, sizeBytes, usedBytes, usedBy, createdAt, proof
+        case lost, lastBackupAt, oldCopyOf
     }
 
     /// Absent values are written as null: every name of 0.1.0 is always there.
@@ -59,6 +60,9 @@ public struct VolumeView: Hashable, Codable, Sendable {
         try container.encode(usedBy, forKey: .usedBy)
         try container.encode(createdAt, forKey: .createdAt)
         try container.encodeIfPresent(proof, forKey: .proof)
+        try container.encodeIfPresent(lost, forKey: .lost)
+        try container.encodeIfPresent(lastBackupAt, forKey: .lastBackupAt)
+        try container.encodeIfPresent(oldCopyOf, forKey: .oldCopyOf)
     }
 }
 
