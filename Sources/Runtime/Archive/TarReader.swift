@@ -240,7 +240,10 @@ public struct TarReader {
         return FilePath(joining: parts)
     }
 
-    private func full(_ path: FilePath) -> FilePath { path.isEmpty ? directory : directory / path }
+    private func full(_ path: FilePath) -> FilePath {
+        if path.isEmpty { return directory }
+        return directory.isDirectory ? FilePath(directory.bytes + path.bytes) : directory / path
+    }
 
     /// - Parameter doing: to stand after "cannot".
     private func fault(_ doing: String, _ path: FilePath, _ number: Int32 = errno) -> ArchiveError {

@@ -16,11 +16,14 @@ extension ProjectPlan {
         guard !refused.isEmpty else { return }
         let lines = refused.prefix(20).map { String(UpCommand.text($0).dropFirst("note: ".count)) }
         let isUnset = refused.allSatisfy { $0.message.hasSuffix("is not set") }
+        let needsImport = refused.allSatisfy { $0.message.contains("then deploy again") }
+        let other =
+            needsImport
+            ? "run the import; the Compose file can stay as it is"
+            : "change it in the file, or in another one: -f compose.yaml -f here.yaml"
         throw .usage(
             "\(outcome): \(lines.joined(separator: "\n"))",
-            hint: isUnset
-                ? "set it for this command, or in the file .env"
-                : "change it in the file, or in another one: -f compose.yaml -f here.yaml")
+            hint: isUnset ? "set it for this command, or in the file .env" : other)
     }
 
     /// Images that would be made now: all, or those the node lacks.

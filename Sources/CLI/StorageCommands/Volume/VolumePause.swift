@@ -21,8 +21,15 @@ struct VolumePause: Sendable {
         if let lost = view.value.lost { throw CLIError(.conflict, lost.message, hint: lost.hint) }
         var running: [ServiceLife.Part] = []
         for app in view.value.usedBy {
-            let answer = try await client.call(AppAPI.get, app)
-            if answer.value.status != .stopped, answer.value.status != .completed {
+            let answer: Answer<AppView>
+            do { answer = try await client.call(AppAPI.get, app) } catch let error as CLIError
+                where error.exit == .notFound
+            {
+                // The app of a `run --rm` that has just ended can go at any moment.
+                continue
+            }
+            let isGone = answer.value.status == .deleting && answer.value.replicas.running == 0
+            if answer.value.status != .stopped, answer.value.status != .completed, !isGone {
                 running += parts(of: answer.value)
             }
         }
