@@ -24,8 +24,8 @@ struct DryRunTests {
         PortForwardCommand PsCommand QueryCommand RouteCheck RouteLogs RunCommand SecurityCertsRenew
         SecurityCertsRotateCA SecurityNetworkPolicyMatrix ShellCommand StatsCommand StatusCommand
         SystemDiskUse SystemPrune TimelineCommand TopCommand UICommand UninstallCommand UnpauseCommand
-        VersionCommand VolumeBackup VolumeClone VolumeListFiles VolumePrune VolumeRestore WaitCommand
-        WhyCommand
+        VersionCommand VolumeBackup VolumeClone VolumeImport VolumeListFiles VolumePrune VolumeRestore
+        WaitCommand WhyCommand
         """
 
     private static func would(_ change: String, _ kind: String, _ name: String) -> APIReply {
