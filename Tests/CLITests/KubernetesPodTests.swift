@@ -76,6 +76,17 @@ import Testing
         #expect(plan.findings.first { $0.key.hasSuffix("sizeLimit") }?.verdict == verdict)
     }
 
+    @Test func `a subpath that names no key is an empty directory, with a warning`() throws {
+        let plan = try KubernetesSample.plan(
+            Self.data + """
+                {kind: Pod, metadata: {name: a}, spec: {volumes: [{name: v, configMap: {name: conf}}],
+                  containers: [{name: a, image: a, volumeMounts: [{name: v, mountPath: /v, subPath: c}]}]}}
+                """)
+        let service = try #require(plan.apps.first?.services.first)
+        #expect(service.configs == nil && service.mounts.map(\.target) == ["/v"])
+        #expect(plan.findings.contains { $0.verdict == .changed && $0.message.contains("no `c`") })
+    }
+
     @Test func `the downward API gives files that are the same for all replicas`() throws {
         func plan(_ field: String) throws -> KubePlan {
             try KubernetesSample.app(

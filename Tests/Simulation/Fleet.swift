@@ -311,6 +311,11 @@ final class Fleet {
             {
                 throw Violation(.answersFirst, "task \(id) gets traffic before \(container) has answered")
             }
+            if let row, row.status.ready, row.spec.pod != nil,
+                machines[row.node]?.completed.contains(id.member(0)) == false
+            {
+                throw Violation(.answersFirst, "task \(id) gets traffic before its init container has completed")
+            }
             guard let machine = machines[check.node(of: id) ?? row?.node ?? ""] else { continue }
             machine.known.insert(id)
             if machine.hears, machine.isUp {
@@ -378,7 +383,7 @@ final class Fleet {
     private func perform(_ actions: [Action], on machine: Machine) {
         machine.isTroubled = isChurning
         for action in actions {
-            if case .start(let request) = action, request.service.restart == .no {
+            if case .start(let request) = action, request.service.restart == .no || request.service.image == "init:1" {
                 let code = random.oneIn(6) ? 1 : 0
                 put(
                     .ends(machine.id, request.container, code: code),

@@ -324,7 +324,7 @@ struct FleetCheck {
         }
         var stray: Set<TaskID> = []
         for machine in fleet.machines.values where !machine.isRemoved {
-            stray.formUnion(machine.containers.values.map(\.task).filter { self.living[$0]?.node != machine.id })
+            stray.formUnion(machine.containers.values.map(\.task.pod).filter { self.living[$0]?.node != machine.id })
         }
         return stray.min().map { "a container of \($0) is left over" }
     }

@@ -70,6 +70,11 @@ extension Fleet {
             beforeRelease: number % 10 == 8 ? ReleaseCommand(command: ["migrate"], timeoutMilliseconds: 60_000) : nil)
         let file = number % 4 == 3 ? ReleaseFile(kind: .config, name: "\(name).conf", data: "\(release)") : nil
         spec.configs = file.map { [FileSpec(name: $0.name, target: "/conf")] }
+        if number % 5 == 1 {
+            for role in PodContainer.Role.allCases {
+                spec.add(ServiceSpec(name: role.rawValue, image: "\(role.rawValue):1"), as: role)
+            }
+        }
         var deploy = PutApp(spec: AppSpec(key: ObjectKey(name: name), services: [spec]))
         deploy.files = file.map { [$0] }
         propose(.putApp(deploy))

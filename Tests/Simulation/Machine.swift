@@ -30,6 +30,8 @@ final class Machine {
     private(set) var logged: Set<TaskID> = []
     /// Containers that answered when they were asked, or need not.
     private(set) var answered: Set<ContainerID> = []
+    /// Tasks and members of pods that had a container exit with code 0.
+    private(set) var completed: Set<TaskID> = []
     /// Rows that changed since its last turn.
     var inbox: [TaskID: TaskRow?] = [:]
     /// Every task it was ever told of and may still know.
@@ -71,7 +73,7 @@ final class Machine {
         switch action {
         case .start(let request):
             logged.insert(request.task)
-            attached.insert(request.task)
+            attached.insert(request.task.pod)
             for id in request.discard { containers[id] = nil }
             if random.oneIn(400) {
                 let reason = Reason(.registryUnreachable, "the registry does not answer")
@@ -152,6 +154,7 @@ final class Machine {
         guard var container = containers[id], case .running = container.state else { return nil }
         let status = ExitStatus(code: code, outOfMemory: false, at: now)
         container.state = .exited(status)
+        if code == 0 { completed.insert(container.task) }
         containers[id] = container
         return .exited(id, status)
     }

@@ -205,9 +205,10 @@ enum KubeFiles {
     ) {
         let part = SubPath.names(entry.subPath ?? "")
         let chosen = files.filter { SubPath.names($0.path).starts(with: part) }
-        if chosen.isEmpty, let path = entry.subPath {
-            guard !files.isEmpty else { return }
-            return draft.say(.refused, mount["subPath"] ?? mount["subPathExpr"] ?? mount, "the volume has no `\(path)`")
+        if chosen.isEmpty, !files.isEmpty, let path = entry.subPath {
+            draft.warn(
+                mount["subPath"] ?? mount["subPathExpr"] ?? mount,
+                "the volume has no `\(path)`, so an empty directory is mounted, as in Kubernetes")
         }
         let isDirectory = !chosen.contains { $0.path == entry.subPath }
         // The directory hides what the image has there, and is read-only.
