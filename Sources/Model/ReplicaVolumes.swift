@@ -109,10 +109,11 @@ extension ServiceSpec {
         for (name, fact) in options?.facts ?? [:] where fact == .ordinal { environment[name] = "\(ordinal)" }
     }
 
-    /// Names of all volumes that these replicas mount.
+    /// Names of all volumes that these replicas mount, each once.
     public func volumes(of replicas: some Sequence<Int>) -> [String] {
-        mounts.flatMap { mount -> [String] in
-            guard case .volume(let name) = mount.source else { return [] }
+        var seen: Set<String> = []
+        return mounts.flatMap { mount -> [String] in
+            guard case .volume(let name) = mount.source, seen.insert(name).inserted else { return [] }
             return ReplicaVolumes.isOwn(name) ? replicas.map { ReplicaVolumes.name(name, of: $0) } : [name]
         }
     }

@@ -35,6 +35,13 @@ import Testing
         #expect(total.reservedCpuMillis == 520 && total.reservedMemoryBytes == 11 && total.memoryBytes == nil)
     }
 
+    @Test func `a volume that several containers mount is listed once`() {
+        let data = MountSpec(source: .volume("data-{replica}"), target: "/data")
+        var spec = ServiceSpec(name: "db", image: "db", mounts: [data])
+        spec.add(ServiceSpec(name: "prep", image: "db", mounts: [data]), as: .initial)
+        #expect(spec.volumes(of: [1, 2]) == ["data-1", "data-2"])
+    }
+
     @Test func `a change of another container is listed without the values of its variables`() throws {
         var next = Self.pod
         next.pod?.containers?[0].spec.environment["KEY"] = "other"

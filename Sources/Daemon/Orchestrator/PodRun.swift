@@ -213,7 +213,13 @@ extension NodeReconciler {
         if let step = steps.dropFirst(main.pod?.stepsDone ?? 0).first {
             // As in kubectl, the restarts of an init container count only until it has completed.
             if step.role == .initial { report.status.restarts += step.local.status.restarts }
-            report.status.reason = step.named(Self.progress(of: step))
+            var reason = step.named(Self.progress(of: step))
+            if reason.hint == nil, step.local.status.restarts > 0 {
+                let app = main.row.app
+                let scope = app.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(app.namespace)"
+                reason.hint = "see its log: hivemind logs \(app.name)/\(step.name)\(scope)"
+            }
+            report.status.reason = reason
         } else if let other = lasting.first(where: { !$0.local.status.ready && !$0.local.hasStopped }) {
             report.status.reason = main.status.reason ?? other.local.status.reason.map(other.named)
             if report.status.ready { report.health = other.local.taskHealth ?? .starting }
