@@ -132,6 +132,20 @@ import Testing
         #expect(db.discovery?.forwarded == [.init(port: 80, containerPort: 5432)])
     }
 
+    @Test(arguments: [80, 8080])
+    func `a ClusterIP Service publishes replicas that are not ready, or warns`(target: Int) throws {
+        let plan = try KubernetesSample.app(
+            spec: """
+                replicas: 1
+                ---
+                kind: Service
+                metadata: {name: front}
+                spec: {selector: {app: a}, publishNotReadyAddresses: true, ports: [{port: 80, targetPort: \(target)}]}
+                """)
+        #expect(plan.apps.first?.services.first?.discovery?.unready?.first == (target == 80 ? "front" : nil))
+        #expect(plan.ranked.first.map(plan.impact) == (target == 80 ? .routine : .breaking))
+    }
+
     // MARK: - Numbers
 
     @Test func `every amount of millicores is exact`() throws {

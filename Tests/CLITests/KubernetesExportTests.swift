@@ -83,8 +83,6 @@ import Testing
         before.update = UpdateRules(parallelism: 0, order: .stopFirst)
         before.secrets?.sort { $0.name < $1.name }
         after.secrets?.sort { $0.name < $1.name }
-        // A name without a list of ports leads to addresses of replicas there.
-        before.endpointMode = .dnsrr
         let changes = try SpecChange.between([before], [after])
         #expect(changes == [], "\(changes)\n\(text)")
     }

@@ -350,7 +350,7 @@ import Testing
         let result = await hivemind(
             ["import", "kube", "web.yaml"] + more, daemon: daemon,
             options: FakeTerminal.Options(environment: ["PWD": "/srv"], files: ["web.yaml": shop]))
-        return (daemon.log.filter { !$0.hasPrefix("GET") }, result)
+        return (daemon.log.filter { !$0.hasPrefix("GET") && !$0.hasSuffix("/plan") }, result)
     }
 
     @Test func `a policy comes before its app and a route after it, and neither again`() async throws {

@@ -99,7 +99,12 @@ enum KubeScaling {
     ) -> Int {
         let percent = Int(min(max((amount / limit * 100).rounded(), 1), 1000))
         if percent != share {
-            draft.say(.changed, node, "it is written as \(percent) % of what a replica may use, which is as much")
+            let text = "it is written as \(percent) % of what a replica may use"
+            if abs(Double(percent) * limit / 100 - amount) <= amount / 10 {
+                draft.note(node, "\(text), which is as much")
+            } else {
+                draft.say(.changed, node, "\(text), the nearest possible target")
+            }
         }
         return percent
     }

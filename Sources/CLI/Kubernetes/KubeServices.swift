@@ -97,7 +97,10 @@ struct KubeServices: Sendable {
         for port in spec["ports"]?.items ?? [] {
             let number = port["port"]?.integer
             guard let outer = number.flatMap({ UInt16(exactly: $0) }), outer > 0 else {
-                draft.say(.refused, port["port"] ?? port, "the port must be in 1...65535")
+                // A value of another type has been refused already.
+                if number != nil || port["port"] == nil {
+                    draft.say(.refused, port["port"] ?? port, "the port must be in 1...65535")
+                }
                 continue
             }
             guard let target = apps[app].target(port["targetPort"], number) else {
@@ -202,12 +205,24 @@ struct KubeServices: Sendable {
             if let address = spec["clusterIP"], address.text?.isEmpty == false {
                 draft.say(.ignored, address, "addresses are given by the cluster")
             }
-            if let unready, unready.isTrue {
-                draft.warn(unready, "only a headless Service leads to replicas that are not ready")
-            }
+            if let unready, unready.isTrue { includeUnready(object, unready, &service, &draft) }
         }
         service.endpointMode = balanced.contains(key) ? .vip : .dnsrr
         if spec["sessionAffinity"]?.text == "ClientIP" { service.balance = .source }
+    }
+
+    /// A virtual address leads only to ready replicas, so the name has to bypass it.
+    private func includeUnready(
+        _ object: KubeObject, _ key: KubeNode, _ service: inout ServiceSpec, _ draft: inout KubeDraft
+    ) {
+        let own = entries.filter { $0.object.node.number == object.node.number }
+        guard own.allSatisfy({ $0.port.port == $0.port.containerPort }) else {
+            return draft.warn(key, "it leads only to ready replicas, because a port differs from its targetPort")
+        }
+        var discovery = service.discovery ?? ServiceDiscovery()
+        discovery.unready = (discovery.unready ?? []) + names(object)
+        service.discovery = discovery
+        draft.note(key, "the name resolves to the addresses of all replicas, as that of a headless Service does")
     }
 
     private mutating func publish(
