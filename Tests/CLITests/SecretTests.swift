@@ -81,7 +81,7 @@ import Testing
         #expect(piped.status == 1 && piped.err.contains("--file /dev/null") && present.requests.count == 1, "\(piped)")
         let named = await hivemind(
             "secret", "set", "db", "--file", "pw", daemon: present, options: .init(files: ["pw": ""]))
-        #expect(named.status == 0 && present.requests.count == 2, "\(named)")
+        #expect(named.status == 0 && named.out.contains("has version 7"), "\(named)")
     }
 
     @Test func `what is no secret is refused before anything is sent, and never repeated`() async {

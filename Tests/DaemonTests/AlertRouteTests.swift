@@ -27,7 +27,7 @@ import Testing
 
     @Test func `every rule that there are alerts of can be switched`() throws {
         var named: Set<String> = []
-        for file in ["AlertPlan", "CertificatePlan", "VolumeBackupPlan"] {
+        for file in ["AlertPlan", "CertificatePlan", "VolumeBackupPlan", "VolumeRecovery", "RouteErrors"] {
             let text = try Repository.text("Sources/Daemon/Orchestrator/\(file).swift")
             for match in text.matches(of: /(?:rule: |[^a-zA-Z]alert\(\s*)"([a-z_]+)"/) { named.insert(String(match.1)) }
         }

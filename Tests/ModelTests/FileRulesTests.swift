@@ -67,13 +67,13 @@ import Testing
         #expect(!dumped.contains("sesame") && !dumped.contains("115") && "\(bytes)" == "<redacted>")
     }
 
-    @Test func `a secret has 1 to 512,000 bytes`() throws {
+    @Test func `a secret has 0 to 512,000 bytes`() throws {
         try Validation.secretData(SecretBytes([UInt8](repeating: 1, count: 512_000)))
         let large = #expect(throws: Problem.self) {
             try Validation.secretData(SecretBytes([UInt8](repeating: 1, count: 512_001)))
         }
         #expect(large?.code == .payloadTooLarge && large?.detail.contains("512001 bytes") == true)
-        #expect(throws: Problem.self) { try Validation.secretData(SecretBytes([])) }
+        #expect(throws: Never.self) { try Validation.secretData(SecretBytes([])) }
         #expect(throws: Problem.self) { try PutSecretRequest(data: Secret("?"), encoding: .base64).content() }
     }
 }
