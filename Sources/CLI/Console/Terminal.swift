@@ -175,7 +175,7 @@ extension Terminal {
             isErrorTTY: isErrorTTY,
             isInputTTY: isatty(STDIN_FILENO) == 1,
             width: window()?.columns ?? 80,
-            environment: { name in getenv(name).map { String(cString: $0) } },
+            environment: { processVariable($0) },
             write: { bytes in put(bytes, on: STDOUT_FILENO) },
             writeError: { bytes in put(bytes, on: STDERR_FILENO) },
             readLine: { Swift.readLine(strippingNewline: true) },
@@ -344,4 +344,13 @@ extension Terminal {
             throw CLIError(.general, "nothing was changed", hint: "answer y, or \(instead)")
         }
     }
+}
+
+/// A program that starts this one in another directory often leaves its own `PWD`. That one counts as unset.
+private func processVariable(_ name: String) -> String? {
+    guard let value = getenv(name).map({ String(cString: $0) }) else { return nil }
+    guard name == "PWD" else { return value }
+    var (named, actual) = (stat(), stat())
+    guard stat(value, &named) == 0, stat(".", &actual) == 0 else { return nil }
+    return named.st_dev == actual.st_dev && named.st_ino == actual.st_ino ? value : nil
 }
