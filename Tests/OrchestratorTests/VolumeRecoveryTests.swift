@@ -77,6 +77,19 @@ import Testing
         #expect(try ground.state.read { try $0.oldCopies() }.count == (isRemoved ? 0 : 1))
     }
 
+    @Test func `the alert of a lost volume ends as soon as it is restored`() throws {
+        var (ground, plan) = (try Self.ground(), AlertPlan())
+        func next() throws -> ChangeAlerts? {
+            let (known, nodes) = try ground.state.read { (try $0.alerts(), try $0.nodes()) }
+            return plan.next(try Self.alerts(ground), known: known, nodes: nodes, now: ground.now)
+        }
+        try Self.set(.down, &ground)
+        let raised = try #require(try next())
+        try ground.apply(.changeAlerts(raised))
+        try Self.restore(on: "n2", &ground)
+        #expect(try next()?.over == ["volume_lost/default/data"])
+    }
+
     @Test func `a restore that was abandoned or overtaken changes nothing`() throws {
         var ground = try Self.ground()
         try Self.set(.down, &ground)

@@ -61,7 +61,9 @@ public struct AlertPlan: Sendable {
             // A new leader takes over with what it sees now.
             let last = lastSeen[id] ?? now
             lastSeen[id] = last
-            if now - last >= Self.calmMilliseconds { change.over.append(id) }
+            // These advise a restore, which would overwrite the data once the volume is back.
+            let advisesRestore = ["volume_lost", "backup_stopped"].contains(alert.rule)
+            if advisesRestore || now - last >= Self.calmMilliseconds { change.over.append(id) }
         }
         firstSeen = firstSeen.filter { present.contains($0.key) }
         lastSeen = lastSeen.filter { present.contains($0.key) || lasting[$0.key] != nil }
