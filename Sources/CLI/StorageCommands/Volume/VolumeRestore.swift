@@ -12,14 +12,14 @@ struct VolumeRestore: AsyncParsableCommand {
         commandName: "restore", abstract: "Replace all files of a volume by those of a backup.",
         discussion: """
             The files are replaced in one step when all have arrived; a restore that fails
-            changes nothing. The file may be compressed with gzip or zstd. --from reads from
-            where `volume backup --to` has written: `latest` is the newest backup in any of
-            the volume's targets, and a directory, prefix or repository is the newest in it.
+            changes nothing. The file may be compressed with gzip or zstd. --from reads
+            what `volume backup --to` has written: `latest` is the newest backup in any
+            target of the volume, and a directory, prefix or repository the newest in it.
 
             If the volume's node is down or was removed, the volume is restored on another
-            node, its apps start there, and its backup schedules continue. A node that comes
-            back keeps its data as volume NAME-old-DATE. A volume that does not exist is
-            created.
+            node, its apps start there, and its backup schedules continue. A node that
+            comes back keeps its data as volume NAME-old-DATE. A volume that does not
+            exist is created.
 
             Examples:
               hivemind volume restore data data.tar --stop
