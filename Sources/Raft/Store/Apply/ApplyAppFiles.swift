@@ -129,6 +129,14 @@ extension Applier {
 
     // MARK: - Clean-up
 
+    /// Whether the rollback of some app restores it.
+    func isOwned(_ file: FileKey, in namespace: String) throws -> Bool {
+        guard try StateMachine.level(db) >= .level6 else { return false }
+        return try db.row(
+            "SELECT 1 FROM app_files WHERE namespace = ? AND kind = ? AND name = ? LIMIT 1",
+            [namespace, file.kind.rawValue, file.name]) != nil
+    }
+
     /// Versions that the kept releases of a namespace name, also the releases that failed. None below feature level 6.
     /// - Parameter names: only releases whose text has one of them are decoded.
     func releasedVersions(of names: [String], in namespace: String) throws -> [FileKey: Set<UInt64>] {

@@ -238,7 +238,10 @@ extension Applier {
             try FileUse.all(kind, namespace: key.namespace, db).filter { $0.name == key.name }.map(\.version))
         // A config that no app has any more is kept as a config alone.
         let kept = kind == .config && used.isEmpty ? 0 : Self.fileVersionsKept
-        used.formUnion(try releasedVersions(of: [key.name], in: key.namespace)[FileKey(kind, key.name)] ?? [])
+        let file = FileKey(kind, key.name)
+        if try kept > 0 || isOwned(file, in: key.namespace) {
+            used.formUnion(try releasedVersions(of: [key.name], in: key.namespace)[file] ?? [])
+        }
         try forgetVersions(kind, key, keeping: kept, and: used)
     }
 
