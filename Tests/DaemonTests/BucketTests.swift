@@ -156,7 +156,7 @@ import Testing
             let absent = await reason(try server.client(place: "s3://none"))
             #expect(absent?.code == .notFound && absent?.detail.contains("NoSuchBucket") == true)
             var other = BucketServer.credentials
-            other.key = Secret("another")
+            other.key = Secret("wrong-key")
             let wrong = await reason(try server.client(other))
             #expect(wrong?.detail.contains("SignatureDoesNotMatch: it is another") == true)
             #expect(wrong?.hint?.contains("secret set keys") == true)
