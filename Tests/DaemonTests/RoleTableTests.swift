@@ -80,15 +80,20 @@ import Testing
         return RouteTable(routes: routes, errorFormats: table.errorFormats)
     }
 
-    private func walk(_ routes: RouteTable, as caller: Caller, _ client: TokenClient) async throws {
-        let table = try Self.table()
-        for route in routes.routes {
+    /// Each route with the row that has its longest pattern.
+    private static func rows(of routes: RouteTable) throws -> [(route: Route, row: Row)] {
+        let table = try table()
+        return try routes.routes.map { route in
             let (method, path) = (route.method.rawValue, route.endpoint.path)
-            let row = try #require(
-                table.filter { $0.fit(method, path) != nil }.max {
-                    $0.fit(method, path) ?? 0 < $1.fit(method, path) ?? 0
-                },
-                "\(method) \(path) is missing from the role table")
+            let fitting = table.compactMap { row in row.fit(method, path).map { (fit: $0, row: row) } }
+            let best = try #require(fitting.max { $0.fit < $1.fit }, "\(method) \(path) is missing from the role table")
+            return (route, best.row)
+        }
+    }
+
+    private func walk(_ rows: [(route: Route, row: Row)], as caller: Caller, _ client: TokenClient) async throws {
+        for (route, row) in rows {
+            let (method, path) = (route.method.rawValue, route.endpoint.path)
             let target = path.replacing(/\{[^}]+\}/, with: "absent")
             let body = path == "/v1/sessions" ? #"{"task":"absent","purpose":{"attach":true}}"# : "{}"
             for namespace in caller.namespace == nil ? ["team"] : ["team", "other"] {
@@ -107,7 +112,7 @@ import Testing
     @Test(arguments: APIRole.allCases)
     func `every route treats every kind of token as the role table says`(role: APIRole) async throws {
         try await withSimulatedNode { node in
-            let routes = try Self.routes(of: node)
+            let routes = try Self.routes(of: node), rows = try Self.rows(of: routes)
             try await node.withServer(authentication: .browser(RateLimitedLogger(SimulatedNode.quiet)), routes: routes)
             { server in
                 // An admin has all rights and no namespace.
@@ -116,7 +121,7 @@ import Testing
                     for without in limits {
                         let caller = Caller(kind: .token, name: "t", role: role, namespace: namespace, without: without)
                         try await walk(
-                            routes, as: caller,
+                            rows, as: caller,
                             try await server.client("t", role, namespace: namespace, without: without))
                     }
                 }
@@ -126,28 +131,28 @@ import Testing
 
     @Test func `a task's identity is treated like a bound token`() async throws {
         try await withSimulatedNode { node in
-            let routes = try Self.routes(of: node)
+            let routes = try Self.routes(of: node), rows = try Self.rows(of: routes)
             try await node.withServer(
                 authentication: .container(Tasks(), RateLimitedLogger(SimulatedNode.quiet)), routes: routes
             ) { server in
+                // In a daemon the main server prepares it.
+                try Spool(dataDirectory: server.directory + "/data", limits: RequestLimits()).prepare()
                 for role in [APIRole.viewer, .operator] {
                     let caller = Caller(kind: .task, name: "web", role: role, namespace: "team")
-                    try await walk(routes, as: caller, TokenClient(server: server, token: role.rawValue))
+                    try await walk(rows, as: caller, TokenClient(server: server, token: role.rawValue))
                 }
             }
         }
     }
 
     @Test func `a request without a token reaches only the routes that are open to anyone`() async throws {
-        let table = try Self.table()
         try await withSimulatedNode { node in
-            let routes = try Self.routes(of: node)
+            let routes = try Self.routes(of: node), rows = try Self.rows(of: routes)
             try await node.withServer(authentication: .browser(RateLimitedLogger(SimulatedNode.quiet)), routes: routes)
             { server in
-                for route in routes.routes {
+                for (route, row) in rows {
                     let (method, path) = (route.method.rawValue, route.endpoint.path)
-                    let row = table.max { $0.fit(method, path) ?? 0 < $1.fit(method, path) ?? 0 }
-                    let isOpen = (method == "GET" ? row?.read : row?.change) == "anyone"
+                    let isOpen = (method == "GET" ? row.read : row.change) == "anyone"
                     let target = path.replacing(/\{[^}]+\}/, with: "absent") + "?allowed"
                     let status = try await server.request(method, target).status
                     #expect(status == (isOpen ? 204 : 401), "\(method) \(path)")
