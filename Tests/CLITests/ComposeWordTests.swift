@@ -72,13 +72,13 @@ struct ComposeWordTests {
             items: [image(nginx, "sha256:1"), image("ghcr.io/a/nginx:1.27", "sha256:2"), image(postgres, "sha256:3")],
             index: 1)
         try await inProject { options in
-            let up = daemon().on("GET /v1/images", .ok(all))
+            let up = daemon().on("GET /v1/images?", .ok(all))
             #expect(await run("compose images -q", up, options).out == "\(nginx)\n\(postgres)\n")
             #expect(await run("compose images db -q", up, options).out == "\(postgres)\n")
             #expect(await run("images -q", up, options).out.contains("ghcr.io"))
             #expect(await run("compose images mail", up, options).status == 2)
             #expect(await run("images db", up, options).status == 2)
-            let down = FakeDaemon().on("GET /v1/images", .ok(all))
+            let down = FakeDaemon().on("GET /v1/images?", .ok(all))
             let result = await run("compose images -q", down, options)
             #expect(result.status == 0 && result.out.isEmpty, "\(result)")
         }

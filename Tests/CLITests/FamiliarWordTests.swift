@@ -21,7 +21,7 @@ struct FamiliarWordTests {
 
     private static let tasks = FakeDaemon()
         .on("GET /v1/tasks", .ok(TaskListView(items: [task("k1", 1), task("k2", 2, state: "failed")], index: 5)))
-        .on("GET /v1/images", .ok(Sample.list(Sample.image)))
+        .on("GET /v1/images?", .ok(Sample.list(Sample.image)))
         .on("GET /v1/volumes", .ok(Sample.list(Sample.volume)))
         .on("GET /v1/apps", .ok(Sample.list(Sample.app())))
         .on("GET /v1/nodes", .ok(Sample.list(Sample.node)))
@@ -257,7 +257,7 @@ struct FamiliarWordTests {
             .on("GET /v1/quotas", list(Named(namespace: "team"))).on("GET /v1/alerts", list(Named(id: "node_down/a")))
             .on("GET /v1/tokens", list(Named(id: "t1"))).on("GET /v1/cluster/tokens", list(Named(id: "j1")))
             .on("GET /v1/weights", list(Named(name: "qwen"))).on("GET /v1/apps", list(Named(name: "web")))
-            .on("GET /v1/network-policies", list(Named(name: "db"))).on("GET /v1/images", list(Named(name: "nginx:1")))
+            .on("GET /v1/network-policies", list(Named(name: "db"))).on("GET /v1/images?", list(Named(name: "nginx:1")))
             .on("GET /v1/external-services", list(Named(name: "pay"))).on("GET /v1/services", list(Named(name: "api")))
         let lines = [
             ("route check", "a.example/api"), ("quota info", "team"), ("alert ack", "node_down/a"),

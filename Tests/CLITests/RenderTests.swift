@@ -35,7 +35,7 @@ struct RenderTests {
         .on("GET /v1/volumes/data", .ok(Sample.volume))
         .on("PUT /v1/volumes/data", .ok(Sample.volume, status: 201))
         .on("DELETE /v1/volumes/data", .empty)
-        .on("GET /v1/images", .ok(Sample.list(Sample.image)))
+        .on("GET /v1/images?", .ok(Sample.list(Sample.image)))
         .on("POST /v1/images/pull", .ok(Sample.image))
         .on("POST /v1/images/import?name=team%2Fapp%3A1", .ok(Sample.list(Sample.image)))
         .on("DELETE /v1/images?name=nginx%3A1.27", .empty)

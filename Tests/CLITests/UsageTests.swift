@@ -78,7 +78,7 @@ struct UsageTests {
         for verb in DockerVerbs.same.keys {
             #expect(!UsageError.isKnown(verb.split(separator: " ").map(String.init), root: Hivemind.self), "\(verb)")
         }
-        let daemon = FakeDaemon().on("GET /v1/images", .ok(Sample.list(Sample.image)))
+        let daemon = FakeDaemon().on("GET /v1/images?", .ok(Sample.list(Sample.image)))
         let images = await hivemind("images", "-q", daemon: daemon)
         #expect(images.status == 0 && images.out == "docker.io/library/nginx:1.27\n", "\(images)")
     }

@@ -324,7 +324,7 @@ struct VerbTests {
     @Test func `a list of images says whose they are, where the daemon does`() async {
         var image = Sample.image
         image.node = "alpha"
-        let result = await hivemind("image", "ls", daemon: FakeDaemon().on("GET /v1/images", .ok(Sample.list(image))))
+        let result = await hivemind("image", "ls", daemon: FakeDaemon().on("GET /v1/images?", .ok(Sample.list(image))))
         let lines = result.out.split(separator: "\n")
         #expect(lines.first?.hasSuffix("NODE") == true && lines.last?.hasSuffix("alpha") == true, "\(result)")
     }

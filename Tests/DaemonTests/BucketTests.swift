@@ -158,7 +158,8 @@ import Testing
             var other = BucketServer.credentials
             other.key = Secret("wrong-key")
             let wrong = await reason(try server.client(other))
-            #expect(wrong?.detail.contains("SignatureDoesNotMatch: it is another") == true)
+            // The server's message repeats the key.
+            #expect(wrong?.detail.contains("SignatureDoesNotMatch: it is <redacted>") == true)
             #expect(wrong?.hint?.contains("secret set keys") == true)
             server.fail("POST uploads", .answer(301, "PermanentRedirect"))
             #expect(await reason(try server.client())?.hint?.contains("--region") == true)

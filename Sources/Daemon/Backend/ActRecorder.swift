@@ -79,8 +79,11 @@ package final class ActRecorder: Service {
     package func run() async throws {
         await cancelWhenGracefulShutdown { [self] in
             while true {
-                // The last ones are written when the node stops, too, if somebody still takes them.
-                do { try await Task.sleep(for: Self.interval) } catch { return await flush() }
+                do { try await Task.sleep(for: Self.interval) } catch {
+                    // A cancelled task cannot write the last records. Without a leader they would only delay the stop.
+                    if core.consensus.leaderlessMilliseconds == nil { await Task { await self.flush() }.value }
+                    return
+                }
                 await flush()
             }
         }
