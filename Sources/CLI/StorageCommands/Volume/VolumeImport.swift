@@ -14,8 +14,8 @@ struct VolumeImport: AsyncParsableCommand {
         commandName: "import", abstract: "Copy a directory or a tar file into a volume.",
         discussion: """
             The volume is created if it does not exist. Its files are replaced in one step
-            after all new ones have arrived; a failed import changes nothing. Owners, modes,
-            times, links, extended attributes and holes are kept. A tar file may be
+            after all new ones have arrived; a failed import changes nothing. Owners,
+            modes, times, links, extended attributes and holes are kept. A tar file may be
             compressed with gzip or zstd.
 
             Examples:
