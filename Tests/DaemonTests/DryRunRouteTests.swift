@@ -21,7 +21,7 @@ struct DryRunRouteTests {
         POST:/v1/volumes/{name}/clone POST:/v1/volumes/{name}/files POST:/v1/volumes/{name}/restore
         POST:/v1/weights POST:/v1/weights/{name}/verify PUT:/v1/apps/{name} PUT:/v1/log-targets/{name}
         PUT:/v1/notify/{name} PUT:/v1/registries/{name...} PUT:/v1/sessions/{id}/input
-        PUT:/v1/volumes/{name}/backups
+        PUT:/v1/volumes/{name}/backups POST:/v1/apps/{name}/files
         """
 
     @Test func `every write can be tried, or is known to refuse`() async throws {

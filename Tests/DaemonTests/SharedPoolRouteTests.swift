@@ -77,7 +77,10 @@ import Testing
             let socket = server.socket
             let known = try #require(try await Self.hold(1, "/v1/events", tokens.team, server).first?.connection)
             let idle = try await onThread { try (0..<60).map { _ in try RawConnection(socket) } }
-            #expect(try await Self.hold(1, "/v1/apps", tokens.admin, server).first?.status == 200)
+            // The server may still be accepting idle connections, which then push out a newer one.
+            try await eventually("the administrator gets in") {
+                (try? await Self.hold(1, "/v1/apps", tokens.admin, server))?.first?.status == 200
+            }
             #expect(try await onThread { try idle[0].isAtEnd() })
             try await server.node.putConfig("news", namespace: "team")
             try await onThread { while try #require(try known.frames()).allSatisfy({ !"\($0)".contains("news") }) {} }
