@@ -36,7 +36,7 @@ struct RegistryReferenceTests {
     }
 
     @Test(arguments: [
-        "", " ", "nginx:", ":tag", "nginx:-x", "Nginx", "a//b", "/a", "a/", "-a", "a-", "a..b", "a___b", "nginx:a b",
+        "", " ", "nginx:", ":tag", "nginx:-x", "Nginx", "a/b//c", "/a", "a/", "-a", "a-", "a..b", "a___b", "nginx:a b",
         "nginx@sha256:12", "nginx@md5:d41d8cd98f00b204e9800998ecf8427e", "host:99999/a", "ho_st.x/a", "ex ample.com/a",
         "https://docker.io/nginx", "../etc", String(repeating: "a1", count: 32), String(repeating: "a", count: 600),
     ])
