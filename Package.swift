@@ -304,7 +304,7 @@ let targets: [Target] = [
     module(
         "Kubernetes", "Sources/CLI/Kubernetes",
         uses: [
-            "APIClient", "APIModel", "ByteText", "Compose", "Console", "JSONTree", "Model", "Parse",
+            "APIClient", "APIModel", "ByteText", "Compose", "JSONTree", "Model", "Parse",
             "Projects",
         ]),
     module(

@@ -18,9 +18,12 @@ let package = Package(
             name: "Bench", dependencies: ["Model", "ContainerNetwork"], path: "Sources/Bench",
             swiftSettings: [.unsafeFlags(["-warnings-as-errors"])]),
         .target(
-            name: "Model", dependencies: ["JSONTree"], path: "Rooms/Model",
-            exclude: ["API", "BackupFormat", "CCrashReports", "JSONTree", "Programs", "Spelling", "Threads"],
+            name: "Model", dependencies: ["ByteText", "JSONTree"], path: "Rooms/Model",
+            exclude: [
+                "API", "BackupFormat", "ByteText", "CCrashReports", "JSONTree", "Programs", "Spelling", "Threads",
+            ],
             swiftSettings: strict),
+        .target(name: "ByteText", path: "Rooms/Model/ByteText", swiftSettings: strict),
         .target(name: "JSONTree", path: "Rooms/Model/JSONTree", swiftSettings: strict),
         .target(name: "Threads", path: "Rooms/Model/Threads", swiftSettings: strict),
         .target(name: "Programs", dependencies: ["CLinux"], path: "Rooms/Model/Programs", swiftSettings: strict),
@@ -29,7 +32,7 @@ let package = Package(
         .systemLibrary(name: "CNftables", path: "Rooms/Network/CNftables", pkgConfig: "libnftables"),
         .target(
             name: "ContainerNetwork",
-            dependencies: ["Model", "JSONTree", "Programs", "Threads", "CLinux", "CNetlink", "CNftables"],
+            dependencies: ["Model", "ByteText", "JSONTree", "Programs", "Threads", "CLinux", "CNetlink", "CNftables"],
             path: "Rooms/Network", exclude: ["CLinux", "CNetlink", "CNftables"], swiftSettings: strict),
     ],
     swiftLanguageModes: [.v6]

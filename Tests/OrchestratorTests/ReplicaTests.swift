@@ -220,7 +220,9 @@ import Testing
         // Gone for good, it is said how to go on.
         try ground.apply(.removeNode(NodeChange(node: away)))
         let lost = try #require(try ground.settle(key, check: oneEach).refusal)
-        #expect(lost.code == .volumeElsewhere && lost.hint?.contains("hivemind volume restore data-2 --from latest") == true)
+        #expect(
+            lost.code == .volumeElsewhere && lost.hint?.contains("hivemind volume restore data-2 --from latest") == true
+        )
     }
 
     @Test func `a release stops nothing on a node that takes no new tasks`() throws {

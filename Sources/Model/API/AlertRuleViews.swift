@@ -5,7 +5,6 @@ public enum AlertRule: String, Hashable, Codable, Sendable, CaseIterable {
     case appShort = "app_short"
     case crashLoop = "crash_loop"
     case outOfMemory = "out_of_memory"
-    case routeErrors = "route_errors"
     case nodeDown = "node_down"
     case quorumAtRisk = "quorum_at_risk"
     case diskFilling = "disk_filling"
@@ -15,6 +14,7 @@ public enum AlertRule: String, Hashable, Codable, Sendable, CaseIterable {
     case scheduleHeld = "schedule_held"
     case backupFailed = "backup_failed"
     case backupOverdue = "backup_overdue"
+    case routeErrors = "route_errors"
     case backupStopped = "backup_stopped"
     case volumeLost = "volume_lost"
 
