@@ -77,11 +77,15 @@ import Testing
             let socket = server.socket
             let known = try #require(try await Self.hold(1, "/v1/events", tokens.team, server).first?.connection)
             let idle = try await onThread { try (0..<60).map { _ in try RawConnection(socket) } }
+            // Event loops take up connections in any order, so in a pool this small a late idle one could evict the next client.
+            try await eventually("all but 8 idle connections are closed") {
+                // A server ignores an empty line before a request.
+                try await onThread { idle.count { (try? $0.send("\r\n")) == nil } } == 52
+            }
             // The server may still be accepting idle connections, which then push out a newer one.
             try await eventually("the administrator gets in") {
                 (try? await Self.hold(1, "/v1/apps", tokens.admin, server))?.first?.status == 200
             }
-            #expect(try await onThread { try idle[0].isAtEnd() })
             try await server.node.putConfig("news", namespace: "team")
             try await onThread { while try #require(try known.frames()).allSatisfy({ !"\($0)".contains("news") }) {} }
         }
