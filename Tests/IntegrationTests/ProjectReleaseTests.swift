@@ -62,6 +62,8 @@ extension BlackBox {
                 try shop.write("2")
                 let dry = try await shop.up("--dry-run").checked()
                 #expect(dry.stdout.contains("secret shop.key"), "\(dry)")
+                let plan = try await shop.node.cli("app", "plan", "-f", "\(shop.path)/compose.yaml").checked()
+                #expect(plan.stdout.contains("/run/secrets/key (shop.key): new content"), "\(plan)")
                 try await shop.up().checked()
                 #expect(try await shop.releases() == 2)
                 try shop.write("3", variable: "2")

@@ -26,7 +26,8 @@ struct PlannedServices: Sendable {
         _ forecast: (services: [DeployForecast.Service], names: [NodeID: String]), _ images: [String: ImagePlanView],
         built: Set<String>
     ) throws -> [ServicePlanView] {
-        let changes = Dictionary(grouping: try SpecChange.between(before, after).map(Self.masked), by: \.service)
+        let changes = Dictionary(
+            grouping: try SpecChange.between(before, after).map(Self.masked).map(described), by: \.service)
         return Set((before + after).map(\.name)).sorted().map { name in
             let spec = after.first { $0.name == name }
             let future = forecast.services.first { $0.name == name }
@@ -57,6 +58,26 @@ struct PlannedServices: Sendable {
             view.image = image
             return view
         }
+    }
+
+    /// A change of secrets or configs lists only the files that differ, by their place in the container.
+    private func described(_ change: SpecChange) -> SpecChange {
+        guard let kind = FileKind.allCases.first(where: { change.field == "\($0.rawValue)s" }) else { return change }
+        let old = before.first { $0.name == change.service }?[kind] ?? []
+        let new = after.first { $0.name == change.service }?[kind] ?? []
+        func place(_ file: FileSpec) -> String { "\(file.target ?? file.variable ?? "") (\(file.name))" }
+        let from = old.filter { !new.contains($0) }.map(place)
+        let to = new.filter { !old.contains($0) }.map { file in
+            guard let same = old.first(where: { $0.isPlaced(like: file) && $0.name == file.name }) else {
+                return place(file)
+            }
+            return "\(place(file)): \(same.version == file.version ? "other mode or owner" : "new content")"
+        }
+        // Only the order differs.
+        guard !from.isEmpty || !to.isEmpty else { return change }
+        return SpecChange(
+            service: change.service, field: change.field, from: from.isEmpty ? nil : from.joined(separator: ", "),
+            to: to.isEmpty ? nil : to.joined(separator: ", "))
     }
 
     private static func masked(_ change: SpecChange) -> SpecChange {
