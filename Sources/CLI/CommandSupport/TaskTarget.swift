@@ -19,7 +19,7 @@ package struct TaskTarget: Hashable, Sendable {
         var replica: Int?
         if let dot = rest.lastIndex(of: ".") {
             guard let number = Int(rest[rest.index(after: dot)...]), number > 0 else {
-                throw .usage("`\(text)` names no replica", hint: "write its number behind the point, as in `web.2`")
+                throw .usage("`\(text)` names no replica", hint: "write its number last: `web.2` or `web/main.2`")
             }
             replica = number
             rest = rest[..<dot]

@@ -230,7 +230,7 @@ extension LogSelection.Target: CustomStringConvertible {
             guard let replica, replica > 0 else {
                 throw Problem(
                     .badRequest, "target \(Validation.shown(String(text))) names no replica",
-                    hint: "write it like web.2")
+                    hint: "write it like web.2 or web/main.2")
             }
             rest = rest[..<dot]
         }
