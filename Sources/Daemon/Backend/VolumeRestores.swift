@@ -124,7 +124,9 @@ extension NodeBackend {
                 guard VolumeBackupOrder.isSealed(place) else { continue }
                 (seen[index].files, seen[index].fault) = (own.filter { $0.place == place }, nil)
             }
-            let (file, skipped) = try search.latest(known: own, seen)
+            let (known, unreadable) = await confirmed(own, of: key, besides: seen, on: node, among: ready)
+            let (file, newer) = try search.latest(known: known, seen)
+            let skipped = newer ?? unreadable.first { $0.at > file.at }
             let use = try await bucketUse(of: file.place, request.bucket, for: key)
             return (source(file, use, skipped: skipped), use)
         }
@@ -148,6 +150,28 @@ extension NodeBackend {
         let file = known ?? VolumeBackupFile(at: Timestamp(milliseconds: 0), path: request.from, node: "", bytes: 0)
         let use = try await bucketUse(of: file.place, request.bucket, for: key)
         return (source(file, use), use)
+    }
+
+    /// Asks other nodes for the backups that the state places in their directories. A file may have been deleted, and a new node
+    /// may have the name of the one that wrote it.
+    /// - Returns: `files` without those that their node does not list, and those of them in a directory that it cannot read.
+    private func confirmed(
+        _ files: [VolumeBackupFile], of key: ObjectKey, besides seen: [SeenBackups], on node: NodeRow,
+        among ready: [NodeRow]
+    ) async -> (known: [VolumeBackupFile], unreadable: [VolumeBackupFile]) {
+        let found = Set(seen.flatMap(\.files).map(\.path))
+        var (missing, unreadable) = (Set<String>(), Set<String>())
+        for owner in ready where owner.id != node.id {
+            let theirs = files.filter { !$0.isRemote && $0.node == owner.name && !found.contains($0.path) }
+            guard !theirs.isEmpty else { continue }
+            // A node that does not answer lists no directory.
+            let listed = Self.byPlace((try? await seenBackups(.look(key), on: owner)) ?? [])
+            for file in theirs where listed[file.place]?.contains(where: { $0.path == file.path }) != true {
+                missing.insert(file.path)
+                if listed[file.place] == nil { unreadable.insert(file.path) }
+            }
+        }
+        return (files.filter { !missing.contains($0.path) }, files.filter { unreadable.contains($0.path) })
     }
 
     private func listed(_ call: VolumeBackupCall, on node: NodeRow) async throws -> [SeenBackups] {

@@ -72,7 +72,11 @@ extension NodeBackend {
                     createdAt: row.createdAt)
                 view.oldCopyOf = copies.first { $0.volume == row.key }?.directory.name
                 view.lost = try loss.map { try VolumeRecovery.reason($0, in: state, now: now) }
-                if backedUp.contains(row.key) { view.lastBackupAt = try state.knownBackups(of: row.key).first?.at }
+                if backedUp.contains(row.key) {
+                    // `node remove` shows this time, so a backup that outlives the node comes first.
+                    let backups = try state.knownBackups(of: row.key)
+                    view.lastBackupAt = (backups.first { $0.isRemote || $0.node != view.node } ?? backups.first)?.at
+                }
                 return view
             }
         }
