@@ -98,7 +98,7 @@ enum TimelineText {
     private static func subject(_ item: TimelineView) -> String {
         let name = item.namespace.map { $0 == ObjectKey.defaultNamespace ? item.name : "\($0)/\(item.name)" }
         let subject = "\(item.kind) \(name ?? item.name)"
-        guard item.kind == "task" else { return subject }
+        guard item.kind == "task", item.what != "refused" else { return subject }
         // `web.2` says it already.
         let app = item.app ?? "?"
         let isSaid = item.name.hasPrefix("\(app).") || item.name.hasPrefix("\(app)/")

@@ -43,7 +43,7 @@ extension Authorization {
         guard isDenied || isRejectedChange else { return nil }
         var act = request.changeContext?.act ?? act(of: request, route)
         // Other messages may repeat parts of the body, such as the values of variables.
-        act.refusal = isDenied ? Act.capped(problem.detail) : problem.code.rawValue
+        act.refusal = isDenied || status == 409 ? Act.capped(problem.detail) : problem.code.rawValue
         return act
     }
 

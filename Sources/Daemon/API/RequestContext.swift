@@ -35,6 +35,8 @@ package final class RequestContext: Sendable {
 
     package func markRecorded() { state.withLock { $0.isRecorded = true } }
 
+    func rename(action: String) { state.withLock { $0.act.what = action } }
+
     func name(_ name: String, namespace: String?) {
         state.withLock { state in
             state.act.name = Act.capped(name)
@@ -44,6 +46,9 @@ package final class RequestContext: Sendable {
 }
 
 extension APIRequest {
+    /// Names the action in the audit record, where the route has more than one.
+    package func audit(action: String) { changeContext?.rename(action: action) }
+
     /// Names the object in the audit record, where the path does not. Call it before the change.
     /// - Parameter namespace: nil keeps that of the request; empty for an object of the cluster.
     package func audit(name: String, namespace: String? = nil) { changeContext?.name(name, namespace: namespace) }

@@ -75,7 +75,8 @@ extension Authorization {
         if options?.network == .host { return "use the network of the node" }
         if let lifted = options?.unconfined?.first { return "run with \(lifted.option)" }
         if options?.hostProcesses == true { return "see the processes of the node" }
-        if let device = options?.devices?.first?.source ?? (options?.privileged == true ? "/dev" : nil) {
+        if options?.privileged == true { return "run a privileged container" }
+        if let device = options?.devices?.first?.source {
             return "use \(Validation.shown(device)) of the node"
         }
         return service.capabilitiesAdd.first.map { "add \($0)" }

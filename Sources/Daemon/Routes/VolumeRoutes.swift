@@ -100,6 +100,7 @@ package enum VolumeRoutes {
                 let key = try request.key("volume")
                 try await backend.permit(request.caller, toUseContentOf: key)
                 let wanted = try request.json(for: VolumeAPI.restore).validated()
+                if wanted.test == true { request.audit(action: "test") }
                 // Which one is the latest is known to the cluster, and a backup of that very volume. Who is asked for it may not be.
                 try Authorization.judge(
                     request.caller,
