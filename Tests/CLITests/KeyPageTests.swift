@@ -10,10 +10,16 @@ import Testing
 /// Pages of the reference say what the program does: every key of Compose files, every exit code.
 @Suite struct KeyPageTests {
     private static let head = """
-        # Keys of Compose files
+        # Compose file reference
 
-        What becomes of each key of a service. `hivemind app check` says it of your file, with lines. *weighed* depends on the value: what
-        cannot be done is refused, and said. Made from the code; `version` and keys that begin with `x-` say nothing, but for `x-hivemind`.
+        This table, generated from the code, shows how Hivemind supports each key of a service in a Docker Compose file. `hivemind app check`
+        reports the same for your file, with line numbers. `version` and keys that start with `x-` have no effect, except `x-hivemind`.
+
+        - *honoured*: supported.
+        - *changed*: accepted, but behaves differently than in Docker Compose.
+        - *ignored*: accepted, but has no effect.
+        - *refused*: not supported; nothing is deployed.
+        - *weighed*: depends on the value. An unsupported value is rejected with a message.
 
         | key | verdict | |
         |---|---|---|
