@@ -77,6 +77,16 @@ import Testing
         #expect(try ground.state.read { try $0.oldCopies() }.count == (isRemoved ? 0 : 1))
     }
 
+    @Test func `the alert gives the age of a backup that outlives the node`() throws {
+        var ground = try Self.ground()
+        ground.now = ground.now + 17_000
+        let local = Self.file("/b", at: ground.now.milliseconds / 1_000)
+        try ground.apply(.putBackupPlace(PutBackupPlace(volume: Self.volume, place: "/b", file: local)))
+        try Self.set(.down, &ground)
+        let message = try #require(try Self.alerts(ground).first).message
+        #expect(message.contains("17s old") && message.hasSuffix("a newer one is in a directory of that node"))
+    }
+
     @Test func `the alert of a lost volume ends as soon as it is restored`() throws {
         var (ground, plan) = (try Self.ground(), AlertPlan())
         func next() throws -> ChangeAlerts? {

@@ -17,7 +17,9 @@ public enum VolumeRecovery {
         let fact =
             "volume `\(key)` is on node `\(lost.nodeName)`, which \(lost.isNodeRemoved ? "was removed" : "is down")"
         let wait = lost.isNodeRemoved ? "" : "start that node, or "
-        guard let latest = try state.knownBackups(of: key).first else {
+        let backups = try state.knownBackups(of: key)
+        // A directory of the lost node can be read only if it is a share, so other backups come first.
+        guard let latest = backups.first(where: { $0.isRemote || $0.node != lost.nodeName }) ?? backups.first else {
             return Reason(
                 .volumeElsewhere, "\(fact); no backup of it is known",
                 hint: "\(wait)restore your own copy: \(command("restore", key, "FILE")); "
@@ -27,7 +29,8 @@ public enum VolumeRecovery {
         return Reason(
             .volumeElsewhere,
             "\(fact); its latest backup is \(age(now - latest.at)) old (\(latest.at))"
-                + (isOnLostNode ? ", in `\(latest.place)` of that node" : ""),
+                + (isOnLostNode ? ", in `\(latest.place)` of that node" : "")
+                + (latest == backups.first ? "" : "; a newer one is in a directory of that node"),
             hint: "\(wait)restore it on another node: \(command("restore", key, "--from latest"))")
     }
 
