@@ -156,7 +156,7 @@ import Testing
             let absent = await reason(try server.client(place: "s3://none"))
             #expect(absent?.code == .notFound && absent?.detail.contains("NoSuchBucket") == true)
             var other = BucketServer.credentials
-            other.key = Secret("wrong-key")
+            other.key = Secret("another")
             let wrong = await reason(try server.client(other))
             // The server's message repeats the key.
             #expect(wrong?.detail.contains("SignatureDoesNotMatch: it is <redacted>") == true)
