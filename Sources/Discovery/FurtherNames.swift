@@ -52,7 +52,7 @@ extension Table {
         }
     }
 
-    /// `2.web`, `web-1.web` or `10-210-0-5.web`. Nil for one that is not there: `360.shop` may be somebody's domain.
+    /// `2.web`, `web-1.web` or `10-210-0-5.web`. Nil for an unknown replica: `360.shop` may be a public domain.
     private func findReplica(_ name: [UInt8], client: UInt32?, key: inout [UInt8]) -> Further? {
         guard let first = DNSName.split(name[...]) else { return nil }
         guard case .service(let addresses, _) = find(Array(first.rest), client: client, key: &key) else { return nil }

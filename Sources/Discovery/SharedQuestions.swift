@@ -12,7 +12,7 @@ final class SharedQuestions: Sendable {
         var limit: Int
     }
 
-    /// Of one namespace for one list of servers, so that silent ones leave room for the questions of others.
+    /// Pending queries per namespace and server list, so that unreachable servers do not block other queries.
     static let waitingMax = 256
 
     private struct Queue: Hashable {

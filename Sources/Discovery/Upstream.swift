@@ -45,7 +45,7 @@ final class Upstream: Sendable {
         var silent: [SocketAddress: NIODeadline] = [:]
         /// Questions on their way.
         var outstanding: SharedPool
-        /// Of each container.
+        /// The namespace of each container.
         var namespaces: [UInt32: String] = [:]
         /// Of the containers that have servers of their own.
         var clients: [UInt32: (overUDP: [SocketAddress], overTCP: [SocketAddress])] = [:]

@@ -7,7 +7,7 @@ import Testing
 @testable import Kubernetes
 @testable import Projects
 
-/// What Helm charts contain beyond plain Deployments.
+/// Features of Helm charts beyond plain Deployments.
 @Suite struct KubernetesChartTests {
     private static func job(_ name: String, _ events: String, weight: Int = 0, kind: String = "Job") -> String {
         let pod = "{restartPolicy: Never, containers: [{name: c, image: a}]}"

@@ -7,7 +7,7 @@ import Testing
 @testable import Backend
 @testable import HTTPAPI
 
-/// A restricted token cannot gain the rights of a workload that somebody else deployed.
+/// A restricted token cannot gain the rights of a workload that another user deployed.
 @Suite struct WorkloadGuardTests {
     private static let secret = "MARKER-open-sesame"
 

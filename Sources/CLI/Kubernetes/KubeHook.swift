@@ -3,7 +3,7 @@ internal import Projects
 
 /// When Helm would create an object that is annotated as a hook. Argo CD's hooks are read as their Helm equivalents.
 package struct KubeHook: Hashable, Encodable, Sendable {
-    /// What an import stands for.
+    /// The Helm operation that an import corresponds to.
     package enum Action: String, CaseIterable, Sendable { case install, upgrade }
 
     /// `pre-install`, `post-delete`, `test`, and so on.

@@ -154,7 +154,7 @@ package struct KubePlan: Sendable {
         // As with kubectl, the last of two counts.
         var seen: Set<String> = []
         objects = objects.reversed().filter { object in
-            // Hooks may share a name, as each is created anew.
+            // Hooks may share a name, because each run creates a new object.
             let events = ["Job", "Pod"].contains(object.kind) ? object.hook?.description ?? "" : ""
             let isLast = seen.insert("\(object.namespace ?? "")/\(object.kind)/\(object.name)/\(events)").inserted
             if !isLast { draft.say(.changed, object.node, "it is in these files again, and that one counts") }

@@ -3,7 +3,7 @@ internal import Compose
 internal import Model
 internal import Projects
 
-/// What a Deployment, StatefulSet or DaemonSet adds to its pod: host names, and how replicas are replaced.
+/// The settings that a Deployment, StatefulSet or DaemonSet adds to its pod: host names, and how replicas are replaced.
 enum KubeWorkload {
     static func apply(_ object: KubeObject, to app: inout KubeApp, space: String, _ draft: inout KubeDraft) {
         guard let spec = object.node["spec"] else { return }

@@ -12,7 +12,7 @@ struct MountMapping: Sendable {
     let app: String
     let service: String
     let needsSeveralNodes: Bool
-    /// Of all mounts of the service.
+    /// The targets of all mounts of the service.
     let targets: [String]
     let known: ProjectVolumes
     let ground: ProjectPlan.Ground

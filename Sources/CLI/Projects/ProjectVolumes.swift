@@ -125,7 +125,7 @@ extension ProjectVolumes {
         func former(_ path: String) -> [String] { [long(path), ObjectName.make("\(app)-\(path)")] }
     }
 
-    /// What a service of the present release has keeps its name: its data is there, whatever the file has got since. So does a
+    /// A volume that the current release mounts keeps its name, because it holds the data. So does a
     /// volume that exists under the path's long name.
     private mutating func keepNames(_ uses: [Use], _ names: PathNames, _ ground: ProjectPlan.Ground) {
         for use in uses where ofPaths[use.path] == nil {

@@ -16,7 +16,7 @@ package final class PageSessions: Sendable {
 
     static let linkMilliseconds: Int64 = 120_000
     static let sessionMilliseconds: Int64 = 43_200_000
-    /// Of each. Beyond it the token that has the most loses its oldest.
+    /// The limit for logins, and for links. Beyond it the token that has the most loses its oldest.
     static let countMax = 1_000
 
     private struct Entry {

@@ -32,7 +32,7 @@ extension Authorization {
         }
     }
 
-    /// Nobody gives a container more than they have. A container that reaches its node reaches every namespace and secret there.
+    /// A caller cannot give a container more rights than its own. A container that reaches its node reaches every namespace and secret there.
     private static func judge(_ caller: Caller, privilegesOf services: [ServiceSpec]) throws(Problem) {
         if let role = services.compactMap(\.identity).max(), role > caller.role {
             throw Problem(

@@ -80,7 +80,7 @@ extension NodeBackend {
         return isPlan ? String(repeating: "x", count: data.bytes.count * 16 / 9 + 40) : try await seal.seal(data.base64)
     }
 
-    /// What a rollback to `target` did not restore, and the secrets that it did: one of them may have been rotated on purpose.
+    /// Warns about objects that a rollback to `target` did not restore, and about restored secrets, which may have been rotated.
     /// - Parameter releases: as they were before the rollback.
     func rollbackWarnings(_ target: ReleaseRow, among releases: [ReleaseRow], of key: ObjectKey) async throws
         -> [Reason]

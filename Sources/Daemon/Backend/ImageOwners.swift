@@ -104,7 +104,7 @@ struct ImageSupply: Sendable {
     /// The app already runs the cluster's image of this name.
     var runsShared = false
     var isLocalRegistry = false
-    /// The name has a digest. Nodes then report any content with that digest as shared, whoever owns it.
+    /// The name has a digest. Nodes then report any content with that digest as shared, regardless of its owner.
     var isPinned = false
 
     /// Whether the namespace owns the image. Whatever a bound caller makes a node fetch is the namespace's own, so

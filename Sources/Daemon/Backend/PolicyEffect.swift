@@ -3,7 +3,7 @@ internal import Model
 internal import Orchestrator
 internal import Store
 
-/// What a network policy does that its author may not expect.
+/// Effects of a network policy that its author may not expect.
 enum PolicyEffect {
     /// Named callers that share no network with any service of the target. A policy cannot admit them.
     static func blocked(by row: NetworkPolicyRow, _ reachability: Reachability, _ state: StateView) throws -> [String] {

@@ -5,7 +5,7 @@ internal import Raft
 
 /// Streams of log lines that other nodes read page by page. The session of a reader that stops asking is dropped.
 actor LogSessions {
-    /// Of one node, open at a time. More than that node has streams, so that its administrator's reserve holds here too.
+    /// Open sessions per node. The limit is above that of its streams, so that its administrator's reserve holds here too.
     static let perNodeMax = 640
     static let sessionsMax = 4_096
     /// A page waits so long for a first line.

@@ -121,7 +121,7 @@ extension StateMachine {
         }
     }
 
-    /// Of the current row, as `cell` writes it.
+    /// The size of the current row, as `cell` writes it.
     private static func size(ofRow statement: SQLiteStatement) -> Int {
         (0..<sqlite3_column_count(statement)).reduce(0) { sum, column in
             switch sqlite3_column_type(statement, column) {

@@ -72,7 +72,7 @@ struct KubeHookRunner: Sendable {
     }
     var hasHooksAfter: Bool { !after.isEmpty }
 
-    /// What to add to an error that comes between the first app and the last hook.
+    /// The hint for an error that occurs between the first app and the last hook.
     var retryHint: String? {
         action == .install && hasHooksAfter
             ? "the next import counts as an upgrade; --hooks install repeats the install hooks" : nil

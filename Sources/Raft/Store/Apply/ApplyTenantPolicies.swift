@@ -30,7 +30,7 @@ enum TenantPolicyTable {
 
 /// The rules of administrators. They are empty below feature level 6, where the author of a rule is not known.
 public struct AdministratorPolicies: Hashable, Sendable {
-    /// Of both directions.
+    /// Ingress and egress policies.
     public var policies: Set<ObjectKey> = []
     /// Namespaces that deny by default.
     public var ingressDefaults: Set<String> = []

@@ -58,7 +58,7 @@ extension StateView {
         return use
     }
 
-    /// Of apps whose newest rollout has not succeeded. That includes an app that was stopped halfway, because starting it resumes
+    /// Covers apps whose newest rollout has not succeeded. That includes an app that was stopped halfway, because starting it resumes
     /// the rollout.
     private func previousReleases(
         in namespace: String, nodes: Int
