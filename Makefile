@@ -52,10 +52,13 @@ soak: ## Run for hours what `make test` runs a share of: SEEDS=10000 simulated c
 	@ROUNDS=$${ROUNDS:-50} JOBS=$${JOBS:-200} SCHEDULES=$${SCHEDULES:-1000} scripts/test --all integration clusters
 	@scripts/fuzz-api
 
-bench: ## Measure the promises of docs/explanation/performance.md (as root)
+# All parts together take hours; `Benchmarks/run` without arguments runs them.
+PARTS ?= start daemon pull logs run network writes loss dns routes jobs aims nomad
+
+bench: ## Measure the table of docs/explanation/performance.md (as root; PARTS="..." chooses other benchmarks)
 	@scripts/setup bench
 	@scripts/build tests
-	@Benchmarks/run
+	@Benchmarks/run $(PARTS)
 
 fmt: ## Format the Swift sources and the Python scripts
 	@$(SWIFT_FILES) | xargs -0 swift format format --in-place --parallel
