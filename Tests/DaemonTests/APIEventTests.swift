@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
 import Foundation
+import HTTPTypes
 import Model
+import NIOCore
 import Synchronization
 import TestSupport
 import Testing
@@ -352,6 +354,34 @@ extension RawConnection {
         }
         // Without the end, the connection would be waited for as long as any other.
         #expect(clock.now - stopping.withLock { $0 } < .seconds(10))
+        let connection = try #require(held.withLock { $0 })
+        #expect(try await onThread { try connection.frames() } == nil)
+    }
+
+    /// Reports its cancellation as another error, as an interrupted query does.
+    private struct InterruptedSource: BodySource {
+        let contentType = "text/event-stream"
+        let isEndless = true
+
+        func produce(to writer: BodyStreamWriter, limits: RequestLimits) async throws {
+            try await writer.write(ByteBuffer(string: "event: live\n\n"))
+            try? await Task.sleep(for: .seconds(60))
+            throw Problem(.internal, "interrupted")
+        }
+    }
+
+    @Test func `a graceful stop completes the stream of a source that fails when cancelled`() async throws {
+        let held = Mutex<RawConnection?>(nil)
+        let handler = TestHandler(.get, "/v1/events") { _, _ in
+            var reply = APIReply(.ok)
+            reply.body = .stream(InterruptedSource())
+            return reply
+        }
+        try await withServer(handler: handler) { server async throws in
+            let connection = try await opened(server)
+            _ = try await onThread { try connection.frames() }
+            held.withLock { $0 = connection }
+        }
         let connection = try #require(held.withLock { $0 })
         #expect(try await onThread { try connection.frames() } == nil)
     }

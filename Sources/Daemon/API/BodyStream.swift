@@ -56,8 +56,9 @@ struct BodyStream: Sendable {
     private func sendUntilShutdown(_ writer: BodyStreamWriter) async throws {
         do {
             try await cancelWhenGracefulShutdown { try await produce(to: writer) }
-        } catch is CancellationError where Task.isShuttingDownGracefully {
-            // What was sent is whole: the client may go on elsewhere.
+        } catch let error where Task.isShuttingDownGracefully && (source.isEndless || error is CancellationError) {
+            // Every frame that was sent is complete, so the client can resume on another node. A cancelled source may
+            // throw any error, for example when SQLite interrupts its query.
         }
     }
 }
