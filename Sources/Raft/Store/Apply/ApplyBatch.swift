@@ -108,6 +108,7 @@ private struct ApplyBatch {
     private var term: UInt64
     private var logTime: Timestamp
     private var eventsCompacted: UInt64
+    private var level: FeatureLevel
 
     /// Old events and requests go at every index divisible by this: at the same indexes on every replica, whatever its
     /// batches are, and not with every command.
@@ -123,6 +124,7 @@ private struct ApplyBatch {
         term = UInt64(bitPattern: row[1])
         logTime = Timestamp(milliseconds: row[2])
         eventsCompacted = UInt64(bitPattern: row[3])
+        level = try StateMachine.level(db)
     }
 
     mutating func apply(
@@ -156,7 +158,8 @@ private struct ApplyBatch {
             return Applied(index: applied, version: index, outcome: outcome)
         }
         applier.begin(index: applied, now: logTime)
-        let outcome = try outcome(of: command.change)
+        let outcome = try wordedOutcome(of: command.change)
+        if case .raiseLevel = command.change { level = try StateMachine.level(db) }
         if case .done = outcome {
             if let act = command.act { try applier.audit(carried: act) }
             let events = applier.events.take()
@@ -174,6 +177,12 @@ private struct ApplyBatch {
     private func mayPass(_ outcome: Applied.Outcome) throws -> Bool {
         guard case .refused(let problem) = outcome, problem.code == .busy else { return false }
         return try StateMachine.level(db) >= .level5
+    }
+
+    /// Applies a change with the wording that all members of this feature level store.
+    private func wordedOutcome(of change: Change) throws -> Applied.Outcome {
+        guard level < Wording.level else { return try outcome(of: change) }
+        return try Wording.$isReleased.withValue(true) { try outcome(of: change) }
     }
 
     /// A command that fails half way leaves nothing; a refusal is a value, an error stops the node.
