@@ -62,6 +62,12 @@ public struct Problem: Error, Hashable, Codable, Sendable, CustomStringConvertib
     public var currentIndex: UInt64?
     /// Of `registry_denied`: the registry that would have to be logged in to.
     public var registry: String?
+    /// Narrows down `code`, where a program needs to tell two problems apart.
+    public var cause: Cause?
+    /// The object that is missing or in conflict.
+    public var subject: Subject?
+    /// Of a conflict: the object that already has the subject. It is hidden from callers of other namespaces.
+    public var owner: Subject?
 
     public init(_ code: Code, _ detail: String, hint: String? = nil) {
         self.code = code

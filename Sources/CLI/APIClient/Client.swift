@@ -235,6 +235,9 @@ extension Client {
         var hint: String?
         var requestId: String?
         var registry: String?
+        var cause: Problem.Cause?
+        var subject: Problem.Subject?
+        var owner: Problem.Subject?
     }
 
     /// The table from problems to exit codes.
@@ -254,6 +257,9 @@ extension Client {
         var error = CLIError(
             exitStatus(code: code, status: reply.status), text, hint: hint ?? Hints.generic, code: problem.code)
         error.registry = problem.registry
+        error.cause = problem.cause
+        error.subject = problem.subject
+        error.owner = problem.owner
         error.isAnswerLost = code == .timeout
         return error
     }

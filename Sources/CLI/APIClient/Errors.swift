@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 /// How `hivemind` ends. The numbers are promised in docs/reference: scripts depend on them.
 public enum CLIExitStatus: Int32, Sendable, CaseIterable {
@@ -31,6 +32,10 @@ public struct CLIError: Error, Hashable, Sendable {
     public var code: String?
     /// The registry that wants a login, when that is the cause.
     public var registry: String?
+    /// The problem's fields of the same names. Daemons up to version 0.2.0 do not send them.
+    public var cause: Problem.Cause?
+    public var subject: Problem.Subject?
+    public var owner: Problem.Subject?
     /// The request was sent, and nobody knows what became of it.
     public var isAnswerLost = false
 

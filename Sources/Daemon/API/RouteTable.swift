@@ -66,7 +66,9 @@ package struct RouteTable: Sendable {
         if let found { return found }
         guard !allowed.isEmpty else {
             throw RouteFault(
-                Problem(.notFound, "there is nothing at \(Validation.shown(path))", hint: "the API is below /v1"))
+                Problem(
+                    .notFound, "no API endpoint at \(Validation.shown(path))", hint: "use a path that starts with /v1"
+                ).because(.unknownPath))
         }
         let methods = allowed.sorted().joined(separator: ", ")
         throw RouteFault(

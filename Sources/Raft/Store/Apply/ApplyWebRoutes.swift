@@ -35,7 +35,8 @@ extension Applier {
                     .conflict,
                     "domain `\(address.domain)` belongs to namespace `\(other.namespace)`"
                         + (isSame ? "" : ", which has `\(other.domain)`"),
-                    hint: "take its routes away there first: hivemind route ls --namespace \(other.namespace)"))
+                    hint: "take its routes away there first: hivemind route ls --namespace \(other.namespace)"
+                ).about(Problem.Subject(kind: "domain", name: address.domain), ownedBy: .namespace(other.namespace)))
         }
         if let known, known.spec == change.spec { return .done(.unchanged) }
         if known == nil {

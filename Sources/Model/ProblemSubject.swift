@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// The fields of a problem that programs compare, so that its text can be reworded.
+extension Problem {
+    /// Narrows down `code`. It is not an enum, so that a cause from a newer program can still be decoded.
+    public struct Cause: RawRepresentable, Hashable, Codable, Sendable {
+        public let rawValue: String
+
+        public init(rawValue: String) { self.rawValue = rawValue }
+
+        /// The API has no such path, as opposed to no such object.
+        public static let unknownPath = Cause(rawValue: "unknown_path")
+    }
+
+    /// An object that a problem refers to.
+    public struct Subject: Hashable, Codable, Sendable {
+        /// `app`, `domain`, `namespace`, `port`, `volume`.
+        public var kind: String
+        public var name: String
+        /// Nil for an object that belongs to the whole cluster.
+        public var namespace: String?
+
+        public init(kind: String, name: String, namespace: String? = nil) {
+            self.kind = kind
+            self.name = name
+            self.namespace = namespace
+        }
+
+        public init(kind: String, _ key: ObjectKey) { self.init(kind: kind, name: key.name, namespace: key.namespace) }
+
+        public static func namespace(_ name: String) -> Subject {
+            Subject(kind: "namespace", name: name, namespace: name)
+        }
+    }
+
+    // The state stores its refusals, and released programs store them without these fields. See `Wording`.
+
+    public func because(_ cause: Cause) -> Problem {
+        guard !Wording.isReleased else { return self }
+        var problem = self
+        problem.cause = cause
+        return problem
+    }
+
+    public func about(_ subject: Subject, ownedBy owner: Subject? = nil) -> Problem {
+        guard !Wording.isReleased else { return self }
+        var problem = self
+        problem.subject = subject
+        problem.owner = owner
+        return problem
+    }
+}
