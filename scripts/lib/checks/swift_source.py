@@ -19,11 +19,24 @@ class SwiftSource:
         self.raw = raw
 
     @cached_property
-    def code(self) -> str:
-        """The text with comments and the contents of literals blanked. Lines, columns and interpolations stay."""
+    def scanned(self) -> "Scanner":
         scanner = Scanner(self.raw)
         scanner.code(CODE_TOKEN)
-        return "".join(scanner.output)
+        return scanner
+
+    @cached_property
+    def code(self) -> str:
+        """The text with comments and the contents of literals blanked. Lines, columns and interpolations stay."""
+        return "".join(self.scanned.output)
+
+    @cached_property
+    def literal_lines(self) -> list[tuple[int, str]]:
+        """Each line of each string literal, with its line number. An underscore replaces each interpolation."""
+        return [
+            (number, line)
+            for start, text in self.scanned.literals
+            for number, line in enumerate(text.split("\n"), self.raw.count("\n", 0, start) + 1)
+        ]
 
     @cached_property
     def imports(self) -> list[tuple[int, str]]:
@@ -37,6 +50,7 @@ class Scanner:
         self.text = text
         self.position = 0
         self.output: list[str] = []
+        self.literals: list[tuple[int, str]] = []
 
     def keep(self, end: int) -> None:
         self.output.append(self.text[self.position : end])
@@ -78,14 +92,19 @@ class Scanner:
         self.keep(self.position + len(quote))
         # A quote inside a regular expression opens no literal, so a one-line literal ends with its line at the latest.
         tokens = re.compile(rf"\\{fence}.|{quote}{fence}" + ("|\n" if quote == '"' else ""), re.DOTALL)
+        start, text = self.position, ""
         while token := tokens.search(self.text, self.position):
+            text += self.text[self.position : token.start()]
             if token[0].endswith("("):
                 self.blank(token.end() - 1)
                 self.keep(token.end())
                 self.code(INTERPOLATION_TOKEN)
+                text += "_" + "\n" * self.text.count("\n", token.end(), self.position)
             elif token[0].startswith("\\"):
                 self.blank(token.end())
+                text += "\n" if token[0].endswith("\n") else " "
             else:
+                self.literals.append((start, text))
                 self.blank(token.start())
                 if token[0] != "\n":
                     self.keep(self.position + len(quote))
