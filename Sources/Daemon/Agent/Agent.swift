@@ -106,7 +106,9 @@ package final class Agent: Service {
     private func silence(_ container: ContainerID) async {
         guard let task = container.parts?.task, task.memberIndex == nil else { return }
         do { try await effects.networking.silence(task: task) } catch {
-            log.debug("clients of an ended task are refused", metadata: ["task": "\(task)", "error": "\(error)"])
+            log.debug(
+                "cannot suppress connection refusals for an exited task",
+                metadata: ["task": "\(task)", "error": "\(error)"])
         }
     }
 
@@ -194,7 +196,7 @@ package final class Agent: Service {
         } catch {
             let reason = reason(for: error)
             log.warning(
-                "action failed, will be retried",
+                "action failed; will retry",
                 metadata: ["action": "\(what)", "task": "\(task?.raw ?? "-")", "reason": "\(reason.message)"])
             if let observation = failed(reason) { report(observation) }
         }
@@ -215,7 +217,7 @@ package final class Agent: Service {
                             logged: try await logged)))
                 return
             } catch {
-                log.warning("cannot list what runs here, will try again", metadata: ["error": "\(error)"])
+                log.warning("cannot list the containers on this node; will retry", metadata: ["error": "\(error)"])
                 try? await Task.sleep(for: .milliseconds(500))
             }
         }
@@ -251,7 +253,7 @@ package final class Agent: Service {
             let reason = reason(for: error)
             if !Task.isCancelled {
                 log.warning(
-                    "task did not start",
+                    "task failed to start",
                     metadata: [
                         "task": "\(request.task)", "code": "\(reason.code.rawValue)", "reason": "\(reason.message)",
                     ])
@@ -347,7 +349,7 @@ package final class Agent: Service {
                     throw AgentError(
                         reason: Reason(
                             .mountSourceMissing, "bind mount source `\(path)` does not exist on this node",
-                            hint: "make it first, or use a volume: --volume NAME:\(mount.target)"))
+                            hint: "create the path first, or use a volume: --volume NAME:\(mount.target)"))
                 }
                 mounts.append(
                     ContainerMount(kind: .bind(source: path), target: mount.target, readOnly: mount.readOnly))

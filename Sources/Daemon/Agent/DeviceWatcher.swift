@@ -42,7 +42,7 @@ package struct DeviceWatcher: Service {
             while true {
                 var pause = Self.interval
                 do { if try await !look(&sightings) { pause = Self.firstInterval } } catch {
-                    log.debug("the devices of this node are not told now", metadata: ["error": "\(error)"])
+                    log.debug("cannot report the devices of this node", metadata: ["error": "\(error)"])
                 }
                 do { try await Task.sleep(for: pause) } catch { return }
             }
@@ -61,7 +61,7 @@ package struct DeviceWatcher: Service {
         try await core.propose(.recordDevices(report), deadline: .seconds(5))
         guard devices != known else { return true }
         log.notice(
-            "this node has other devices than before",
+            "the devices of this node changed",
             metadata: ["devices": "\(devices.map(\.name).joined(separator: ", "))"])
         return true
     }

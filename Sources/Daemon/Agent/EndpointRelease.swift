@@ -57,10 +57,11 @@ package final class EndpointRelease: Service {
             return try await duties?.ask(.isReleased(index), deadline: Self.questionDeadline).isReleased ?? true
         } catch let problem as Problem where problem.code == .internal {
             // A leader of an earlier version does not know the question.
-            log.warning("the leader cannot tell what is out of service", metadata: ["error": "\(problem.detail)"])
+            log.warning(
+                "the leader cannot confirm that endpoints are out of service", metadata: ["error": "\(problem.detail)"])
             return true
         } catch {
-            log.debug("nobody tells what is out of service now", metadata: ["error": "\(error)"])
+            log.debug("cannot check whether endpoints are out of service", metadata: ["error": "\(error)"])
             return false
         }
     }

@@ -37,10 +37,11 @@ package final class NetworkRepair: Service {
     package var missingAddress: Reason? {
         guard let address, HostAddresses.lacks(address) else { return nil }
         return Reason(
-            .networkFailed, "this machine does not have the address \(address), which its cluster knows it by",
-            hint: "give it back (`ip address add \(address)/PREFIX dev LINK`) and keep it by a fixed lease; "
-                + "or let the node leave and join again; the only node of a cluster keeps its apps by "
-                + "`hivemind admin backup` and `hivemind admin restore --advertise ADDRESS`")
+            .networkFailed, "this machine no longer has its advertised cluster address \(address)",
+            hint: "add the address again (`ip address add \(address)/PREFIX dev LINK`) and reserve it with a "
+                + "static lease, or have the node leave and rejoin the cluster; on a single-node cluster, "
+                + "keep the apps with `hivemind admin backup` and `hivemind admin restore --advertise "
+                + "ADDRESS`")
     }
 
     package func run() async throws {
@@ -57,7 +58,7 @@ package final class NetworkRepair: Service {
                 } catch {
                     let text = reason(for: error).message
                     if text != fault {
-                        log.warning("this node's network cannot be looked after now", metadata: ["error": "\(text)"])
+                        log.warning("cannot check or repair the network of this node", metadata: ["error": "\(text)"])
                     }
                     fault = text
                 }
@@ -66,7 +67,10 @@ package final class NetworkRepair: Service {
                 // Simulated names never have any.
                 if resolvers.becameEmpty(), !isSimulated {
                     log.warning(
-                        "the host's resolv.conf names no name server: containers find no names outside the cluster")
+                        """
+                        the host's resolv.conf lists no DNS server: containers cannot resolve names outside \
+                        the cluster
+                        """)
                 }
                 looksAtResolvers.toggle()
                 try? await Task.sleep(for: Self.interval)
@@ -78,17 +82,17 @@ package final class NetworkRepair: Service {
         let servers: String = settings.servers.isEmpty ? "none" : settings.servers.joined(separator: ",")
         let search: String = settings.searchDomains.isEmpty ? "none" : settings.searchDomains.joined(separator: ",")
         log.notice(
-            "the host's resolv.conf has changed and is followed",
+            "reloaded the host's resolv.conf after a change",
             metadata: ["servers": "\(servers)", "search": "\(search)"])
     }
 
     private func take(_ care: NetworkCare) {
         for line in care.restored {
             log.warning(
-                "something of this node's network was removed and is there again", metadata: ["what": "\(line)"])
+                "restored network configuration that had been removed from this node", metadata: ["what": "\(line)"])
         }
         for line in care.opened {
-            log.notice("a program of this machine was asked to let containers through", metadata: ["what": "\(line)"])
+            log.notice("configured the host firewall to allow container traffic", metadata: ["what": "\(line)"])
         }
         let before = found.withLock { old in
             defer { old = care.obstacles }
@@ -97,9 +101,9 @@ package final class NetworkRepair: Service {
         guard before != care.obstacles else { return }
         for reason in care.obstacles where !before.contains(reason) {
             log.warning(
-                "traffic of containers is stopped",
+                "container traffic is blocked",
                 metadata: ["reason": "\(reason.message)", "hint": "\(reason.hint ?? "-")"])
         }
-        if care.obstacles.isEmpty { log.notice("nothing stops traffic of containers any more") }
+        if care.obstacles.isEmpty { log.notice("container traffic is no longer blocked") }
     }
 }

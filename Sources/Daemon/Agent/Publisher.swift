@@ -81,11 +81,11 @@ package final class Publisher: Service {
                     return old
                 }
                 for port in refused where !before.contains(port) {
-                    log.error("port is taken by another program", metadata: ["port": "\(port)"])
+                    log.error("cannot publish port: another program uses it", metadata: ["port": "\(port)"])
                 }
                 done(tables.balancing.index)
             } catch {
-                log.warning("rules could not be programmed, will try again", metadata: ["error": "\(error)"])
+                log.warning("cannot apply network rules; will retry", metadata: ["error": "\(error)"])
                 try? await Task.sleep(for: .milliseconds(500))
                 changed.yield()
             }

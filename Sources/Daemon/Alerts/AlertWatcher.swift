@@ -45,7 +45,7 @@ package struct AlertWatcher: Service {
             while true {
                 do { try await Task.sleep(for: Self.pause(after: reading)) } catch { return }
                 do { reading = try await look(&plan, &filling, &errors) } catch {
-                    log.debug("alerts are not looked for now", metadata: ["error": "\(error)"])
+                    log.debug("cannot evaluate alert rules", metadata: ["error": "\(error)"])
                 }
             }
         }

@@ -34,7 +34,9 @@ final class Deliveries: Sendable {
         /// Any other message would get it, too.
         var isAboutPace: Bool { status == 408 || status == 429 }
         var problem: Problem {
-            Problem(.conflict, "`\(host)` answers with status \(status)", hint: "is its address still good?")
+            Problem(
+                .conflict, "`\(host)` responded with status \(status)",
+                hint: "check that the webhook URL is still valid")
         }
     }
 
@@ -178,7 +180,7 @@ final class Deliveries: Sendable {
             try await send(message, target)
             tries.outcome = .taken
             if memory.withLock({ $0.faults.removeValue(forKey: lane) }) != nil {
-                log.notice("somebody can be told again", metadata: ["to": "\(target.name)"])
+                log.notice("notification target is reachable again", metadata: ["to": "\(target.name)"])
             }
         } catch {
             let refusal = error as? Refusal
@@ -190,7 +192,7 @@ final class Deliveries: Sendable {
             if isAlone { tries.until = now + Notifier.Trouble.pauseMilliseconds(afterFailures: tries.count) }
             let isNew = noteFault(why, in: lane, holdsOthers: !isAlone, now: now)
             log.log(
-                level: isNew ? .warning : .debug, "somebody could not be told",
+                level: isNew ? .warning : .debug, "cannot send notification",
                 metadata: ["to": "\(target.name)", "about": "\(subject)", "error": "\(why)", "try": "\(tries.count)"])
         }
         let result = tries
@@ -244,7 +246,8 @@ final class Deliveries: Sendable {
                         Alert(
                             rule: Self.rule, kind: "notify", name: name,
                             message:
-                                "`\(name)` is not told of \(oldest.key.topic.rawValue): \(oldest.value.trouble.why)",
+                                "cannot send notifications about \(oldest.key.topic.rawValue) to target `\(name)`: "
+                                + "\(oldest.value.trouble.why)",
                             hint: "hivemind notify test \(name)"))
                 } else if let lasting, !memory.tried.contains(name) {
                     let since = memory.inherited[name] ?? now

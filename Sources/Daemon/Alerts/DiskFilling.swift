@@ -101,8 +101,8 @@ struct DiskFilling: Sendable {
     private static func message(_ finding: Finding, node: String) -> String {
         let what =
             finding.isFull
-            ? "\(finding.usedPercent) % of the disk of node `\(node)` are used" : "the disk of node `\(node)` fills"
+            ? "the disk of node `\(node)` is \(finding.usedPercent)% full" : "the disk of node `\(node)` is filling up"
         guard let end = finding.fullAt else { return what }
-        return "\(what): it is full at \(end.description.prefix(16)) UTC if it goes on like this"
+        return "\(what): at this rate it will run out of space at \(end.description.prefix(16)) UTC"
     }
 }

@@ -55,7 +55,7 @@ package struct JobMessenger: Service {
             while true {
                 do { try await Task.sleep(for: Self.interval) } catch { return }
                 do { try await look(&memory) } catch {
-                    log.debug("nobody is told of jobs now", metadata: ["error": "\(error)"])
+                    log.debug("cannot send job notifications", metadata: ["error": "\(error)"])
                 }
             }
         }

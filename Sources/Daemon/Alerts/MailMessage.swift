@@ -18,11 +18,11 @@ package struct MailMessage: Hashable, Sendable {
         switch message.subject {
         case .alert(let alert):
             let isOver = message.event == "alert.ended"
-            subject = "[hivemind] \(isOver ? "over: " : "")\(alert.message)"
+            subject = "[hivemind] \(isOver ? "resolved: " : "")\(alert.message)"
             body = "\(alert.message)\n\n"
-            if !isOver, let hint = alert.hint { body += "What helps: \(hint)\n" }
-            body += "Since:      \(Self.readable(alert.since))\n"
-            if isOver, let end = alert.endedAt { body += "Until:      \(Self.readable(end))\n" }
+            if !isOver, let hint = alert.hint { body += "Hint:       \(hint)\n" }
+            body += "Started:    \(Self.readable(alert.since))\n"
+            if isOver, let end = alert.endedAt { body += "Resolved:   \(Self.readable(end))\n" }
             body += "Alert:      \(alert.id)\n"
             func id(_ event: String) -> UInt64 { StableHash.of("\(event) \(alert.id) \(alert.since)".utf8) }
             self.id = id(message.event)
@@ -30,11 +30,11 @@ package struct MailMessage: Hashable, Sendable {
         case .job(let job):
             subject = "[hivemind] \(job.sentence)"
             body = "\(job.sentence)\n\n"
-            if let hint = job.hint { body += "What helps: \(hint)\n" }
+            if let hint = job.hint { body += "Hint:       \(hint)\n" }
             if let code = job.exitCode { body += "Exit code:  \(code)\n" }
             if let cron = job.cron { body += "Schedule:   \(cron)\n" }
-            if let start = job.startedAt { body += "Since:      \(Self.readable(start))\n" }
-            body += "Until:      \(Self.readable(job.endedAt))\n"
+            if let start = job.startedAt { body += "Started:    \(Self.readable(start))\n" }
+            body += "Finished:   \(Self.readable(job.endedAt))\n"
             id = StableHash.of("\(message.event) \(job.namespace)/\(job.id)".utf8)
         }
     }

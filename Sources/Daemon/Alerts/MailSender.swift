@@ -41,8 +41,8 @@ package struct MailSender: Sendable {
             if target.encryption == .starttls {
                 guard offers.contains("STARTTLS") else {
                     throw Problem(
-                        .conflict, "`\(target.host)` offers no TLS at port \(target.port)",
-                        hint: "some have it from the first byte on, at port 465; --tls none does without")
+                        .conflict, "mail server `\(target.host)` does not offer STARTTLS on port \(target.port)",
+                        hint: "try port 465 for implicit TLS, or use --tls none to send without encryption")
                 }
                 try await talk.say("STARTTLS", 220)
                 try await connection.secure(roots: roots)
@@ -135,12 +135,12 @@ private struct MailConversation: Sendable {
             try await say("AUTH PLAIN \(base64("\0\(user)\0\(password.text)"))", 235, shownAs: "the login")
         } else if ways.contains("LOGIN") {
             try await say("AUTH LOGIN", 334)
-            try await say(base64(user), 334, shownAs: "the user")
+            try await say(base64(user), 334, shownAs: "the user name")
             try await say(base64(password.text), 235, shownAs: "the login")
         } else {
             throw Problem(
-                .conflict, "`\(host)` takes no password",
-                hint: "leave the user out, or see whether it is the right port")
+                .conflict, "mail server `\(host)` does not support password authentication",
+                hint: "omit the user name, or check the port")
         }
     }
 
@@ -164,7 +164,7 @@ private struct MailConversation: Sendable {
     }
 
     private func problem(_ reply: MailSender.Reply, to what: String) -> Problem {
-        Problem(.conflict, "`\(host)` answers to \(what): \(reply.text)", hint: Self.hint(reply.code))
+        Problem(.conflict, "mail server `\(host)` rejected \(what): \(reply.text)", hint: Self.hint(reply.code))
     }
 
     private func read() async throws -> MailSender.Reply {
@@ -179,13 +179,14 @@ private struct MailConversation: Sendable {
             reply.lines.append(String(String.UnicodeScalarView(words)))
             guard line.dropFirst(3).first == UInt8(ascii: "-") else { return reply }
         }
-        throw Problem(.conflict, "`\(host)` does not speak as mail servers do", hint: "is it the right port?")
+        throw Problem(
+            .conflict, "`\(host)` did not send a valid SMTP response", hint: "check that the port is an SMTP port")
     }
 
     private static func hint(_ code: Int) -> String? {
         switch code {
-        case 421, 450...452: "it may take it later"
-        case 530, 534, 535, 538: "are user and password still good?"
+        case 421, 450...452: "try again later: the error is temporary"
+        case 530, 534, 535, 538: "check that the user name and password are still valid"
         default: nil
         }
     }

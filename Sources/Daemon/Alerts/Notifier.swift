@@ -142,7 +142,8 @@ package final class Notifier: Sendable {
     private func address(of target: NotifyTargetRow) throws -> Secret {
         guard let key = seal.files.clusterKey() else {
             throw Problem(
-                .conflict, "this node does not hold the cluster's key", hint: "ask one that votes: see hivemind node ls"
+                .conflict, "this node does not have the cluster key",
+                hint: "run the command on a voter; `hivemind node ls` lists the voters"
             )
         }
         return Secret(try key.open(target.sealedURL))
@@ -165,7 +166,7 @@ package final class Notifier: Sendable {
             guard !reply.rejected.isEmpty else { return answer }
             let rejected = reply.rejected.joined(separator: "; ")
             log.warning("mail server rejected recipients", metadata: ["to": "\(target.name)", "error": "\(rejected)"])
-            answer.warning = "some recipients get no mail: \(rejected)"
+            answer.warning = "the mail server rejected some recipients: \(rejected)"
             return answer
         case .webhook: body = Array(try JSON.encode(message))
         case .slack: body = Array(try JSON.encode(["text": message.slackText]))
@@ -178,9 +179,9 @@ package final class Notifier: Sendable {
         do throws(HTTPError) { status = try await client.send(request).status } catch {
             // Its text may have the address in it, which is a secret.
             throw Problem(
-                error.code == .timeout ? .timeout : .conflict, "`\(target.host)` cannot be reached",
+                error.code == .timeout ? .timeout : .conflict, "cannot reach `\(target.host)`",
                 hint:
-                    "see whether the address is right, and whether this node reaches it, with its HTTPS_PROXY and NO_PROXY"
+                    "check the address, and that this node can reach it with its HTTPS_PROXY and NO_PROXY settings"
             )
         }
         guard (200..<300).contains(status) else { throw Deliveries.Refusal(host: target.host, status: status) }
@@ -198,7 +199,7 @@ extension Notifier.Message {
     var line: String {
         switch subject {
         case .alert(let alert):
-            guard event != "alert.ended" else { return "✅ over: \(alert.message)" }
+            guard event != "alert.ended" else { return "✅ resolved: \(alert.message)" }
             return "⚠️ \(alert.message)" + (alert.hint.map { "\n\($0)" } ?? "")
         case .job(let job):
             guard job.state != .completed else { return "✅ \(job.sentence)" }
@@ -230,7 +231,7 @@ extension JobEndView {
         let name = ObjectKey(namespace: namespace, name: id)
         let what =
             switch state {
-            case .completed: "has completed"
+            case .completed: "completed"
             case .cancelled: "was cancelled"
             case .failed, .queued, .running: "failed"
             }

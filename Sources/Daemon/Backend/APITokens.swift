@@ -31,10 +31,10 @@ extension NodeBackend {
     package func createAPIToken(_ request: APITokenRequest) async throws -> APITokenView {
         guard let own = membership.api else {
             throw Problem(
-                .conflict, "this node does not serve the API on TCP, so that a token would be of no use",
+                .conflict, "cannot create an API token: this node does not serve the API over TCP",
                 hint: membership.cluster == nil
-                    ? "make it the first of a cluster: hivemind cluster init; or start the daemon with --listen ADDRESS"
-                    : "use the socket, as root")
+                    ? "run `hivemind cluster init` to create a cluster, or start the daemon with --listen ADDRESS"
+                    : "use the local socket as root")
         }
         guard let role = APIRole(rawValue: request.role ?? APIRole.viewer.rawValue) else {
             throw Problem(
@@ -47,13 +47,14 @@ extension NodeBackend {
         else {
             throw Problem(
                 .invalidName, "invalid token name \(Validation.shown(name))",
-                hint: "at most \(Self.apiTokenNameBytesMax) bytes of text on one line")
+                hint: "use one line of text of at most \(Self.apiTokenNameBytesMax) bytes")
         }
         if let namespace = request.namespace {
             try Validation.name(namespace, kind: "namespace")
             guard role != .admin else {
                 throw Problem(
-                    .badRequest, "an admin is not bound to a namespace", hint: "make it an operator of `\(namespace)`")
+                    .badRequest, "an admin token cannot be limited to a namespace",
+                    hint: "create an operator token for namespace `\(namespace)` instead")
             }
         }
         let without = try Self.rights(request.without ?? [], role)
@@ -64,7 +65,7 @@ extension NodeBackend {
         let lone: String? = membership.loneAuthority.map { Hexadecimal.text($0.digest) }
         guard let digest = lone ?? authorities.first?.id,
             let token = APIToken(identity: bytes(APIToken.identityBytes), secret: bytes(APIToken.secretBytes))
-        else { throw Problem(.noLeader, "the cluster has no authority yet", hint: "try again in a moment") }
+        else { throw Problem(.noLeader, "the cluster has no certificate authority yet", hint: "try again in a moment") }
         let now = Clock.now()
         var row = APITokenRow(
             id: token.id, name: name, hash: Hexadecimal.text(Authentication.digest(of: token)), role: role,
@@ -72,7 +73,7 @@ extension NodeBackend {
         row.without = without
         try await write(.putAPIToken(row))
         log.notice(
-            "an API token was made",
+            "API token created",
             metadata: ["token": "\(row.id)", "role": "\(role.rawValue)", "expires": "\(row.expiresAt)"])
         var view = APITokenView(row)
         view.token = token.text
@@ -88,13 +89,14 @@ extension NodeBackend {
     private static func rights(_ words: [String], _ role: APIRole) throws(Problem) -> [APIRight]? {
         for word in words where APIRight(rawValue: word) == nil {
             throw Problem(
-                .badRequest, "unknown right \(Validation.shown(word))",
+                .badRequest, "unknown permission \(Validation.shown(word))",
                 hint: "use \(APIRight.allCases.map(\.rawValue).joined(separator: ", "))")
         }
         guard !words.isEmpty else { return nil }
         // It could make itself another token.
         guard role != .admin else {
-            throw Problem(.badRequest, "an admin has all rights", hint: "make it an operator")
+            throw Problem(
+                .badRequest, "cannot remove permissions from an admin token", hint: "create an operator token instead")
         }
         return APIRight.allCases.filter { words.contains($0.rawValue) }
     }
@@ -103,10 +105,14 @@ extension NodeBackend {
         guard let ttl else { return apiTokenLife }
         let life: Duration
         do { life = .milliseconds(try DurationText.milliseconds(ttl)) } catch {
-            throw Problem(.badRequest, "ttl \(Validation.shown(ttl)): \(error.why)", hint: "a number and a unit: 30d")
+            throw Problem(
+                .badRequest, "invalid ttl \(Validation.shown(ttl)): \(error.why)",
+                hint: "use a number and a unit, for example 30d")
         }
         guard life >= .seconds(1), life <= apiTokenLifeMax else {
-            throw Problem(.badRequest, "a token lives between a second and ten years", hint: "for example 30d")
+            throw Problem(
+                .badRequest, "the token lifetime must be between 1 second and 10 years",
+                hint: "use a duration such as 30d")
         }
         return life
     }
@@ -119,10 +125,11 @@ extension NodeBackend {
         try await catchUp()
         guard try await state.read({ try $0.apiToken(id) }) != nil else {
             throw Problem(
-                .notFound, "no API token \(Validation.shown(id))", hint: "`hivemind auth token ls` shows them")
+                .notFound, "no API token \(Validation.shown(id))",
+                hint: "run `hivemind auth token ls` to list the tokens")
         }
         let index = try await write(.removeAPIToken(APITokenChange(id: id))).index
-        log.notice("an API token was revoked", metadata: ["token": "\(id)"])
+        log.notice("API token revoked", metadata: ["token": "\(id)"])
         return index
     }
 }

@@ -72,7 +72,7 @@ package final class ActRecorder: Service {
         guard act.refusal != nil, acts.count >= refusalsMax else { return acts.append(act) }
         if acts.count > refusalsMax { return acts[refusalsMax].add(act) }
         var rest = act
-        (rest.what, rest.name, rest.app, rest.refusal) = ("more", "*", nil, "too many refusals to list")
+        (rest.what, rest.name, rest.app, rest.refusal) = ("more", "*", nil, "too many denied requests to list")
         acts.append(rest)
     }
 
@@ -111,7 +111,7 @@ package final class ActRecorder: Service {
             try await core.propose(.recordActs(RecordActs(acts: acts)), request: id, deadline: Self.deadline)
             return true
         } catch {
-            log.debug("audit records are not stored yet", metadata: ["records": "\(acts.count)", "error": "\(error)"])
+            log.debug("cannot store audit records yet", metadata: ["records": "\(acts.count)", "error": "\(error)"])
             return false
         }
     }

@@ -23,17 +23,17 @@ extension NodeBackend {
             try LeaderDuties.check(token, secret: question.secret)
             guard let token, token.expiresAt > now else {
                 throw Problem(
-                    .unauthenticated, "join token \(question.tokenId) expired",
-                    hint: "make a new one on a node of the cluster: hivemind cluster token create")
+                    .unauthenticated, "join token \(question.tokenId) has expired",
+                    hint: "create a new token on a node of the cluster: hivemind cluster token create")
             }
             if let left = token.usesLeft, left < 1 {
                 throw Problem(
-                    .unauthenticated, "join token \(token.id) is used up",
-                    hint: "make a new one on a node of the cluster: hivemind cluster token create")
+                    .unauthenticated, "join token \(token.id) has no uses left",
+                    hint: "create a new token on a node of the cluster: hivemind cluster token create")
             }
         } catch {
             log.warning(
-                "a machine's question was refused",
+                "join request rejected",
                 metadata: ["name": "\(Validation.shown(question.name))", "why": "\(error.detail)"])
             throw error
         }
@@ -67,13 +67,13 @@ extension NodeBackend {
             findings.append(
                 JoinFinding(
                     .name, .invalidName, "invalid node name `\(question.name)`",
-                    hint: "letters, digits and dashes, at most 40"))
+                    hint: "use at most 40 letters, digits and dashes"))
         }
         if let other = nodes.first(where: { $0.name == question.name }) {
             findings.append(
                 JoinFinding(
-                    .name, .conflict, "the cluster has a node `\(question.name)` already, at \(other.address)",
-                    hint: "start the daemon with another --node-name, or if that one is gone: "
+                    .name, .conflict, "the cluster already has a node named `\(question.name)`, at \(other.address)",
+                    hint: "start the daemon with another --node-name, or remove the existing node if it is gone: "
                         + "hivemind node remove \(question.name)"))
         }
         return findings
@@ -82,7 +82,7 @@ extension NodeBackend {
     /// Lets a machine join. The leader decides, whichever node was asked.
     package func admit(_ application: JoinApplication) async throws -> JoinWelcome {
         guard let welcome = try await duties().ask(.admit(application)).welcome else {
-            throw Problem(.internal, "the leader let the machine in without a welcome")
+            throw Problem(.internal, "the leader accepted the node but did not return the join details")
         }
         return welcome
     }
@@ -109,11 +109,13 @@ extension NodeBackend {
         else {
             throw Problem(
                 .notFound,
-                "this cluster did not take the place of cluster `\(Validation.shown(cluster))`, or has no such node",
-                hint: "ask another node")
+                "this cluster was not recovered or restored from cluster `\(Validation.shown(cluster))`, or the node "
+                    + "is not part of it",
+                hint: "try another node")
         }
         guard !membership.removed.contains(node.member) else {
-            throw Problem(.conflict, "the node has no new member id yet", hint: "try again in a moment")
+            throw Problem(
+                .conflict, "the node has not been assigned a new member id yet", hint: "try again in a moment")
         }
         return SuccessionView(
             clusterId: meta.clusterID, member: node.member,

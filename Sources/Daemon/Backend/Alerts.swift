@@ -42,14 +42,15 @@ extension NodeBackend {
     package func putNotifyTarget(_ name: String, _ request: NotifyRequest) async throws -> Written<NotifyTargetView> {
         let (host, address) = try Self.address(of: request)
         guard request.events?.isEmpty != true else {
-            throw Problem(.badRequest, "events: nothing is left to tell", hint: "say alerts, jobs or both")
+            throw Problem(.badRequest, "`events` must not be empty", hint: "specify alerts, jobs or both")
         }
         try await core.require(.level5)
         let row = NotifyTargetRow(
             name: name, kind: request.kind, host: host, sealedURL: try await seal.seal(address),
             createdAt: Clock.now(), events: request.events)
         let answer = try await notifier.sendTrial(
-            Self.trial("Hivemind tells of \(row.topicWords) here from now on", for: name), to: row, at: address)
+            Self.trial("Hivemind will send notifications about \(row.topicWords) to this target", for: name), to: row,
+            at: address)
         let (index, effect) = try await write(.putNotifyTarget(row))
         var view = NotifyTargetView(row)
         view.warning = answer.warning
@@ -60,7 +61,8 @@ extension NodeBackend {
     private static func address(of request: NotifyRequest) throws -> (host: String, all: Secret) {
         if request.kind == .mail {
             guard let mail = request.mail else {
-                throw Problem(.badRequest, "mail takes a server and addresses", hint: "say them in `mail`")
+                throw Problem(
+                    .badRequest, "an email target requires a server and addresses", hint: "specify them in `mail`")
             }
             try mail.check()
             return (mail.host, Secret(String(decoding: try JSON.encodeExact(mail), as: UTF8.self)))
@@ -68,7 +70,7 @@ extension NodeBackend {
         guard let text = request.url, let url = URL(string: text.text), ["http", "https"].contains(url.scheme),
             let host = url.host(), !host.isEmpty
         else {
-            throw Problem(.badRequest, "that is not the address of a webhook", hint: "it begins with https://")
+            throw Problem(.badRequest, "invalid webhook URL", hint: "use a URL that starts with https://")
         }
         return (host, text)
     }
@@ -78,12 +80,15 @@ extension NodeBackend {
     package func testNotifyTarget(_ name: String) async throws -> NotifyTestView {
         guard let target = try await state.read({ try $0.notifyTargets() }).first(where: { $0.name == name }) else {
             throw Problem(
-                .notFound, "nobody called \(Validation.shown(name)) is told of alerts", hint: "see `hivemind notify ls`"
+                .notFound, "no notification target \(Validation.shown(name))",
+                hint: "run `hivemind notify ls` to list the notification targets"
             )
         }
         let begun = ContinuousClock.now
         let answer = try await notifier.sendTrial(
-            Self.trial("this is a test: Hivemind tells of \(target.topicWords) here", for: name), to: target)
+            Self.trial(
+                "this is a test: Hivemind sends notifications about \(target.topicWords) to this target", for: name),
+            to: target)
         return NotifyTestView(
             name: name, host: target.host, status: answer.status,
             milliseconds: Int64((ContinuousClock.now - begun) / .milliseconds(1)),

@@ -50,7 +50,7 @@ extension NodeBackend {
     }
 
     package func stageFile(_ file: AppFile, for app: ObjectKey) async throws -> StagedFileView {
-        guard let content = file.data else { throw Problem(.badRequest, "data is missing") }
+        guard let content = file.data else { throw Problem(.badRequest, "`data` is missing") }
         try await core.require(.level6)
         try await catchUp()
         guard let data = try await newData(content, of: file.key, app: app, isPlan: false) else {

@@ -133,18 +133,20 @@ enum RollbackChoice {
     static func choose(_ number: Int?, among releases: [ReleaseRow], of key: ObjectKey, own: Set<FileKey> = [])
         throws(Problem) -> ReleaseRow
     {
-        let hint = "`hivemind app history \(key.name)` shows what there is"
+        let hint = "run `hivemind app history \(key.name)` to list the releases"
         if let number {
             guard let release = releases.first(where: { $0.number == number }) else {
                 let kept = releases.map { String($0.number) }.reversed().joined(separator: ", ")
-                throw Problem(.notFound, "app `\(key)` has no release \(number); kept are \(kept)", hint: hint)
+                throw Problem(
+                    .notFound, "app `\(key)` has no release \(number); available releases: \(kept)", hint: hint)
             }
             return release
         }
         if let left = releases.first?.number, let present = wayBack(from: releases) {
             throw Problem(
-                .conflict, "app `\(key)` has gone back from release \(left) already: release \(present) is current",
-                hint: "for an earlier one: `hivemind app rollback \(key.name) --to N`; \(hint)")
+                .conflict,
+                "app `\(key)` was already rolled back from release \(left); the current release is \(present)",
+                hint: "run `hivemind app rollback \(key.name) --to N` to roll back further; \(hint)")
         }
         let worked = releases.dropFirst().filter { $0.rollout?.state == .succeeded }
         let present = releases.first?.inForce ?? []
@@ -154,8 +156,8 @@ enum RollbackChoice {
                 ?? worked.first(where: { !ServiceSpec.isSame($0.services, present, hasVersions: true) })
         else {
             throw Problem(
-                .conflict, "app `\(key)` has no earlier release that worked and is another than the present one",
-                hint: "\(hint); name any of them with --to")
+                .conflict, "app `\(key)` has no earlier successful release that differs from the current release",
+                hint: "\(hint), then select one with --to")
         }
         return release
     }
@@ -185,11 +187,13 @@ enum RollbackChoice {
             }
             if hasWorked || hasPassed { continue }
             let name: String =
-                "`\(command.text)`, which runs before release \(target.number) of service `\(service.name)`,"
+                "the before-release command `\(command.text)` of service `\(service.name)` in release "
+                + "\(target.number)"
             throw Problem(
-                .conflict, "\(name) is not known to have ended well, and going back does not run it",
+                .conflict, "\(name) has no recorded successful run, and a rollback does not run it",
                 hint:
-                    "deploy that release again, which runs it; `hivemind app history \(key.name)` shows those that worked"
+                    "deploy that release again to run the command, or run `hivemind app history \(key.name)` to find "
+                    + "a successful release"
             )
         }
     }

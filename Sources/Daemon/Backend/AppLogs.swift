@@ -23,7 +23,7 @@ extension NodeBackend {
             else {
                 throw Problem(
                     .notFound, "app `\(key)` has no task `\(wanted)`",
-                    hint: "`hivemind ps \(key.name) --all` lists them")
+                    hint: "run `hivemind ps \(key.name) --all` to list the tasks")
             }
         }
         return try await clusterLogs.read(LogSelection(key, filter, isJob: picture.job != nil))
@@ -36,7 +36,9 @@ extension NodeBackend {
             try selection.targets.first { try !$0.isThere(in: view, namespace: selection.namespace) }
         }
         if let unknown {
-            throw Problem(.notFound, "there is nothing named `\(unknown)`", hint: "`hivemind ps --all` lists all tasks")
+            throw Problem(
+                .notFound, "no app, service or task named `\(unknown)`",
+                hint: "run `hivemind ps --all` to list the tasks")
         }
         return try await clusterLogs.read(selection)
     }
@@ -46,7 +48,7 @@ extension NodeBackend {
         let domains = Set(try await state.read { try $0.webRoutes(namespace: namespace) }.map(\.address.domain))
         let above = "*." + (address.domain.split(separator: ".", maxSplits: 1).last ?? "")
         guard !domains.contains(address.domain), !domains.contains(above) else { return }
-        throw Problem(.notFound, "no route `\(address)`", hint: "`hivemind route ls` shows what there is")
+        throw Problem(.notFound, "no route `\(address)`", hint: "run `hivemind route ls` to list the routes")
     }
 
     private var clusterLogs: ClusterLogs {

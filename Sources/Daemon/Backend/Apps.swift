@@ -146,8 +146,9 @@ extension NodeBackend {
             written(other.spec, by: other.replicas).filter(wanted.contains).sorted().prefix(5).map { name in
                 Reason(
                     .volumeFailed,
-                    "volume `\(name)` is written by app `\(other.app.name)` at the same time: databases lose data that way",
-                    hint: "give each its own, or mount it read-only: --volume \(name):/path:ro")
+                    "app `\(other.app.name)` also writes to volume `\(name)`: a database can lose data if two apps "
+                        + "write to its files",
+                    hint: "use a separate volume for each app, or mount it read-only: --volume \(name):/path:ro")
             }
         }
     }
@@ -187,8 +188,10 @@ extension NodeBackend {
             let names: String = taken.map { "\($0.hostPort)/\($0.protocol.rawValue)" }.joined(separator: ", ")
             reasons.append(
                 Reason(
-                    .portInUse, "another program of node `\(node)` uses \(names): the app is not reached there",
-                    hint: "`sudo ss -lntup` names the program there: stop it, or publish another port"))
+                    .portInUse,
+                    "another program on node `\(node)` uses \(names), so the app is unreachable on that node",
+                    hint: "run `sudo ss -lntup` on that node to find the program and stop it, or publish another "
+                        + "port"))
         }
         return reasons
     }
@@ -202,7 +205,7 @@ extension NodeBackend {
                 guard case .success(let said) = answer, let taken = said.ports, !taken.isEmpty else { continue }
                 found.append((node: node.name, ports: taken))
             }
-        } catch { log.warning("the nodes cannot be asked for ports", metadata: ["error": "\(error)"]) }
+        } catch { log.warning("cannot check for port conflicts on the nodes", metadata: ["error": "\(error)"]) }
         return found.sorted { $0.node < $1.node }
     }
 
@@ -218,8 +221,9 @@ extension NodeBackend {
             try await !state.read({ try $0.webRoutes() }).isEmpty
         {
             throw Problem(
-                .portConflict, "port \(port.hostPort) of this node is that of all domains: see `hivemind route ls`",
-                hint: "let a domain lead to it, with --domain, or choose another host port")
+                .portConflict,
+                "port \(port.hostPort) on this node is reserved for web routes (see `hivemind route ls`)",
+                hint: "serve the app on a domain with --domain, or choose another host port")
         }
         throw Problem(
             .portConflict, "port \(port.hostPort)/\(port.protocol.rawValue) is used by another program on this node",
@@ -241,8 +245,8 @@ extension NodeBackend {
             name = key.name
         } else {
             throw Problem(
-                .badRequest, "app `\(key)` has several services",
-                hint: "name one: \(services.map(\.name).joined(separator: ", "))")
+                .badRequest, "app `\(key)` has more than one service",
+                hint: "specify a service: \(services.map(\.name).joined(separator: ", "))")
         }
         let (index, _) = try await write(
             .scaleService(ScaleService(app: key, service: name, replicas: request.replicas)),
@@ -274,7 +278,7 @@ extension NodeBackend {
         }
         guard let found else {
             throw Problem(
-                .notFound, "no operation `\(id)`", hint: "operations are kept for the last 10 deploys of an app")
+                .notFound, "no operation `\(id)`", hint: "only the last 10 deploys of an app are kept as operations")
         }
         return found
     }
@@ -286,10 +290,10 @@ extension NodeBackend {
         }
         return Problem(
             .notFound, "no app `\(key)`",
-            hint: "a job has that name: say its id, `\(job.key.name)`, or hivemind job logs \(key.name)")
+            hint: "a job has that name: use its id `\(job.key.name)`, or run `hivemind job logs \(key.name)`")
     }
 
     static func unknownApp(_ key: ObjectKey) -> Problem {
-        Problem(.notFound, "no app `\(key)`", hint: "`hivemind app ls` shows what there is")
+        Problem(.notFound, "no app `\(key)`", hint: "run `hivemind app ls` to list the apps")
     }
 }

@@ -23,8 +23,8 @@ extension NodeBackend {
         let service = try await scaledService(of: key, named: rule.service)
         if rule.memoryPercent != nil, service.spec.resources.memoryBytes == nil {
             throw Problem(
-                .badRequest, "service `\(service.name)` has no memory limit to follow",
-                hint: "give it one: hivemind app update \(key.name) --memory 256m")
+                .badRequest, "cannot autoscale on memory: service `\(service.name)` has no memory limit",
+                hint: "set a limit: hivemind app update \(key.name) --memory 256m")
         }
         var rule = rule
         rule.service = nil
@@ -75,8 +75,9 @@ extension NodeBackend {
         guard most < row.rule.max else { return nil }
         return Reason(
             .waiting,
-            "the quota of namespace `\(namespace)` has room for \(most) of the \(row.rule.max) replicas that service "
-                + "`\(row.service)` may get", hint: "`hivemind quota info \(namespace)` shows what has the rest")
+            "the quota of namespace `\(namespace)` limits service `\(row.service)` to \(plural(most, "replica")); "
+                + "its autoscaling maximum is \(row.rule.max)",
+            hint: "run `hivemind quota info \(namespace)` to see what uses the quota")
     }
 
     /// Requests are counted where domains lead to a service, and nowhere else.
@@ -84,7 +85,7 @@ extension NodeBackend {
         let key = service.app
         guard try await !state.read({ try WebPlan.hasRoute(to: service, $0) }) else { return }
         throw Problem(
-            .badRequest, "no domain leads to service `\(service.name)` of app `\(key)`: nobody counts its requests",
+            .badRequest, "cannot autoscale on requests: service `\(service.name)` of app `\(key)` has no route",
             hint: "hivemind route add shop.example.com --app \(key.name)")
     }
 
@@ -101,8 +102,8 @@ extension NodeBackend {
             let service = services.first(where: { $0.name == key.name }) ?? (services.count == 1 ? services.first : nil)
         else {
             throw Problem(
-                .badRequest, "app `\(key)` has several services",
-                hint: "name one: \(services.map(\.name).joined(separator: ", "))")
+                .badRequest, "app `\(key)` has more than one service",
+                hint: "specify a service: \(services.map(\.name).joined(separator: ", "))")
         }
         return service
     }

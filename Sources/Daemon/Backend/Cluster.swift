@@ -26,22 +26,22 @@ extension NodeBackend {
         let (apps, tasks, index) = (counts.apps, counts.tasks, counts.index)
         var conditions = info.conditions
         if !info.isReady, !conditions.contains(where: { $0.hasSuffix("does not answer") }) {
-            conditions.insert("the container runtime at \(info.address) does not answer", at: 0)
+            conditions.insert("the container runtime at \(info.address) is not responding", at: 0)
         }
         conditions += publisher.refusedPorts.map {
-            "port \($0.hostPort)/\($0.protocol.rawValue) could not be published: another program of this node uses it"
+            "cannot publish port \($0.hostPort)/\($0.protocol.rawValue): another program on this node uses it"
         }
         let obstacles = networkRepair.obstacles
         conditions += (obstacles + webObstacles.all.map(\.reason)).map(\.message)
         if let condition = status.condition { conditions.insert(condition, at: 0) }
         if status.consensus.leader == nil {
-            conditions.insert("no leader: changes are refused until a majority of the voters answers", at: 0)
+            conditions.insert("no leader: changes are rejected until a majority of the voters is reachable", at: 0)
         }
         if membership.isRemoved() {
             conditions.removeAll { $0.hasPrefix("no leader") }
             conditions.insert(
-                "the cluster removed this node for good: `hivemind cluster leave --yes` makes it a new one that may join "
-                    + "again", at: 0)
+                "the cluster removed this node permanently: run `hivemind cluster leave --yes` to reset it so that "
+                    + "it can join again", at: 0)
         }
         if let condition = core.scheduledSnapshots.condition { conditions.append(condition) }
         // A missing address is among the obstacles, with what helps.
@@ -49,9 +49,13 @@ extension NodeBackend {
             conditions.append(condition)
         }
         if let host = membership.listen?.host, HostAddresses.lacks(host) {
-            conditions.append("this machine does not have the address \(host) of --listen: the API waits for it")
+            conditions.append(
+                "this machine does not have the --listen address \(host): the API starts listening when the "
+                    + "address appears")
         }
-        if let halted = status.state.halted { conditions.insert("this node applies no more changes: \(halted)", at: 0) }
+        if let halted = status.state.halted {
+            conditions.insert("this node has stopped applying changes: \(halted)", at: 0)
+        }
         var told: Set<String> = []
         conditions.removeAll { !told.insert($0).inserted }
         return StatusView(
@@ -112,7 +116,8 @@ extension NodeBackend {
     package func patchCluster(_ patch: ClusterPatch) async throws -> ClusterView {
         guard patch.downAfter != nil || patch.overlayPort != nil else {
             throw Problem(
-                .badRequest, "nothing is to be changed", hint: "give `down_after`, for example 10s, or `overlay_port`")
+                .badRequest, "the request changes no setting",
+                hint: "specify `down_after` (for example 10s) or `overlay_port`")
         }
         let milliseconds = try patch.downAfter.map(Self.downAfter)
         if let number = patch.overlayPort { try await setOverlayPort(number) }
@@ -127,7 +132,8 @@ extension NodeBackend {
         let milliseconds: Int64
         do throws(DurationText.Fault) { milliseconds = try DurationText.milliseconds(text) } catch {
             throw Problem(
-                .badRequest, "`down_after` \(Validation.shown(text)) \(error.why)", hint: "for example 10s or 1m")
+                .badRequest, "invalid `down_after` \(Validation.shown(text)): \(error.why)",
+                hint: "use a duration such as 10s or 1m")
         }
         return milliseconds
     }
@@ -136,7 +142,9 @@ extension NodeBackend {
     /// so every node is asked first.
     private func setOverlayPort(_ number: Int) async throws {
         guard let port = UInt16(exactly: number), port > 0 else {
-            throw Problem(.badRequest, "invalid port \(number) in `overlay_port`", hint: "1 to 65535, for example 4790")
+            throw Problem(
+                .badRequest, "invalid port \(number) in `overlay_port`",
+                hint: "use a port from 1 to 65535, for example 4790")
         }
         try await core.require(.level5)
         guard try await state.read({ try $0.settings().overlayPort }) != port else { return }
@@ -149,8 +157,8 @@ extension NodeBackend {
         guard taken.isEmpty else {
             throw Problem(
                 .portConflict,
-                "UDP port \(port) is taken by another program on \(taken.map { "`\($0)`" }.joined(separator: ", "))",
-                hint: "see who has it there (ss -ulnp sport = \(port)), or choose another port")
+                "UDP port \(port) is used by another program on \(taken.map { "`\($0)`" }.joined(separator: ", "))",
+                hint: "run `ss -ulnp sport = \(port)` there to find the program, or choose another port")
         }
         try await write(.setNetwork(SetNetwork(overlayPort: port)))
     }
@@ -175,10 +183,13 @@ extension NodeBackend {
         if let member {
             target = members.peer(named: member)?.id ?? (member == identity.name ? core.member : nil)
             guard let target, membership.contains(target) else {
-                throw Problem(.notFound, "no member `\(member)`", hint: "`hivemind cluster status` shows them")
+                throw Problem(
+                    .notFound, "no member `\(member)`", hint: "run `hivemind cluster status` to list the members")
             }
             guard membership.isVoter(target) else {
-                throw Problem(.conflict, "member `\(member)` does not vote", hint: "only a voter can lead")
+                throw Problem(
+                    .conflict, "member `\(member)` is not a voter",
+                    hint: "choose a voter: only voters can become the leader")
             }
         }
         let previous = leaderName(before) ?? ""
@@ -187,11 +198,14 @@ extension NodeBackend {
             return LeaderView(leader: name(of: leader), previous: previous, term: core.status.term)
         case .noTarget:
             throw Problem(
-                .conflict, "there is no other voter that could lead now", hint: "`hivemind cluster status` shows them")
+                .conflict, "no other voter can become the leader now",
+                hint: "run `hivemind cluster status` to list the members")
         case .timedOut(let member):
             throw Problem(
-                .timeout, "`\(name(of: member))` did not take over in time; `\(previous)` leads on",
-                hint: "see whether it is up and reachable")
+                .timeout,
+                "node `\(name(of: member))` did not become the leader in time; `\(previous)` is still the "
+                    + "leader",
+                hint: "check that the node is running and reachable")
         case .notLeader: throw CoreOwner.noLeader
         }
     }

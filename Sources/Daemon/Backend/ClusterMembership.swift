@@ -16,8 +16,8 @@ extension NodeBackend {
     package func initializeCluster(_ request: ClusterInitRequest) async throws -> ClusterInitView {
         guard membership.cluster == nil else {
             throw Problem(
-                .conflict, "this node belongs to cluster `\(identity.clusterID)` already",
-                hint: "let others in with a token: hivemind cluster token create")
+                .conflict, "this node already belongs to cluster `\(identity.clusterID)`",
+                hint: "to add nodes, create a join token: hivemind cluster token create")
         }
         let known = try await state.read { try $0.settings().isEncrypted }
         let isEncrypted = request.encrypt ?? known
@@ -32,9 +32,11 @@ extension NodeBackend {
         let overlay = PublishedPort(hostPort: port, containerPort: port, protocol: .udp)
         guard await effects.networking.portsInUse([overlay]).isEmpty else {
             throw Problem(
-                .portConflict, "UDP port \(port) of this machine, the overlay's, is taken by another program",
-                hint: "see who has it (ss -ulnp sport = \(port)), or take another one: "
-                    + "hivemind cluster set --overlay-port N")
+                .portConflict,
+                "UDP port \(port), which the overlay network needs, is used by another program on this "
+                    + "machine",
+                hint: "run `ss -ulnp sport = \(port)` to find the program, or choose another port: hivemind "
+                    + "cluster set --overlay-port N")
         }
         let now = Date()
         // Whoever believed this node while it was alone goes on doing so.
@@ -62,7 +64,7 @@ extension NodeBackend {
         var file = try NodeFile.read(membership.dataDirectory)
         file.joined = joined
         try IdentityChange(kind: .found, node: file).write(membership.dataDirectory)
-        log.notice("this node lets others in from now on", metadata: ["address": "\(joined.advertise)"])
+        log.notice("cluster initialized; other nodes can now join", metadata: ["address": "\(joined.advertise)"])
         membership.restart()
         return ClusterInitView(
             id: identity.clusterID, node: identity.name,
@@ -84,16 +86,16 @@ extension NodeBackend {
         guard let address = IPv4Address(host) else {
             throw Problem(
                 .badRequest, "invalid IPv4 address `\(host)`",
-                hint: "give an address of this machine: --advertise 10.0.0.1")
+                hint: "specify an address of this machine, for example --advertise 10.0.0.1")
         }
         guard HostAddresses.all().contains(host) else {
             throw Problem(
                 .badRequest, "this machine does not have the address \(address)",
-                hint: "it has \(HostAddresses.all().joined(separator: ", "))")
+                hint: "use one of its addresses: \(HostAddresses.all().joined(separator: ", "))")
         }
         let meta = try await state.read { try $0.meta() }
         guard let row = try await state.read({ [id = identity.id] in try $0.node(id) }) else {
-            throw Problem(.noLeader, "this node has not taken its place yet", hint: "try again in a moment")
+            throw Problem(.noLeader, "this node has not finished starting", hint: "try again in a moment")
         }
         let joined = NodeFile.JoinedCluster(
             advertise: host, peerPort: peerPort ?? PeerAddress.standardPort,
@@ -110,8 +112,8 @@ extension NodeBackend {
         if let cluster = membership.cluster {
             if membership.isRemoved() {
                 throw Problem(
-                    .conflict, "the cluster removed this node for good, under this id it never comes back",
-                    hint: "make it a new one, then join again: hivemind cluster leave --yes")
+                    .conflict, "the cluster removed this node permanently: it cannot rejoin with the same id",
+                    hint: "reset the node, then join again: hivemind cluster leave --yes")
             }
             // Harmless to repeat: the token names the cluster this node belongs to already.
             let known = try await state.read { try $0.authorities() }
@@ -119,16 +121,16 @@ extension NodeBackend {
                 return ClusterJoinView(id: identity.clusterID, node: identity.name, member: core.member)
             }
             throw Problem(
-                .conflict, "this node belongs to cluster `\(cluster.clusterID)`, the token to another",
-                hint: "leave that first: hivemind cluster leave")
+                .conflict, "this node belongs to cluster `\(cluster.clusterID)`, but the token is for another cluster",
+                hint: "leave the current cluster first: hivemind cluster leave")
         }
         if let problem = try await inspect(request, token).findings.problem { throw problem }
         guard let pin = NodeRow.Pin(rawValue: request.role ?? "auto") else {
-            throw Problem(.badRequest, "unknown role `\(request.role ?? "")`", hint: "voter or observer")
+            throw Problem(.badRequest, "unknown role `\(request.role ?? "")`", hint: "use voter or observer")
         }
         var joined = try await advertised(request.advertise, peerPort: request.peerPort, apiPort: request.apiPort)
         guard let row = try await state.read({ [id = identity.id] in try $0.node(id) }) else {
-            throw Problem(.noLeader, "this node has not taken its place yet", hint: "try again in a moment")
+            throw Problem(.noLeader, "this node has not finished starting", hint: "try again in a moment")
         }
         let own = try CertificateRequest(name: identity.name)
         // Each attempt has a new id: the cluster may have taken the last one although its answer was lost.
@@ -152,7 +154,7 @@ extension NodeBackend {
                 joined: joined)
         ).write(membership.dataDirectory)
         log.notice(
-            "this node joins a cluster", metadata: ["cluster": "\(welcome.clusterId)", "member": "\(welcome.member)"])
+            "joining a cluster", metadata: ["cluster": "\(welcome.clusterId)", "member": "\(welcome.member)"])
         membership.restart()
         return ClusterJoinView(id: welcome.clusterId, node: identity.name, member: welcome.member)
     }
@@ -162,8 +164,8 @@ extension NodeBackend {
         let token = try JoinToken(request.token)
         guard membership.cluster == nil else {
             throw Problem(
-                .conflict, "this node belongs to cluster `\(identity.clusterID)` already",
-                hint: "`hivemind cluster status` shows its members")
+                .conflict, "this node already belongs to cluster `\(identity.clusterID)`",
+                hint: "run `hivemind cluster status` to list the members")
         }
         let (findings, nodes) = try await inspect(request, token)
         return ClusterJoinCheckView(findings: findings, nodes: nodes)
@@ -185,8 +187,9 @@ extension NodeBackend {
             findings.append(
                 JoinFinding(
                     .empty, .conflict,
-                    "this node has \(apps) apps, \(volumes) volumes and \(configs) configs of its own, which would be lost",
-                    hint: "delete them first (hivemind app ls, volume ls, config ls), or join with another machine"))
+                    "this node has \(plural(apps, "app")), \(plural(volumes, "volume")) and "
+                        + "\(plural(configs, "config")), which would be lost by joining",
+                    hint: "delete them first (hivemind app ls, volume ls, config ls), or join from another machine"))
         }
         var own: NodeFile.JoinedCluster?
         do {
@@ -207,8 +210,8 @@ extension NodeBackend {
     package func leaveCluster() async throws {
         guard let cluster = membership.cluster, !cluster.isFixed else {
             throw Problem(
-                .conflict, "this node came to no cluster by a token",
-                hint: "`hivemind cluster status` shows its members")
+                .conflict, "this node is not in a cluster that was formed with join tokens",
+                hint: "run `hivemind cluster status` to list the members")
         }
         if !membership.isRemoved() {
             try await catchUp()
@@ -217,7 +220,7 @@ extension NodeBackend {
         }
         try IdentityChange(kind: .leave, node: nil).write(membership.dataDirectory)
         acts.end()
-        log.notice("this node leaves its cluster", metadata: ["cluster": "\(cluster.clusterID)"])
+        log.notice("leaving the cluster", metadata: ["cluster": "\(cluster.clusterID)"])
         membership.restart()
     }
 }

@@ -22,7 +22,7 @@ extension NodeBackend {
 
     package func config(_ key: ObjectKey) async throws -> ConfigView {
         guard let config = try await reader.read({ try $0.config(key) }) else {
-            throw Problem(.notFound, "no config `\(key)`", hint: "`hivemind config ls` shows what there is")
+            throw Problem(.notFound, "no config `\(key)`", hint: "run `hivemind config ls` to list the configs")
         }
         return config
     }

@@ -13,7 +13,7 @@ extension NodeBackend {
 
     package func cron(_ key: ObjectKey) async throws -> CronView {
         guard let view = try await state.read({ state in try state.cron(key).map { try Self.view($0, state) } }) else {
-            throw Problem(.notFound, "no schedule `\(key)`", hint: "`hivemind cron ls` shows what there is")
+            throw Problem(.notFound, "no schedule `\(key)`", hint: "run `hivemind cron ls` to list the schedules")
         }
         return view
     }
@@ -36,8 +36,8 @@ extension NodeBackend {
         let rule = try ZoneFile.rule(of: zone)
         guard let next = schedule.next(after: Clock.now(), in: rule) else {
             throw Problem(
-                .badRequest, "the schedule \(Validation.shown(request.schedule)) never comes due",
-                hint: "no month has such a day")
+                .badRequest, "the schedule \(Validation.shown(request.schedule)) never matches a date",
+                hint: "use a day that exists in the selected months")
         }
         var spec = request.spec
         // Nothing would check that a digest from a tenant belongs to the name beside it.

@@ -22,7 +22,8 @@ extension NodeBackend {
         if let open = try await serviceOfNode(spec.from, in: key.namespace) {
             throw Problem(
                 .conflict,
-                "service `\(open)` of `\(spec.from.app)` has the network of its node: no policy limits what it calls",
+                "service `\(open)` of app `\(spec.from.app)` uses the host network, so an egress policy cannot "
+                    + "restrict it",
                 hint: "deploy it without --network host")
         }
         let named: ExternalServiceRow? = try await state.read { view in
@@ -34,8 +35,10 @@ extension NodeBackend {
         }
         if let named {
             throw Problem(
-                .conflict, "`\(named.key.name)` leads to the host \(named.place), whose addresses change",
-                hint: "name the range of its addresses: --to 192.0.2.0/24:443")
+                .conflict,
+                "external service `\(named.key.name)` points to the host name \(named.place), whose "
+                    + "addresses can change",
+                hint: "specify its address range instead, for example --to 192.0.2.0/24:443")
         }
         let (index, effect) = try await writePolicy(
             .changeEgress(.put(policy: key, spec: spec)), asTenant: isBound ? .putEgress(policy: key, spec: spec) : nil)
@@ -46,7 +49,7 @@ extension NodeBackend {
             return try Self.view(row, try Reachability(view), view)
         }
         guard let view else {
-            throw Problem(.notFound, "network policy `\(key)` was taken away meanwhile", hint: "create it again")
+            throw Problem(.notFound, "network policy `\(key)` was deleted by another request", hint: "create it again")
         }
         return Written(value: view, created: effect == .created, index: index)
     }
@@ -107,8 +110,10 @@ extension NodeBackend {
                 about: "calls by service \(member.service)",
                 reason: Reason(
                     .networkFailed,
-                    "\(rules.joined(separator: ", ")) \(rules.count == 1 ? "refuses" : "refuse") all "
-                        + (names.isEmpty ? "to others" : "but those to \(names.joined(separator: ", "))"),
+                    "\(rules.joined(separator: ", ")) \(rules.count == 1 ? "denies" : "deny") all "
+                        + (names.isEmpty
+                            ? "outgoing connections"
+                            : "outgoing connections except to \(names.joined(separator: ", "))"),
                     hint: "hivemind security network-policy matrix"))
         }
     }

@@ -30,8 +30,10 @@ extension NodeBackend {
         switch found {
         case .compacted(let oldest, let applied):
             var problem = Problem(
-                .compacted, "events after \(position) are no longer kept: the oldest is \(oldest), now is \(applied)",
-                hint: "list the objects and follow from \(applied)")
+                .compacted,
+                "events after \(position) are no longer available: the oldest index is \(oldest) and the "
+                    + "current index is \(applied)",
+                hint: "list the objects again, then follow events from index \(applied)")
             problem.oldestIndex = oldest
             problem.currentIndex = applied
             throw problem

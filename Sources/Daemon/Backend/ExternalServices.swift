@@ -22,7 +22,8 @@ extension NodeBackend {
         }
         let (index, effect) = try await write(.putExternalService(PutExternalService(service: key, place: place)))
         guard let row = try await state.read({ try $0.externalService(key) }) else {
-            throw Problem(.notFound, "external service `\(key)` was taken away meanwhile", hint: "create it again")
+            throw Problem(
+                .notFound, "external service `\(key)` was deleted by another request", hint: "create it again")
         }
         return Written(value: ExternalServiceView(row), created: effect == .created, index: index)
     }

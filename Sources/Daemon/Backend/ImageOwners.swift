@@ -28,8 +28,8 @@ extension NodeBackend {
         let images = services.flatMap(\.containers).map(\.image)
         if let scoped = images.first(where: { ScopedName($0).owner != nil }) {
             throw Problem(
-                .imageInvalid, "\(Validation.shown(scoped)) is not an image reference",
-                hint: "write it without the namespace: an app finds the images of its own namespace")
+                .imageInvalid, "invalid image reference \(Validation.shown(scoped))",
+                hint: "omit the namespace: an app automatically uses the images of its own namespace")
         }
         let isBound = RequestContext.current?.caller.namespace != nil
         let hasOwners = try await hasImageOwners(waits: isBound)

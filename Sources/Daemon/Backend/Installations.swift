@@ -24,9 +24,9 @@ package enum Installations {
             let doing: String
             switch volume.phase {
             case .ready: return nil
-            case .waiting: doing = "waits until another volume has the files"
-            case .fetching: doing = "is fetched from the hub on `\(volume.node)`"
-            case .copying: doing = "is copied to `\(volume.node)` from another node"
+            case .waiting: doing = "is waiting until another volume has the files"
+            case .fetching: doing = "is downloading from the hub to node `\(volume.node)`"
+            case .copying: doing = "is being copied to node `\(volume.node)` from another node"
             case .failed: doing = "has failed"
             }
             return WhyView.Item(about: "volume \(volume.volume)", reason: volume.reason ?? Reason(.waiting, doing))
@@ -40,7 +40,7 @@ package enum Installations {
         guard !model.isReady else { return }
         let id = InstallationJob.id(of: model.name)
         throw Problem(
-            .conflict, "installation `\(id)` has not completed, and a job cannot wait for one in the queue",
+            .conflict, "installation `\(id)` has not completed, and a queued job cannot wait for an installation",
             hint: "hivemind job \(model.isUnderWay ? "wait" : "retry") \(id), then run this job")
     }
 }

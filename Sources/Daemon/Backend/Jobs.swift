@@ -35,7 +35,7 @@ extension NodeBackend {
             return view.waiting(for: try Self.lack(ofJob: row.key, state, &asked))
         }
         guard var view = found else {
-            throw Problem(.notFound, "no job `\(key)`", hint: "`hivemind job ls` shows what there is")
+            throw Problem(.notFound, "no job `\(key)`", hint: "run `hivemind job ls` to list the jobs")
         }
         if view.startedAt != nil, let said = await progress(of: view) {
             if view.state != .completed { view.progress = said.percent }
@@ -63,7 +63,9 @@ extension NodeBackend {
         switch row.state {
         case .queued where row.waitsFor > 0:
             return Reason(
-                .waiting, row.waitsFor == 1 ? "it follows another job" : "it follows \(row.waitsFor) other jobs")
+                .waiting,
+                row.waitsFor == 1
+                    ? "waiting for another job to finish" : "waiting for \(row.waitsFor) other jobs to finish")
         case .queued:
             if let problem = try quotaProblem(of: row, state) {
                 return Reason(.waiting, problem.detail, hint: problem.hint)
@@ -72,12 +74,13 @@ extension NodeBackend {
             let slots = JobQueue.slots(try state.nodes())
             let stuck = try state.jobsWithoutTask().count
             if stuck > 0, try state.runningJobCount() - stuck < slots {
-                return Reason(.waiting, "it begins when a node has room for it, as others that wait for one")
+                return Reason(.waiting, "waiting for a node with enough free resources, as are other jobs")
             }
             return Reason(
                 .waiting,
-                "\(ahead == 0 ? "it is the next one" : "\(ahead) jobs are before it"); \(slots) run at a time",
-                hint: "a higher --priority starts earlier")
+                "\(ahead == 0 ? "next in the queue" : "\(plural(ahead, "job")) ahead in the queue"); at most "
+                    + "\(plural(slots, "job")) can run at a time",
+                hint: "use a higher --priority to start a job sooner")
         case .running:
             guard let picture = try AppPicture(state, row.key) else { return nil }
             var reasons = reasons
@@ -117,7 +120,7 @@ extension NodeBackend {
                 for line in lines where line.notice == nil && line.at >= last?.at ?? line.at { last = line }
             }
         } catch {
-            log.debug("the progress of a job is not known", metadata: ["job": "\(key)", "error": "\(error)"])
+            log.debug("cannot read job progress", metadata: ["job": "\(key)", "error": "\(error)"])
         }
         return last.flatMap { JobProgress($0.text) }
     }
@@ -192,7 +195,8 @@ extension NodeBackend {
             do {
                 if let held = try await effects.runtime.held(image: image), held.arrival == nil { return held.digest }
             } catch {
-                log.debug("an image is looked for elsewhere", metadata: ["image": "\(image)", "why": "\(error)"])
+                log.debug(
+                    "image lookup failed; trying another source", metadata: ["image": "\(image)", "why": "\(error)"])
             }
         }
         return try await resolve(image).digest
@@ -206,7 +210,7 @@ extension NodeBackend {
 
     package func cancelJob(_ key: ObjectKey) async throws -> Written<JobView> {
         let id = try await id(of: key)
-        let reason = Reason(.stopped, "it was cancelled")
+        let reason = Reason(.stopped, "the job was cancelled")
         let (index, _) = try await write(.endJob(EndJob(job: id, state: .cancelled, reason: reason)))
         return Written(value: try await job(id), created: false, index: index)
     }
@@ -218,7 +222,7 @@ extension NodeBackend {
         if let made = try await job(madeBy: idempotencyKey, in: key.namespace) { return made }
         let id = try await id(of: key)
         guard let row = try await state.read({ try $0.job(id) }) else {
-            throw Problem(.notFound, "no job `\(id)`", hint: "`hivemind job ls` shows what there is")
+            throw Problem(.notFound, "no job `\(id)`", hint: "run `hivemind job ls` to list the jobs")
         }
         guard row.state.isEnded else {
             throw Problem(.conflict, "job `\(id)` is \(row.state.rawValue)", hint: "hivemind job cancel \(id.name)")

@@ -13,20 +13,23 @@ extension NodeBackend {
     package func createJoinToken(_ request: JoinTokenRequest) async throws -> JoinTokenView {
         _ = try duties()
         guard let pin = NodeRow.Pin(rawValue: request.role ?? "auto") else {
-            throw Problem(.badRequest, "unknown role `\(request.role ?? "")`", hint: "voter or observer")
+            throw Problem(.badRequest, "unknown role `\(request.role ?? "")`", hint: "use voter or observer")
         }
         var life = Duration.seconds(86_400)
         if let ttl = request.ttl {
             do { life = .milliseconds(try DurationText.milliseconds(ttl)) } catch {
-                throw Problem(.badRequest, "ttl `\(ttl)`: \(error.why)", hint: "a number and a unit, for example 24h")
+                throw Problem(
+                    .badRequest, "invalid ttl `\(ttl)`: \(error.why)", hint: "use a number and a unit, for example 24h")
             }
         }
         guard life >= .seconds(1), life <= Self.tokenLifeMax else {
-            throw Problem(.badRequest, "a token lives between a second and a year", hint: "for example 24h")
+            throw Problem(
+                .badRequest, "the token lifetime must be between 1 second and 1 year",
+                hint: "use a duration such as 24h")
         }
         if let uses = request.uses, uses < 1 {
             throw Problem(
-                .badRequest, "a token is good for one machine at least", hint: "leave `uses` out for any number")
+                .badRequest, "`uses` must be at least 1", hint: "omit `uses` to allow any number of machines")
         }
         let token = try await freshToken()
         let now = Clock.now()
@@ -45,18 +48,20 @@ extension NodeBackend {
         let good = try await state.read { try $0.joinTokens() }.filter { $0.expiresAt > now }
         if id == nil, good.count != 1 {
             throw Problem(
-                .conflict, good.isEmpty ? "there is no join token" : "there are \(good.count) join tokens",
+                .conflict, good.isEmpty ? "the cluster has no join token" : "the cluster has \(good.count) join tokens",
                 hint: good.isEmpty
-                    ? "make one: hivemind cluster token create"
-                    : "say which one: hivemind cluster token rotate \(good[0].id)")
+                    ? "create one: hivemind cluster token create"
+                    : "specify the token to rotate: hivemind cluster token rotate \(good[0].id)")
         }
         let old = id ?? good[0].id
         let token = try await freshToken()
         try await write(.rotateJoinToken(RotateJoinToken(id: old, newID: token.id, hash: Self.hash(of: token))))
         guard let row = try await state.read({ try $0.joinToken(token.id) }) else {
-            throw Problem(.conflict, "the new join token was revoked at once", hint: "hivemind cluster token create")
+            throw Problem(
+                .conflict, "the new join token was revoked immediately after it was created",
+                hint: "hivemind cluster token create")
         }
-        log.notice("a join token was exchanged", metadata: ["token": "\(old)", "new token": "\(token.id)"])
+        log.notice("join token rotated", metadata: ["token": "\(old)", "new token": "\(token.id)"])
         return JoinTokenView(row, token: token.text)
     }
 
@@ -74,7 +79,10 @@ extension NodeBackend {
             let token = JoinToken(
                 identity: bytes(JoinToken.identityBytes), secret: bytes(JoinToken.secretBytes), digest: digest,
                 addresses: Array((own + others).prefix(JoinToken.addressesMax)))
-        else { throw Problem(.noLeader, "the cluster has no authority or address yet", hint: "try again in a moment") }
+        else {
+            throw Problem(
+                .noLeader, "the cluster has no certificate authority or address yet", hint: "try again in a moment")
+        }
         return token
     }
 
@@ -90,7 +98,8 @@ extension NodeBackend {
     package func revokeJoinToken(_ id: String) async throws -> UInt64 {
         try await catchUp()
         guard try await state.read({ try $0.joinToken(id) }) != nil else {
-            throw Problem(.notFound, "no join token `\(id)`", hint: "`hivemind cluster token ls` shows them")
+            throw Problem(
+                .notFound, "no join token `\(id)`", hint: "run `hivemind cluster token ls` to list the join tokens")
         }
         return try await write(.removeJoinToken(JoinTokenChange(id: id))).index
     }

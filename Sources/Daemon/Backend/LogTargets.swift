@@ -34,7 +34,8 @@ extension NodeBackend {
         try await core.require(.level5)
         let settings = LogTargetSettings(url: request.url, headers: request.headers ?? [])
         if let error = try await logTargetDesk.greet(settings, isForTraces: request.traces == true).error {
-            throw Problem(.conflict, "`\(name)` takes nothing: \(error)", hint: "see whether its address is right")
+            throw Problem(
+                .conflict, "cannot send to log target `\(name)`: \(error)", hint: "check the address of the log target")
         }
         let row = LogTargetRow(
             name: name, kind: address.kind, host: address.host, sealed: try await logTargetDesk.seal(settings),

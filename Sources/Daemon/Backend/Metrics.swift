@@ -20,15 +20,23 @@ extension NodeBackend {
             text += "# HELP \(name) \(help)\n# TYPE \(name) \(kind)\n"
             for sample in samples { text += "\(name)\(sample.labels) \(sample.value)\n" }
         }
-        metric("hivemind_raft_term", "gauge", "Current term.", [("", "\(status.term)")])
-        metric("hivemind_raft_commit_index", "gauge", "Highest committed entry.", [("", "\(status.commitIndex)")])
-        metric("hivemind_store_applied_index", "gauge", "Highest applied entry.", [("", "\(status.appliedIndex)")])
-        metric("hivemind_raft_is_leader", "gauge", "1 on the leader.", [("", status.isLeader ? "1" : "0")])
+        metric("hivemind_raft_term", "gauge", "Current Raft term.", [("", "\(status.term)")])
         metric(
-            "hivemind_tasks", "gauge", "Tasks by state.",
+            "hivemind_raft_commit_index", "gauge", "Index of the last committed Raft log entry.",
+            [("", "\(status.commitIndex)")])
+        metric(
+            "hivemind_store_applied_index", "gauge", "Index of the last applied Raft log entry.",
+            [("", "\(status.appliedIndex)")])
+        metric(
+            "hivemind_raft_is_leader", "gauge", "Whether this node is the Raft leader (1) or not (0).",
+            [("", status.isLeader ? "1" : "0")])
+        metric(
+            "hivemind_tasks", "gauge", "Number of tasks by state.",
             TaskState.allCases.map { ("{state=\"\($0.rawValue)\"}", "\(counts?[$0.rawValue] ?? 0)") })
         if let resident = MemoryTrimmer.residentBytes() {
-            metric("process_resident_memory_bytes", "gauge", "Resident memory.", [("", "\(resident)")])
+            metric(
+                "process_resident_memory_bytes", "gauge", "Resident memory of the daemon in bytes.",
+                [("", "\(resident)")])
         }
         if let tick = history.latest { text += MetricText.text(tick, node: identity.name) }
         return text

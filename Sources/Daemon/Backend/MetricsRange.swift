@@ -36,8 +36,8 @@ extension NodeBackend {
         }
         guard !isKnown else { return }
         throw Problem(
-            .notFound, "there is no app, task or node \(Validation.shown(target.text))",
-            hint: "`hivemind ps` lists apps and tasks, `hivemind node ls` nodes")
+            .notFound, "no app, task or node named \(Validation.shown(target.text))",
+            hint: "run `hivemind ps` to list apps and tasks, or `hivemind node ls` to list nodes")
     }
 
     /// Tasks that tell numbers of their own, by the labels of their services.

@@ -20,8 +20,9 @@ extension NodeBackend {
         if let open = try await serviceOfNode(spec.to, in: key.namespace) {
             throw Problem(
                 .conflict,
-                "service `\(open)` of `\(spec.to.app)` has the network of its node: no policy guards that",
-                hint: "deploy it without --network host, or guard its port with the firewall of the node")
+                "service `\(open)` of app `\(spec.to.app)` uses the host network, so a network policy cannot protect "
+                    + "it",
+                hint: "deploy it without --network host, or protect its port with the node's firewall")
         }
         let before: Reachability = try await state.read { try Reachability($0) }
         let (index, effect) = try await writePolicy(
@@ -39,7 +40,7 @@ extension NodeBackend {
             return policy
         }
         guard let view else {
-            throw Problem(.notFound, "network policy `\(key)` was taken away meanwhile", hint: "create it again")
+            throw Problem(.notFound, "network policy `\(key)` was deleted by another request", hint: "create it again")
         }
         return Written(value: view, created: effect == .created, index: index)
     }
@@ -85,8 +86,10 @@ extension NodeBackend {
                 about: "calls to service \(member.service)",
                 reason: Reason(
                     .networkFailed,
-                    "\(rules.joined(separator: ", ")) \(rules.count == 1 ? "refuses" : "refuse") all "
-                        + (names.isEmpty ? "other services" : "but \(names.joined(separator: ", "))"),
+                    "\(rules.joined(separator: ", ")) \(rules.count == 1 ? "denies" : "deny") all "
+                        + (names.isEmpty
+                            ? "connections from other services"
+                            : "connections except from \(names.joined(separator: ", "))"),
                     hint: "hivemind security network-policy matrix"))
         }
         return items + limits(of: app, ends.outbound) + ends.exceptions(of: app)

@@ -74,14 +74,14 @@ extension NodeBackend {
                                 try await calls.ask(NetworkCall.obstacles, of: node, deadline: .seconds(1)).obstacles
                             )
                         } catch {
-                            log.debug("a node does not say what it finds", metadata: ["node": "\(node.name)"])
+                            log.debug("cannot get the network status of a node", metadata: ["node": "\(node.name)"])
                             return (node.id, nil)
                         }
                     }
                 }
                 for await (node, reasons) in group { found[node] = reasons }
             }
-        } catch { log.warning("the nodes cannot be read", metadata: ["error": "\(error)"]) }
+        } catch { log.warning("cannot read the list of nodes", metadata: ["error": "\(error)"]) }
         return found
     }
 

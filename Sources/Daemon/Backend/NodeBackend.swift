@@ -133,13 +133,15 @@ package final class NodeBackend: Sendable {
             let index = core.status.commitIndex
             let end = Clock.monotonic() + CoreOwner.noLeaderMilliseconds
             guard await core.proposals.applied(through: index, deadline: end) else {
-                throw Problem(.timeout, "this node has not applied entry \(index) yet", hint: "try again")
+                throw Problem(.timeout, "this node has not applied Raft log entry \(index) yet", hint: "try again")
             }
             return index
         case .leader, .linearizable:
             guard !membership.isRemoved() else {
                 throw Problem(
-                    .noLeader, "this node was removed from its cluster, so no leader can confirm what is current",
+                    .noLeader,
+                    "this node was removed from its cluster, so no leader can confirm that its state is "
+                        + "current",
                     hint: "run `hivemind cluster leave`; `hivemind volume ls` then lists its volumes as old copies")
             }
             return try await core.readBarrier()
@@ -158,10 +160,10 @@ package final class NodeBackend: Sendable {
     package func duties() throws(Problem) -> LeaderDuties {
         guard let duties = membership.duties else {
             throw Problem(
-                .conflict, "this node lets nobody in",
+                .conflict, "this node does not accept join requests",
                 hint: membership.cluster == nil
-                    ? "make it the first of a cluster: hivemind cluster init"
-                    : "its members are a list of peers: add the machine there")
+                    ? "create a cluster first: hivemind cluster init"
+                    : "this cluster uses a static peer list: add the machine to that list")
         }
         return duties
     }

@@ -45,7 +45,7 @@ extension NodeBackend {
 
     package func node(_ nameOrID: String) async throws -> NodeView {
         guard var node = try await nodes().items.first(where: { $0.name == nameOrID || $0.id.raw == nameOrID }) else {
-            throw Problem(.notFound, "no node `\(nameOrID)`", hint: "`hivemind node ls` shows what there is")
+            throw Problem(.notFound, "no node `\(nameOrID)`", hint: "run `hivemind node ls` to list the nodes")
         }
         let id = node.id
         async let hidden = hiddenDevices(of: id)
@@ -62,7 +62,7 @@ extension NodeBackend {
     /// As this node's kernel tells; nil also when that cannot be asked.
     private func lastHandshake(with node: NodeID) async -> Timestamp? {
         do { return try await effects.networking.handshakes()[node] } catch {
-            log.debug("the kernel does not say when keys were agreed on", metadata: ["why": "\(error)"])
+            log.debug("cannot read WireGuard handshake times from the kernel", metadata: ["why": "\(error)"])
             return nil
         }
     }
@@ -74,7 +74,7 @@ extension NodeBackend {
             guard let row, level >= .level5, row.liveness == .ready else { return [] }
             return try await calls.ask(TaskCall.hiddenDevices, ofAny: row, deadline: .seconds(1)).obstacles ?? []
         } catch {
-            log.debug("a node does not say which devices are hidden", metadata: ["node": "\(node)", "why": "\(error)"])
+            log.debug("cannot get the hidden devices of a node", metadata: ["node": "\(node)", "why": "\(error)"])
             return []
         }
     }
@@ -84,23 +84,23 @@ extension NodeBackend {
         var change = SetNode(node: node.id, labels: patch.labels ?? [:])
         if let text = patch.availability {
             guard let availability = NodeRow.Availability(rawValue: text) else {
-                throw Problem(.badRequest, "unknown availability `\(text)`", hint: "active, cordoned or drained")
+                throw Problem(.badRequest, "unknown availability `\(text)`", hint: "use active, cordoned or drained")
             }
             change.availability = availability
         }
         if let text = patch.role {
             guard let pin = NodeRow.Pin(rawValue: text) else {
-                throw Problem(.badRequest, "unknown role `\(text)`", hint: "auto, voter or observer")
+                throw Problem(.badRequest, "unknown role `\(text)`", hint: "use auto, voter or observer")
             }
             change.pin = pin
         }
         try Validation.node(patch)
         guard Set(node.labels.keys).union(change.labels.keys).count <= Validation.nodeLabelsMax else {
-            throw Problem(.badRequest, "`\(node.name)` would have more than \(Validation.nodeLabelsMax) labels")
+            throw Problem(.badRequest, "node `\(node.name)` cannot have more than \(Validation.nodeLabelsMax) labels")
         }
         (change.addTaints, change.removeTaints) = (patch.addTaints ?? [], patch.removeTaints ?? [])
         guard Set(node.taints).union(change.addTaints).count <= Validation.nodeTaintsMax else {
-            throw Problem(.badRequest, "`\(node.name)` would have more than \(Validation.nodeTaintsMax) taints")
+            throw Problem(.badRequest, "node `\(node.name)` cannot have more than \(Validation.nodeTaintsMax) taints")
         }
         try await write(.setNode(change))
         return try await self.node(node.id.raw)
@@ -111,7 +111,7 @@ extension NodeBackend {
             let node = try await state.read({ try $0.nodes() }).first(where: {
                 $0.name == nameOrID || $0.id.raw == nameOrID
             })
-        else { throw Problem(.notFound, "no node `\(nameOrID)`", hint: "`hivemind node ls` shows what there is") }
+        else { throw Problem(.notFound, "no node `\(nameOrID)`", hint: "run `hivemind node ls` to list the nodes") }
         return node
     }
 
@@ -120,7 +120,9 @@ extension NodeBackend {
         try await catchUp()
         let node = try await nodeRow(nameOrID)
         guard try await state.read({ try $0.nodes().count }) > 1 else {
-            throw Problem(.conflict, "`\(node.name)` is the only node of its cluster", hint: "stop its daemon instead")
+            throw Problem(
+                .conflict, "cannot remove node `\(node.name)`: it is the only node of its cluster",
+                hint: "stop its daemon instead")
         }
         if let run = DryRun.current {
             _ = try duties()

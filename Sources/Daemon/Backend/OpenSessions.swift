@@ -41,7 +41,8 @@ package actor OpenSessions {
     package func begin(_ id: String, _ caller: Caller) throws(Problem) -> any ContainerSession {
         let session = try find(id, caller)
         guard entries[id]?.isRead == false else {
-            throw Problem(.conflict, "the output of this session is read already", hint: "open another session")
+            throw Problem(
+                .conflict, "another client is already reading the output of this session", hint: "open another session")
         }
         entries[id]?.isRead = true
         return session
@@ -51,7 +52,8 @@ package actor OpenSessions {
         // That there is one is nobody else's to know.
         guard let entry = entries[id], entry.owner == caller else {
             throw Problem(
-                .notFound, "this node has no such session", hint: "it has ended, or was opened through another node")
+                .notFound, "session not found on this node",
+                hint: "open a new session: this session has ended or was opened through another node")
         }
         return entry.session
     }

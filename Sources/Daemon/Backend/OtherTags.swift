@@ -16,7 +16,7 @@ extension NodeBackend {
             guard !others.isEmpty else { throw problem }
             var told = problem
             told.hint =
-                "apps here run \(others.map { "`\($0)`" }.joined(separator: ", "))"
+                "apps in this namespace use \(others.map { "`\($0)`" }.joined(separator: ", "))"
                 + (problem.hint.map { "; \($0)" } ?? "")
             throw told
         }

@@ -10,7 +10,7 @@ extension NodeBackend {
     package func pageLink(for caller: Caller) async throws -> PageLinkView {
         // A browser of this machine needs no certificate; whoever asks over TCP has a way to that address.
         guard caller.kind != .task else {
-            throw Problem(.forbidden, "a container cannot log in to the page", hint: "run `hivemind ui` on a node")
+            throw Problem(.forbidden, "a container cannot log in to the web UI", hint: "run `hivemind ui` on a node")
         }
         let origin: String
         if caller.kind == .socket {
@@ -22,7 +22,9 @@ extension NodeBackend {
         } else if let address = membership.api {
             origin = "https://\(address)"
         } else {
-            throw Problem(.conflict, "this node serves no page to others", hint: "run `hivemind ui` on the node itself")
+            throw Problem(
+                .conflict, "this node does not serve the web UI to remote clients",
+                hint: "run `hivemind ui` on the node itself")
         }
         let (code, until) = page.invite(caller, now: Clock.now())
         return PageLinkView(url: "\(origin)/page/enter/\(code)", expiresAt: until)

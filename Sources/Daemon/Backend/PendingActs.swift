@@ -37,14 +37,14 @@ final class PendingActs: Sendable {
             file.withLock { _ in
                 do {
                     guard entries.withLock({ $0.count }) < Self.entriesMax else {
-                        throw Problem(.busy, "\(Self.entriesMax) audit records wait already")
+                        throw Problem(.busy, "\(Self.entriesMax) audit records are already waiting to be stored")
                     }
                     entries.withLock { $0.append(entry) }
                     if let path { try Self.write([entry], to: path, flag: O_APPEND) }
                 } catch {
                     let act = entry.act
                     log.error(
-                        "an audit record cannot be saved",
+                        "cannot save audit record",
                         metadata: [
                             "actor": "\(act.actor)", "what": "\(act.what) \(act.kind) \(act.namespace)/\(act.name)",
                             "error": "\(error)",
@@ -74,7 +74,9 @@ final class PendingActs: Sendable {
                     guard (rest.isEmpty ? unlink(path) : rename("\(path).new", path)) == 0 else {
                         throw Self.failure(path)
                     }
-                } catch { log.warning("stored audit records stay on disk", metadata: ["error": "\(error)"]) }
+                } catch {
+                    log.warning("cannot delete the local copy of stored audit records", metadata: ["error": "\(error)"])
+                }
             }
         }
     }

@@ -36,7 +36,7 @@ struct PlacementReasons: Sendable {
         let scheduler = Scheduler(try ClusterPicture(state), now: Clock.now())
         return idle.compactMap { service in
             scheduler.refusal(of: service).map {
-                Reason($0.code, "no node runs service `\(service.name)`: \($0.message)", hint: $0.hint)
+                Reason($0.code, "no node can run service `\(service.name)`: \($0.message)", hint: $0.hint)
             }
         }
     }

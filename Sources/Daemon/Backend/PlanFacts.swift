@@ -16,8 +16,9 @@ struct PlanFacts: Hashable, Sendable {
     private let parts: [String]
 
     private static let words = [
-        "other services are asked for", "an image means another one by now", "a secret or config has another content",
-        "nodes or volumes are others",
+        "the requested services differ", "an image tag now points to a different image",
+        "the content of a secret or config changed",
+        "nodes or volumes changed",
     ]
 
     /// - Parameters:
@@ -61,21 +62,22 @@ struct PlanFacts: Hashable, Sendable {
         let isWhole = given.dropFirst().allSatisfy { $0.utf8.count == 8 && Hexadecimal.bytes($0) != nil }
         guard given.count == parts.count + 1, isWhole, let planned = UInt64(given[0]) else {
             throw Problem(
-                .badRequest, "\(Validation.shown(id)) is no id of a plan", hint: "`hivemind app plan` ends with one")
+                .badRequest, "invalid plan id \(Validation.shown(id))",
+                hint: "use the id that `hivemind app plan` prints at the end")
         }
         var changes = zip(zip(given.dropFirst(), parts), Self.words).filter { $0.0.0 != $0.0.1 }.map(\.1)
         if planned != version {
             changes.insert(
                 version == 0
-                    ? "the app is gone"
+                    ? "the app was deleted"
                     : planned == 0
-                        ? "the app has come into being" : "the app was changed (version \(planned), now \(version))",
+                        ? "the app was created" : "the app was changed (version \(planned), now \(version))",
                 at: 0)
         }
         throw Problem(
             .preconditionFailed,
-            "the plan for app `\(app)` does not hold any more: \(changes.joined(separator: "; ")); nothing was changed",
-            hint: "look at what would happen now: hivemind app plan")
+            "the plan for app `\(app)` is out of date: \(changes.joined(separator: "; ")); nothing was changed",
+            hint: "create a new plan: hivemind app plan")
     }
 }
 

@@ -71,7 +71,7 @@ struct PlannedServices: Sendable {
             guard let same = old.first(where: { $0.isPlaced(like: file) && $0.name == file.name }) else {
                 return place(file)
             }
-            return "\(place(file)): \(same.version == file.version ? "other mode or owner" : "new content")"
+            return "\(place(file)): \(same.version == file.version ? "new mode or owner" : "new content")"
         }
         // Only the order differs.
         guard !from.isEmpty || !to.isEmpty else { return change }

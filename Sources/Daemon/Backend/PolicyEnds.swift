@@ -83,15 +83,15 @@ struct PolicyEnds {
     private static func words(
         _ passage: Reachability.Passage, _ rules: [String], in namespace: String, _ app: ObjectKey
     ) -> String? {
-        let shown: [String] = namespace == app.namespace ? rules : ["a rule of namespace `\(namespace)`"]
+        let shown: [String] = namespace == app.namespace ? rules : ["a policy in namespace `\(namespace)`"]
         let verb: String = shown.count == 1 ? "refuses" : "refuse"
         let subject: String = shown.joined(separator: ", ")
         switch passage {
         case .open: return nil
-        case .refused: return "\(subject) \(verb) them"
+        case .refused: return "\(subject) \(verb) these connections"
         case .ports(let ports):
             let list: String = ports.map { $0.description }.joined(separator: ", ")
-            return "\(subject) \(verb) all ports but \(list)"
+            return "\(subject) \(verb) all ports except \(list)"
         }
     }
 }

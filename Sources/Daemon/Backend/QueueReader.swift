@@ -25,8 +25,8 @@ package struct QueueReader: Sendable {
             let session = try await backend.openSession(.run(ProgramSpec(command: command)), in: task)
             let reading = await read(session, answer)
             await session.close()
-            return reading ?? answer.brokenOff("did not end within \(Self.limit.components.seconds) s")
-        } catch { return answer.brokenOff("cannot be run: \(failureText(error))") }
+            return reading ?? answer.brokenOff("timed out after \(Self.limit.components.seconds) s")
+        } catch { return answer.brokenOff("could not be started: \(failureText(error))") }
     }
 
     /// - Returns: nil when it takes too long.
@@ -42,7 +42,7 @@ package struct QueueReader: Sendable {
                     }
                 } catch { why = ": \(failureText(error))" }
                 // Also when it was closed because its time is over.
-                return ContinuousClock.now < end ? answer.brokenOff("broke off\(why)") : nil
+                return ContinuousClock.now < end ? answer.brokenOff("was interrupted\(why)") : nil
             }
             group.addTask {
                 // Cancelled, it is closed at once: whoever reads it waits for nothing else.

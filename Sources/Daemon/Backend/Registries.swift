@@ -30,7 +30,7 @@ extension NodeBackend {
             registry: registry, username: login.username, sealedSecret: try await seal.seal(login.secret))
         row.version = try await write(.putRegistryLogin(row)).index
         log.notice(
-            "a registry's login is stored", metadata: ["registry": "\(registry)", "user": "\(login.username)"])
+            "registry login stored", metadata: ["registry": "\(registry)", "user": "\(login.username)"])
         return RegistryLoginView(row)
     }
 
@@ -39,10 +39,11 @@ extension NodeBackend {
         guard try await state.read({ try $0.registryLogin(registry) }) != nil else {
             let scoped = ScopedName(registry), owner = scoped.owner.map { "namespace `\($0)`" } ?? "the cluster"
             throw Problem(
-                .notFound, "\(owner) has no login for \(scoped.name)", hint: "`hivemind image logins` shows them")
+                .notFound, "\(owner) has no login for \(scoped.name)",
+                hint: "run `hivemind image logins` to list the registry logins")
         }
         let index = try await write(.removeRegistryLogin(RegistryLoginChange(registry: registry))).index
-        log.notice("a registry's login is removed", metadata: ["registry": "\(registry)"])
+        log.notice("registry login removed", metadata: ["registry": "\(registry)"])
         return index
     }
 
@@ -54,12 +55,12 @@ extension NodeBackend {
         guard isUser else {
             throw Problem(
                 .badRequest, "invalid registry user \(Validation.shown(login.username))",
-                hint: "at most \(registryUserBytesMax) bytes on one line, without a colon")
+                hint: "use one line of at most \(registryUserBytesMax) bytes without a colon")
         }
         guard (1...registrySecretBytesMax).contains(login.secret.text.utf8.count) else {
             throw Problem(
-                .badRequest, "the password is empty, or longer than \(registrySecretBytesMax) bytes",
-                hint: "give the password or an access token")
+                .badRequest, "the password is empty or longer than \(registrySecretBytesMax) bytes",
+                hint: "specify the password or an access token")
         }
     }
 }

@@ -16,15 +16,17 @@ enum RollbackGaps {
         var reasons = kept.sorted().map { file in
             Reason(
                 .rolledBack,
-                "\(file.kind.rawValue) `\(file.name)` is not rolled back: "
-                    + (own.contains(file) ? "its old content was deleted" : "it is set apart from the app"),
+                "\(file.kind.rawValue) `\(file.name)` was not rolled back: "
+                    + (own.contains(file) ? "its old content was deleted" : "it is managed separately from the app"),
                 hint: "to change it: hivemind \(file.kind.rawValue) set \(file.name)")
         }
         if let paths = ServiceSpec.hostPathsText(of: got) { reasons.append(Reason(.rolledBack, paths)) }
         if !routes.isEmpty {
             let names = routes.prefix(5).map { "`\($0)`" }.joined(separator: ", ")
             reasons.append(
-                Reason(.rolledBack, "routes are not rolled back; changed since: \(names)", hint: "hivemind route ls"))
+                Reason(
+                    .rolledBack, "routes are not rolled back; these changed after that release: \(names)",
+                    hint: "hivemind route ls"))
         }
         return reasons
     }
@@ -41,7 +43,7 @@ enum RollbackGaps {
         }
         return names.sorted().map {
             Reason(
-                .rolledBack, "secret `\($0)` has its earlier value again",
+                .rolledBack, "secret `\($0)` was rolled back to its earlier value",
                 hint: "to change it: hivemind secret set \($0)")
         }
     }

@@ -14,8 +14,9 @@ extension NodeBackend {
         guard let short = places.first(where: { coming.contains($0.name) && $0.unplaced > 0 }) else { return }
         throw Problem(
             .conflict,
-            "there is no room for service `\(short.name)` of app `\(spec.key)` beside its present tasks: \(short.unplaced) "
-                + "replicas find no node" + (short.refusal.map { " (\($0.message))" } ?? ""),
-            hint: "add a node, reserve less, or replace one replica after the other: --update-mode rolling")
+            "not enough resources to run the new tasks of service `\(short.name)` of app `\(spec.key)` next to its "
+                + "current tasks: \(plural(short.unplaced, "replica")) cannot be scheduled"
+                + (short.refusal.map { " (\($0.message))" } ?? ""),
+            hint: "add a node, reserve fewer resources, or replace one replica at a time with --update-mode rolling")
     }
 }

@@ -15,7 +15,7 @@ extension NodeBackend {
     package func secret(_ key: ObjectKey) async throws -> SecretView {
         guard let secret = try await state.read({ try $0.secrets(namespace: key.namespace, name: key.name) }).first
         else {
-            throw Problem(.notFound, "no secret `\(key)`", hint: "`hivemind secret ls` shows what there is")
+            throw Problem(.notFound, "no secret `\(key)`", hint: "run `hivemind secret ls` to list the secrets")
         }
         return secret
     }
@@ -28,7 +28,7 @@ extension NodeBackend {
         // Sealing may make the key of the cluster.
         let sealed = DryRun.current == nil ? try await seal.seal(data.base64) : "unsealed"
         let (index, effect) = try await write(.putSecret(PutSecret(secret: key, sealedData: sealed)))
-        log.notice("a secret has a new version", metadata: ["secret": "\(key)", "version": "\(index)"])
+        log.notice("secret updated", metadata: ["secret": "\(key)", "version": "\(index)"])
         return Written(value: try await secret(key), created: effect == .created, index: index, operation: nil)
     }
 
@@ -58,7 +58,7 @@ extension NodeBackend {
     /// - Throws: `conflict` while an app uses it.
     package func deleteSecret(_ key: ObjectKey) async throws -> UInt64 {
         let index = try await write(.deleteSecret(SecretChange(secret: key))).index
-        log.notice("a secret is deleted", metadata: ["secret": "\(key)"])
+        log.notice("secret deleted", metadata: ["secret": "\(key)"])
         return index
     }
 }

@@ -15,7 +15,7 @@ extension NodeBackend {
     {
         let (task, nodes, meta) = try await state.read { (try $0.task(id.pod), try $0.nodes(), try $0.meta()) }
         guard let task, (id.memberIndex ?? -1) < task.spec.otherContainers.count else {
-            throw Problem(.notFound, "no task `\(id)`", hint: "`hivemind ps --all` lists them")
+            throw Problem(.notFound, "no task `\(id)`", hint: "run `hivemind ps --all` to list the tasks")
         }
         // Whoever attaches may come when it has ended already: its output waits.
         let isLate = purpose == .attach && [.stopping, .stopped, .failed].contains(task.status.state)
@@ -26,8 +26,10 @@ extension NodeBackend {
             let pid = task.status.pid ?? (isLate || member != nil ? 0 : nil)
         else {
             throw Problem(
-                .conflict, "task `\(id)` does not run: it is \(task.status.state.rawValue)",
-                hint: "see why: hivemind why task \(id)")
+                .conflict,
+                "task `\(id)` of app `\(task.app.name)` is not running: its state is "
+                    + "\(task.status.state.rawValue)",
+                hint: "run `hivemind why task \(id)` to see the cause")
         }
         var spec = SessionSpec(container: container, pid: pid, address: task.address, purpose: purpose)
         spec.sparse = sparse
@@ -35,7 +37,7 @@ extension NodeBackend {
             do { return try await effects.runtime.open(spec) } catch { throw problem(for: error, absent: .notFound) }
         }
         guard let node = nodes.first(where: { $0.id == task.node }) else {
-            throw Problem(.notFound, "the node of task `\(id)` was removed from the cluster")
+            throw Problem(.notFound, "the node of task `\(id)` of app `\(task.app.name)` was removed from the cluster")
         }
         guard meta.level >= .level5 else { throw LevelPlan.gap(to: .level5, meta, nodes).problem }
         return try await remote(SessionCall.openSession(spec), on: node, of: "task `\(id)`")
@@ -46,8 +48,8 @@ extension NodeBackend {
     {
         do { return try await RemoteSession(opening, on: node, calls) } catch let error as PeerError {
             throw Problem(
-                .runtimeUnavailable, "node `\(node.name)` of \(subject) does not answer: \(error.message)",
-                hint: "see `hivemind node ls`")
+                .runtimeUnavailable, "node `\(node.name)`, which has \(subject), is not responding: \(error.message)",
+                hint: "run `hivemind node ls` to check the nodes")
         }
     }
 
@@ -72,13 +74,14 @@ extension NodeBackend {
     func volumeHome(_ key: ObjectKey) async throws -> NodeRow {
         let (volume, nodes, meta) = try await state.read { (try $0.volume(key), try $0.nodes(), try $0.meta()) }
         guard let volume, !volume.deleting else {
-            throw Problem(.notFound, "no volume `\(key)`", hint: "`hivemind volume ls` shows what there is")
+            throw Problem(.notFound, "no volume `\(key)`", hint: "run `hivemind volume ls` to list the volumes")
         }
         try await state.read { try Self.refuseLost(key, in: $0) }
         // One that no task has used yet is here when there is no other node.
         guard let home = volume.node ?? (nodes.count == 1 ? identity.id : nil) else {
             throw Problem(
-                .conflict, "volume `\(key)` is on no node yet: no task has used it", hint: "start its app first")
+                .conflict, "volume `\(key)` is not on a node yet: no task has used it",
+                hint: "start the app that uses the volume first")
         }
         guard let node = nodes.first(where: { $0.id == home }) else {
             throw Problem(.notFound, "the node of volume `\(key)` was removed from the cluster")

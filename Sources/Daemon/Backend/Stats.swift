@@ -54,7 +54,9 @@ extension NodeBackend {
         let (row, nodes, index) = try await state.read {
             (try $0.task(task), try $0.nodes(), try $0.meta().appliedIndex)
         }
-        guard let row else { throw Problem(.notFound, "no task `\(task)`", hint: "`hivemind ps --all` lists them") }
+        guard let row else {
+            throw Problem(.notFound, "no task `\(task)`", hint: "run `hivemind ps --all` to list the tasks")
+        }
         var found: [TaskProcess] = []
         if row.node == identity.id {
             do { found = try await effects.runtime.processes(of: task) } catch { throw problem(for: error) }
@@ -63,15 +65,18 @@ extension NodeBackend {
             let (lists, silent) = Self.gathered(answers, from: nodes.filter { $0.id == row.node }, \.processes)
             if let node = silent.first {
                 throw Problem(
-                    .runtimeUnavailable, "node `\(node.node)`, where task `\(task)` runs, does not tell: \(node.why)",
-                    hint: "see `hivemind why node \(node.node)`")
+                    .runtimeUnavailable,
+                    "cannot get the processes of task `\(task)` from node `\(node.node)`: \(node.why)",
+                    hint: "run `hivemind why node \(node.node)` to see the cause")
             }
             found = lists.flatMap(\.self)
         }
         guard !found.isEmpty else {
             throw Problem(
-                .conflict, "task `\(task)` has no processes: it is \(row.status.state.rawValue)",
-                hint: "see `hivemind why task \(task)`")
+                .conflict,
+                "task `\(task)` of app `\(row.app.name)` has no processes: its state is "
+                    + "\(row.status.state.rawValue)",
+                hint: "run `hivemind why task \(task)` to see the cause")
         }
         return ItemList(items: found, index: index)
     }
@@ -91,7 +96,7 @@ extension NodeBackend {
             case nil:
                 // Older nodes would not understand it, and nobody is asked while there may be one.
                 let first = FeatureLevel.level5.release
-                silent.append(SilentNode(node: node.name, why: "that takes \(first) or later on all nodes"))
+                silent.append(SilentNode(node: node.name, why: "requires version \(first) or later on all nodes"))
             }
         }
         return (values, silent)

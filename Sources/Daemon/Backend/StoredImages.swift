@@ -50,6 +50,6 @@ extension NodeBackend {
     static func neverPulled(_ image: String) -> Problem {
         Problem(
             .notFound, "no node has image `\(image)`, and its pull policy is `never`",
-            hint: "bring it first: hivemind image pull \(image), or hivemind image import")
+            hint: "run `hivemind image pull \(image)` or `hivemind image import` first")
     }
 }

@@ -14,14 +14,16 @@ extension NodeBackend {
     package func signal(_ id: TaskID, _ signal: String) async throws {
         let (task, nodes, meta) = try await state.read { (try $0.task(id), try $0.nodes(), try $0.meta()) }
         guard let task else {
-            throw Problem(.notFound, "no task `\(id)`", hint: "`hivemind ps --all` lists them")
+            throw Problem(.notFound, "no task `\(id)`", hint: "run `hivemind ps --all` to list the tasks")
         }
         guard task.status.state == .running || task.status.state == .stopping, let container = task.status.container,
             let node = nodes.first(where: { $0.id == task.node })
         else {
             throw Problem(
-                .conflict, "task `\(id)` does not run: it is \(task.status.state.rawValue)",
-                hint: "see why: hivemind why task \(id)")
+                .conflict,
+                "task `\(id)` of app `\(task.app.name)` is not running: its state is "
+                    + "\(task.status.state.rawValue)",
+                hint: "run `hivemind why task \(id)` to see the cause")
         }
         // Nodes of 0.1.0 do not know the question.
         if node.id != identity.id, meta.level < .level5 {
@@ -34,11 +36,15 @@ extension NodeBackend {
             )
         } catch let error as PeerError {
             throw Problem(
-                .timeout, "node `\(node.name)`, which has task `\(id)`, does not answer: \(error)",
-                hint: "see `hivemind why node \(node.name)`")
+                .timeout,
+                "node `\(node.name)`, which runs task `\(id)` of app `\(task.app.name)`, is not responding: "
+                    + "\(error)",
+                hint: "run `hivemind why node \(node.name)` to see the cause")
         }
         guard answer.isSignalled == true else {
-            throw Problem(.conflict, "task `\(id)` has ended just now", hint: "hivemind ps \(task.app.name) --all")
+            throw Problem(
+                .conflict, "task `\(id)` of app `\(task.app.name)` has just exited",
+                hint: "hivemind ps \(task.app.name) --all")
         }
     }
 }

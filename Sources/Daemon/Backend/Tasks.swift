@@ -26,12 +26,13 @@ extension NodeBackend {
     package func service(_ key: ObjectKey, app: String?) async throws -> ServiceView {
         let matches = try await services(namespace: key.namespace, app: app).items.filter { $0.name == key.name }
         guard let first = matches.first else {
-            throw Problem(.notFound, "no service `\(key)`", hint: "`hivemind service ls` shows what there is")
+            throw Problem(.notFound, "no service `\(key)`", hint: "run `hivemind service ls` to list the services")
         }
         guard matches.count == 1 else {
             throw Problem(
-                .badRequest, "several apps have a service `\(key.name)`: \(matches.map(\.app).joined(separator: ", "))",
-                hint: "name the app: --app \(first.app)")
+                .badRequest,
+                "more than one app has a service `\(key.name)`: \(matches.map(\.app).joined(separator: ", "))",
+                hint: "specify the app, for example --app \(first.app)")
         }
         return first
     }
@@ -81,10 +82,11 @@ extension NodeBackend {
             (try $0.tasks(prefix: idOrPrefix), try $0.nodes(), try $0.health(), try $0.incidents())
         }
         guard let task = found.first else {
-            throw Problem(.notFound, "no task `\(idOrPrefix)`", hint: "`hivemind ps --all` lists them")
+            throw Problem(.notFound, "no task `\(idOrPrefix)`", hint: "run `hivemind ps --all` to list the tasks")
         }
         guard found.count == 1 || task.id.raw == idOrPrefix else {
-            throw Problem(.badRequest, "several tasks begin with `\(idOrPrefix)`", hint: "give more characters")
+            throw Problem(
+                .badRequest, "more than one task id starts with `\(idOrPrefix)`", hint: "use a longer prefix of the id")
         }
         return Views.task(
             task, health: health[task.id]?.state, incidents: incidents[task.id],

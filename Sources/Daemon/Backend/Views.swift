@@ -71,7 +71,8 @@ enum Views {
     }
 
     private static func ending(_ count: Int) -> Reason? {
-        count == 0 ? nil : Reason(.waiting, count == 1 ? "a task is still ending" : "\(count) tasks are still ending")
+        count == 0
+            ? nil : Reason(.waiting, count == 1 ? "1 task is still stopping" : "\(count) tasks are still stopping")
     }
 
     static func services(_ picture: AppPicture, placement: Reason?, now: Timestamp = Clock.now()) -> [ServiceView] {
@@ -95,7 +96,7 @@ enum Views {
         let isStopped = picture.stoppedServices.contains(row.name)
         let reason =
             isStopped
-            ? Reason(.stopped, "it was stopped", hint: "hivemind app start \(row.app.name)/\(row.name)")
+            ? Reason(.stopped, "the service was stopped", hint: "hivemind app start \(row.app.name)/\(row.name)")
             : ready.count >= row.replicas
                 ? picture.asleep[row.name]?.reason
                 : fault ?? tasks.first { !$0.status.ready && $0.status.reason != nil }?.status.reason ?? placement
@@ -159,12 +160,12 @@ enum Views {
     /// Why nobody knows what a task does; nil when its node answers, or the task has ended.
     static func silence(of task: TaskRow, _ silent: [NodeID: String]) -> Reason? {
         guard !task.status.state.isTerminal, let node = silent[task.node] else { return nil }
-        var message = "node `\(node)` does not answer, so nobody knows what the task does"
+        var message = "node `\(node)` is not responding, so the state of the task is unknown"
         if let replica = task.replica, task.spec.hasReplicaVolumes {
             let volumes = task.spec.volumes(of: [replica]).map { "`\($0)`" }.joined(separator: ", ")
-            message += "; replica \(replica) waits for that node, which has its data (\(volumes))"
+            message += "; replica \(replica) is waiting for that node, which has its data (\(volumes))"
         }
-        return Reason(.nodeDown, message, hint: "see `hivemind why node \(node)`")
+        return Reason(.nodeDown, message, hint: "run `hivemind why node \(node)` to see the cause")
     }
 
     /// Nil for a task that goes on. Its node says when its processes are frozen.

@@ -30,7 +30,7 @@ extension NodeBackend {
         guard !rows.isEmpty || !places.isEmpty else {
             guard volume != nil else { throw Self.noVolume(key) }
             throw Problem(
-                .notFound, "no backups of volume `\(key)` are made",
+                .notFound, "no backups are configured for volume `\(key)`",
                 hint: "hivemind volume backup \(key.name) --schedule \"0 3 * * *\" --to /mnt/backup")
         }
         // Those of a rule stand by themselves where only the state is asked.
@@ -55,7 +55,9 @@ extension NodeBackend {
             view.files = VolumeBackupPlan.present(known, seen: Self.byPlace(seen), on: node.name)
             view.faults = seen.compactMap(\.fault)
         } catch {
-            view.faults = [Reason(.volumeFailed, "node `\(node.name)` does not look for them: \(failureText(error))")]
+            view.faults = [
+                Reason(.volumeFailed, "cannot list the backups on node `\(node.name)`: \(failureText(error))")
+            ]
         }
         return view
     }
@@ -81,8 +83,8 @@ extension NodeBackend {
         let zone = try ZoneFile.rule(of: rule.zone ?? "UTC")
         guard let next = schedule.next(after: Clock.now(), in: zone) else {
             throw Problem(
-                .badRequest, "the schedule \(Validation.shown(rule.schedule)) never comes due",
-                hint: "no month has such a day")
+                .badRequest, "the schedule \(Validation.shown(rule.schedule)) never matches a date",
+                hint: "use a day that exists in the selected months")
         }
         var rule = rule
         rule.schedule = schedule.description
@@ -98,7 +100,7 @@ extension NodeBackend {
                 throw Problem(problem.code, "node `\(node.name)`: \(problem.detail)", hint: problem.hint)
             }
             throw Problem(
-                .conflict, "node `\(node.name)`, which has volume `\(key)`, does not answer: \(failureText(error))",
+                .conflict, "node `\(node.name)`, which has volume `\(key)`, is not responding: \(failureText(error))",
                 hint: "hivemind why node \(node.name)")
         }
         // It is there now; one that goes later is missed, and not made anew.
@@ -156,7 +158,7 @@ extension NodeBackend {
         guard let change else { return }
         do { try await write(change) } catch {
             log.warning(
-                "nobody keeps in mind what came of a backup",
+                "cannot record the result of a backup",
                 metadata: ["volume": "\(key)", "why": "\(failureText(error))"])
         }
     }
@@ -176,20 +178,20 @@ extension NodeBackend {
                 return try await RemoteSession(VolumeCall.backups(call), on: node, calls)
             }
             guard case .session(let session) = try await nodeVolumes.backups.carryOut(call) else {
-                throw Problem(.internal, "a backup began without a session")
+                throw Problem(.internal, "the node started a backup but returned no session")
             }
             return session
         } catch let error as PeerError {
             throw Problem(
-                .runtimeUnavailable, "node `\(node.name)` does not answer: \(error.message)",
-                hint: "see `hivemind node ls`")
+                .runtimeUnavailable, "node `\(node.name)` is not responding: \(error.message)",
+                hint: "run `hivemind node ls` to check the nodes")
         } catch { throw problem(for: error) }
     }
 
     // MARK: - Places
 
     static func noVolume(_ key: ObjectKey) -> Problem {
-        Problem(.notFound, "no volume `\(key)`", hint: "`hivemind volume ls` shows what there is")
+        Problem(.notFound, "no volume `\(key)`", hint: "run `hivemind volume ls` to list the volumes")
     }
 
     func backupHome(of key: ObjectKey) async throws -> NodeRow {
@@ -200,7 +202,8 @@ extension NodeBackend {
         try await state.read { try Self.refuseLost(key, in: $0) }
         guard let node = nodes.first(where: { $0.id == volume.node }) else {
             throw Problem(
-                .conflict, "volume `\(key)` is on no node yet: no task has used it", hint: "start its app first")
+                .conflict, "volume `\(key)` is not on a node yet: no task has used it",
+                hint: "start the app that uses the volume first")
         }
         return node
     }
@@ -219,20 +222,21 @@ extension NodeBackend {
     ) async throws -> BucketUse {
         guard VolumeBackupOrder.isSealed(place) else { return BucketUse() }
         let isBucket = place.hasPrefix(BucketPlace.scheme)
-        let content = isBucket ? "the keys of the bucket" : "the password of the repository"
+        let content = isBucket ? "the bucket's access keys" : "the repository password"
         let source = isBucket ? " <~/.aws/credentials" : ""
         let known = try await state.read { try $0.backupPlaces(namespace: key.namespace) }
         let own = known.first { $0.volume == key && $0.place == place }
         guard let access = VolumeRecovery.access(to: place, given: given, for: key, known: known) else {
             throw Problem(
-                .badRequest, "nobody has said what opens `\(place)`",
-                hint: "add --credentials NAME, a secret with \(content): hivemind secret set NAME\(source)")
+                .badRequest, "no credentials are configured for `\(place)`",
+                hint: "add --credentials NAME, where NAME is a secret with \(content): hivemind secret set "
+                    + "NAME\(source)")
         }
         let secret = ObjectKey(namespace: key.namespace, name: access.credentials)
         guard try await !state.read({ try $0.secrets(namespace: secret.namespace, name: secret.name) }).isEmpty else {
             throw Problem(
                 .notFound, "no secret `\(secret)`",
-                hint: "write \(content) into it: hivemind secret set \(secret.name)\(source)")
+                hint: "create it with \(content): hivemind secret set \(secret.name)\(source)")
         }
         if own?.bucket == access { return BucketUse(access: access) }
         try await write(.putBackupPlace(PutBackupPlace(volume: key, place: place, bucket: access)))

@@ -21,21 +21,22 @@ extension NodeBackend {
             (try view.volume(key), try view.volume(new), try view.nodes())
         }
         guard let volume, !volume.deleting else {
-            throw Problem(.notFound, "no volume `\(key)`", hint: "`hivemind volume ls` shows what there is")
+            throw Problem(.notFound, "no volume `\(key)`", hint: "run `hivemind volume ls` to list the volumes")
         }
         guard existing == nil else {
             throw Problem(
-                .conflict, "there is a volume `\(new)` already",
-                hint: "choose another name, or: hivemind volume delete \(new.name)")
+                .conflict, "volume `\(new)` already exists",
+                hint: "choose another name, or delete the existing volume: hivemind volume delete \(new.name)")
         }
         guard let home = nodes.first(where: { $0.id == volume.node }) else {
             throw Problem(
-                .conflict, "volume `\(key)` is on no node yet: no task has used it", hint: "start its app first")
+                .conflict, "volume `\(key)` is not on a node yet: no task has used it",
+                hint: "start the app that uses the volume first")
         }
         let target = wanted ?? home
         for node in [home, target] where node.liveness != .ready {
             throw Problem(
-                .conflict, "node `\(node.name)` does not answer", hint: "hivemind why node \(node.name)")
+                .conflict, "node `\(node.name)` is not responding", hint: "hivemind why node \(node.name)")
         }
         try await write(.putVolume(PutVolume(volume: new, node: target.id)))
         let session: any ContainerSession
@@ -54,7 +55,7 @@ extension NodeBackend {
     private func removeClone(_ key: ObjectKey) async {
         do { _ = try await deleteVolume(key) } catch {
             log.warning(
-                "a volume that did not get its files stays empty",
+                "cannot delete the empty volume of a failed clone",
                 metadata: ["volume": "\(key)", "why": "\(failureText(error))"])
         }
     }

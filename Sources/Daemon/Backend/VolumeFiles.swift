@@ -14,12 +14,15 @@ extension NodeBackend {
         do {
             let answer = try await calls.ask(
                 VolumeCall.listFiles(key, path: path), ofAny: node, deadline: Self.listLimit)
-            guard let files = answer.files else { throw Problem(.internal, "node `\(node.name)` lists nothing") }
+            guard let files = answer.files else {
+                throw Problem(.internal, "node `\(node.name)` returned no file list")
+            }
             return files
         } catch let error as PeerError {
             throw Problem(
-                .runtimeUnavailable, "node `\(node.name)` of volume `\(key)` does not answer: \(error.message)",
-                hint: "see `hivemind node ls`")
+                .runtimeUnavailable,
+                "node `\(node.name)`, which has volume `\(key)`, is not responding: \(error.message)",
+                hint: "run `hivemind node ls` to check the nodes")
         }
     }
 }

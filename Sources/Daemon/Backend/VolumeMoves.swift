@@ -11,28 +11,30 @@ extension NodeBackend {
     package func moveVolume(_ key: ObjectKey, _ request: VolumeMoveRequest) async throws -> Written<VolumeMoveView> {
         try await catchUp()
         let target = try await nodeRow(request.to)
-        try Self.check(target, as: "node `\(target.name)`", hint: "name another node: hivemind node ls")
+        try Self.check(target, as: "node `\(target.name)`", hint: "choose another node: hivemind node ls")
         let now = Clock.now()
         let group = try await state.read { view in
             guard let volume = try view.volume(key), !volume.deleting else {
-                throw Problem(.notFound, "no volume `\(key)`", hint: "`hivemind volume ls` shows what there is")
+                throw Problem(.notFound, "no volume `\(key)`", hint: "run `hivemind volume ls` to list the volumes")
             }
             try Self.refuseLost(key, in: view)
             guard let home = try volume.node.flatMap({ try view.node($0) }) else {
                 throw Problem(
-                    .conflict, "volume `\(key)` is on no node yet: the first task that uses it decides",
+                    .conflict,
+                    "volume `\(key)` is not on a node yet: it is created on the node of the first task that "
+                        + "uses it",
                     hint:
                         "hivemind app deploy NAME --volume \(key.name):/data --constraint node.hostname==\(target.name)"
                 )
             }
             guard home.id != target.id else {
                 throw Problem(
-                    .conflict, "volume `\(key)` is on node `\(target.name)` already",
-                    hint: "name another node: hivemind node ls")
+                    .conflict, "volume `\(key)` is already on node `\(target.name)`",
+                    hint: "choose another node: hivemind node ls")
             }
             guard home.liveness == .ready else {
                 throw Problem(
-                    .conflict, "node `\(home.name)`, which has volume `\(key)`, does not answer",
+                    .conflict, "node `\(home.name)`, which has volume `\(key)`, is not responding",
                     hint: "hivemind why node \(home.name)")
             }
             return try Self.group(of: key, for: target, view, now: now)
@@ -46,9 +48,9 @@ extension NodeBackend {
     }
 
     private static func check(_ node: NodeRow, as name: String, hint: String) throws(Problem) {
-        guard node.liveness == .ready else { throw Problem(.conflict, "\(name) does not answer", hint: hint) }
+        guard node.liveness == .ready else { throw Problem(.conflict, "\(name) is not responding", hint: hint) }
         guard node.availability == .active else {
-            throw Problem(.conflict, "\(name) takes no tasks: it is \(node.availability.rawValue)", hint: hint)
+            throw Problem(.conflict, "\(name) does not accept tasks: it is \(node.availability.rawValue)", hint: hint)
         }
     }
 
@@ -71,8 +73,9 @@ extension NodeBackend {
             }
             if hasPath {
                 throw Problem(
-                    .conflict, "app `\(service.app.name)` also writes to a directory of its node, which does not move",
-                    hint: "put what is there into a volume first")
+                    .conflict,
+                    "app `\(service.app.name)` also writes to a bind mount on its node, which cannot be moved",
+                    hint: "move the data of the bind mount into a volume first")
             }
             var own = service
             if let number = numbers.first(where: { !group.isDisjoint(with: service.spec.volumes(of: [$0])) }) {
@@ -80,8 +83,8 @@ extension NodeBackend {
             }
             if let reason = scheduler.refusal(of: own, on: target.id, with: keys) {
                 throw Problem(
-                    .conflict, "app `\(service.app.name)` could not run on node `\(target.name)`: \(reason.message)",
-                    hint: reason.hint ?? "name another node")
+                    .conflict, "app `\(service.app.name)` cannot run on node `\(target.name)`: \(reason.message)",
+                    hint: reason.hint ?? "choose another node")
             }
         }
         return bound.sorted()
@@ -112,7 +115,7 @@ extension NodeBackend {
 
     /// - Throws: `conflict` when it is decided already where the volume is.
     package func cancelVolumeMove(_ key: ObjectKey) async throws -> VolumeMoveView {
-        let reason = Reason(.stopped, "the move was broken off")
+        let reason = Reason(.stopped, "the move was cancelled")
         // Its phase may change at the same moment.
         for _ in 0..<5 {
             try await catchUp()
@@ -128,15 +131,18 @@ extension NodeBackend {
             case .starting:
                 guard !isServing else {
                     throw Problem(
-                        .conflict, "volume `\(key)` is in use on its new node: going back would lose what was written",
-                        hint: "once the move is over, move it back: hivemind volume move \(key.name) --to NODE")
+                        .conflict,
+                        "cannot cancel the move: volume `\(key)` is in use on its new node, and new data "
+                            + "would be lost",
+                        hint: "wait for the move to finish, then move the volume back: hivemind volume move "
+                            + "\(key.name) --to NODE")
                 }
                 next = .returning
             case .returning: return try await volumeMove(key)
             case .cleaning, .done, .failed:
                 throw Problem(
-                    .conflict, "volume `\(key)` is not on its way any more",
-                    hint: "hivemind volume info \(key.name) shows where it is")
+                    .conflict, "volume `\(key)` is no longer being moved",
+                    hint: "run `hivemind volume info \(key.name)` to see its node")
             case nil: return try await volumeMove(key)
             }
             guard let row else { break }
@@ -144,6 +150,7 @@ extension NodeBackend {
                 return try await volumeMove(key)
             }
         }
-        throw Problem(.busy, "the move of volume `\(key)` changes too quickly", hint: "try again in a moment")
+        throw Problem(
+            .busy, "cannot cancel the move of volume `\(key)`: its state keeps changing", hint: "try again in a moment")
     }
 }

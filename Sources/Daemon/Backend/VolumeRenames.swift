@@ -23,12 +23,14 @@ extension NodeBackend {
             if volume.node != nil, home?.liveness != .ready {
                 let node = home?.name ?? volume.node?.raw ?? ""
                 throw Problem(
-                    .conflict, "node `\(node)`, which has volume `\(volume.key)`, does not answer",
-                    hint: "try again when it does: hivemind node ls")
+                    .conflict, "node `\(node)`, which has volume `\(volume.key)`, is not responding",
+                    hint: "try again when the node is reachable: hivemind node ls")
             }
             if let home, let facts = try await facts(of: volume.key, on: home), facts.isMount == true {
                 throw Problem(
-                    .conflict, "a file system is mounted at `\(facts.path)`: the next boot would not find that path",
+                    .conflict,
+                    "cannot rename the volume: a file system is mounted at `\(facts.path)`, and that path "
+                        + "would be missing at the next boot",
                     hint: "copy the volume instead: hivemind volume clone \(key.name) \(name)")
             }
         }
@@ -49,8 +51,8 @@ extension NodeBackend {
             try await Task.sleep(for: .milliseconds(20))
         }
         throw Problem(
-            .timeout, "volume `\(key)` has its new name, but its node `\(home.name)` has not taken that in yet",
-            hint: "run the same command again when the node answers")
+            .timeout, "volume `\(key)` was renamed, but its node `\(home.name)` has not applied the change yet",
+            hint: "run the same command again when the node is reachable")
     }
 
     /// Nil when the node knows of no such volume.

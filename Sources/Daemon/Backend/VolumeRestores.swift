@@ -38,8 +38,9 @@ extension NodeBackend {
         if let skipped = source.skipped, !needsHome {
             // The volume's files are at stake, so an older backup is the user's choice.
             throw Problem(
-                .conflict, "the latest backup of volume `\(key)`, `\(skipped.path)`, cannot be read now",
-                hint: "`hivemind volume backup ls \(key.name)` shows why; the one before it: --from \(source.file.path)"
+                .conflict, "cannot read the latest backup of volume `\(key)`, `\(skipped.path)`",
+                hint: "run `hivemind volume backup ls \(key.name)` to see the cause, or restore the previous "
+                    + "backup with --from \(source.file.path)"
             )
         }
         let call: VolumeBackupCall =
@@ -64,7 +65,8 @@ extension NodeBackend {
         if let name = request.node, try await nodeRow(name).id != node.id {
             throw Problem(
                 .conflict, "volume `\(key)` is on node `\(node.name)`, which is up",
-                hint: "leave out --node, or move it first: \(VolumeRecovery.command("move", key, "--to \(name)"))")
+                hint: "omit --node, or move the volume first: "
+                    + "\(VolumeRecovery.command("move", key, "--to \(name)"))")
         }
         guard request.namesPlace || request.from == VolumeRestoreRequest.latest else {
             throw Problem(
@@ -81,7 +83,7 @@ extension NodeBackend {
             guard node.liveness == .ready, node.availability == .active else {
                 throw Problem(
                     .conflict, "node `\(node.name)` is \(node.state), so no app could use volume `\(key)` there",
-                    hint: "name another node, or leave out --node")
+                    hint: "choose another node, or omit --node")
             }
             return node
         }
@@ -92,7 +94,9 @@ extension NodeBackend {
             let preferred = isLost && !request.from.hasPrefix("/") ? nil : own
             return try VolumeRecovery.target(for: key, preferred: preferred, in: view, now: now) ?? view.node(own)
         }
-        guard let node else { throw Problem(.conflict, "no node can take volume `\(key)`", hint: "hivemind node ls") }
+        guard let node else {
+            throw Problem(.conflict, "no node is available for volume `\(key)`", hint: "hivemind node ls")
+        }
         return node
     }
 
@@ -177,8 +181,8 @@ extension NodeBackend {
     private func listed(_ call: VolumeBackupCall, on node: NodeRow) async throws -> [SeenBackups] {
         do { return try await seenBackups(call, on: node) } catch let error as PeerError {
             throw Problem(
-                .runtimeUnavailable, "node `\(node.name)` does not answer: \(error.message)",
-                hint: "see `hivemind node ls`")
+                .runtimeUnavailable, "node `\(node.name)` is not responding: \(error.message)",
+                hint: "run `hivemind node ls` to check the nodes")
         }
     }
 }
@@ -201,11 +205,13 @@ struct BackupSearch {
         let (file, skipped) = VolumeRecovery.latest(
             known: known, seen: NodeBackend.byPlace(seen), on: node, ready: ready)
         if let file { return (file, skipped) }
-        let other = "name another source with --from or a FILE; a lost volume starts without data with --empty"
+        let other =
+            "specify another source with --from or a FILE, or use --empty to recreate a lost volume without data"
         // Also a file that the state places on a lost node, in a directory that this node has listed without it.
         if let skipped, !skipped.isRemote, skipped.node != node {
             throw Problem(
-                .conflict, "the latest backup, `\(skipped.path)`, is on node `\(skipped.node)`, which does not answer",
+                .conflict,
+                "the latest backup, `\(skipped.path)`, is on node `\(skipped.node)`, which is not responding",
                 hint: "start that node, or \(other)")
         }
         if let fault = seen.lazy.compactMap(\.fault).first {
@@ -215,7 +221,7 @@ struct BackupSearch {
         let places: [String] = seen.map { "`\($0.place)`" }
         throw Problem(
             .notFound,
-            "there is no backup of volume `\(volume)`"
+            "no backup of volume `\(volume)` found"
                 + (places.isEmpty ? "" : " in \(places.joined(separator: ", "))"),
             hint: other)
     }
@@ -238,7 +244,7 @@ struct BackupSearch {
             let newest: [String] = names.prefix(5).compactMap { name in files.first { owner($0) == name }?.path }
             throw Problem(
                 .notFound, "`\(place)` has no backup of volume `\(volume)`, only of \(names.joined(separator: ", "))",
-                hint: "name the backup with --from: \(newest.joined(separator: ", "))")
+                hint: "select a backup with --from: \(newest.joined(separator: ", "))")
         }
         return try latest(known: all.filter { known in files.contains { $0.path == known.path } }, seen)
     }

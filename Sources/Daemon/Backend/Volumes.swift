@@ -18,7 +18,7 @@ extension NodeBackend {
 
     package func volume(_ key: ObjectKey) async throws -> VolumeView {
         guard var view = try await volumeView(key, measured: true) else {
-            throw Problem(.notFound, "no volume `\(key)`", hint: "`hivemind volume ls` shows what there is")
+            throw Problem(.notFound, "no volume `\(key)`", hint: "run `hivemind volume ls` to list the volumes")
         }
         view.proof = try await state.read { try $0.volumeProof(of: key) }
         return view
@@ -54,7 +54,7 @@ extension NodeBackend {
                         ?? []
                 } catch {
                     log.info(
-                        "a node does not tell of its volumes", metadata: ["node": "\(node.name)", "why": "\(error)"])
+                        "cannot get volume details from a node", metadata: ["node": "\(node.name)", "why": "\(error)"])
                 }
             }
             for fact in found { facts[fact.key] = fact }
@@ -125,6 +125,6 @@ extension NodeBackend {
         }
         throw Problem(
             .timeout, "volume `\(key)` is still being deleted: its data could not be removed yet",
-            hint: "the node goes on trying; its log says what is in the way")
+            hint: "the node keeps retrying; check its log for the cause")
     }
 }

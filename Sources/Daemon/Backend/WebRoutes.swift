@@ -27,7 +27,7 @@ extension NodeBackend {
             return try look.view(row)
         }
         guard let route else {
-            throw Problem(.notFound, "no route `\(address)`", hint: "`hivemind route ls` shows what there is")
+            throw Problem(.notFound, "no route `\(address)`", hint: "run `hivemind route ls` to list the routes")
         }
         return route
     }
@@ -82,7 +82,7 @@ extension NodeBackend {
                 throw Problem(.invalidSpec, "in secret `\(name)`, \(fault.message)", hint: fault.hint)
             }
             guard !file.users.isEmpty else {
-                throw Problem(.invalidSpec, "secret `\(name)` has no users", hint: "each line is NAME:HASH")
+                throw Problem(.invalidSpec, "secret `\(name)` has no users", hint: "write one NAME:HASH per line")
             }
         }
     }
@@ -111,8 +111,8 @@ extension NodeBackend {
         guard let service = WebPlan.service(named: spec.service, of: spec.app, services) else {
             throw Problem(
                 .badRequest,
-                spec.service.map { "app `\(key)` has no service `\($0)`" } ?? "app `\(key)` has several services",
-                hint: "name one with --service: \(services.map(\.name).joined(separator: ", "))")
+                spec.service.map { "app `\(key)` has no service `\($0)`" } ?? "app `\(key)` has more than one service",
+                hint: "specify a service with --service: \(services.map(\.name).joined(separator: ", "))")
         }
         if WebPlan.port(of: spec, service) != nil || built?.contains(service.spec.image) == true { return nil }
         let image = try? await effects.runtime.resolve(image: service.spec.storedImage)
@@ -121,8 +121,8 @@ extension NodeBackend {
         let declared = image?.ports ?? []
         if let port = declared.count == 1 ? declared.first : [80, 8080].first(where: declared.contains) { return port }
         throw Problem(
-            .badRequest, "nothing says at which port service `\(service.name)` of app `\(key)` listens",
-            hint: "name it: --port 8080")
+            .badRequest, "cannot determine the port that service `\(service.name)` of app `\(key)` listens on",
+            hint: "specify the port, for example --port 8080")
     }
 
     /// Routes that follow a deploy, as its plan is told of them.
@@ -196,10 +196,12 @@ extension NodeBackend {
                 steps.append(
                     Step(
                         "node \(node.name)", passed: reasons.isEmpty,
-                        isOut ? "serves no routes: its label says so" : reasons.first?.message ?? "serves it",
+                        isOut
+                            ? "excluded from serving routes by a node label"
+                            : reasons.first?.message ?? "serves the route",
                         hint: reasons.first?.hint))
             } catch {
-                steps.append(Step("node \(node.name)", passed: false, "does not answer: \(failureText(error))"))
+                steps.append(Step("node \(node.name)", passed: false, "not responding: \(failureText(error))"))
             }
         }
         steps.append(await tryRequest(route))
@@ -217,25 +219,25 @@ extension NodeBackend {
     /// - Parameter refusal: by the authority. The route's own reason may be another one, as that its app sleeps.
     static func certificateStep(_ route: WebRouteView, refusal: Reason?) -> WebRouteCheckView.Step {
         guard let source = route.certificateSource else {
-            return WebRouteCheckView.Step("certificate", passed: false, "is being made")
+            return WebRouteCheckView.Step("certificate", passed: false, "being issued")
         }
         var detail: String = source
         var passed: Bool = refusal == nil
         if let end = route.certificateEndsAt {
             let hasEnded = end <= Clock.now()
-            detail += hasEnded ? ", has ended at \(end)" : ", until \(end)"
+            detail += hasEnded ? ", expired at \(end)" : ", valid until \(end)"
             if hasEnded { passed = false }
         }
         var hint: String?
         if let refusal {
             detail += ": \(refusal.message)"
-            hint = "the authority is asked again by itself"
+            hint = "the request to the certificate authority is retried automatically"
         } else if let reason = route.certificateReason {
             detail += ": \(reason.message)"
             hint = reason.hint
         } else if source == "local" {
             hint =
-                "browsers believe it once they know `hivemind route authority`, or use a public one: "
+                "add the CA certificate from `hivemind route authority` to your browser, or use a public CA: "
                 + "hivemind route authority --email you@\(route.domain)"
         }
         return WebRouteCheckView.Step("certificate", passed: passed, detail, hint: hint)
@@ -245,7 +247,8 @@ extension NodeBackend {
     private func tryRequest(_ route: WebRouteView) async -> WebRouteCheckView.Step {
         guard route.spec.maintenance != true else {
             return WebRouteCheckView.Step(
-                "request", passed: false, "the route is in maintenance: requests get its page, with 503",
+                "request", passed: false,
+                "the route is in maintenance mode: requests get the maintenance page with status 503",
                 hint: "hivemind route add \(route.address) --no-maintenance")
         }
         let (port, domain) = (webObstacles.ports.http, route.domain.replacing("*", with: "any"))
@@ -258,13 +261,14 @@ extension NodeBackend {
             let status = try await HTTPClient().send(request).status
             let isBad = [502, 503, 504].contains(status) || (status == 404 && route.path == "/")
             return WebRouteCheckView.Step(
-                "request", passed: !isBad, "GET http://\(domain)\(route.path) on this node is answered with \(status)",
+                "request", passed: !isBad, "GET http://\(domain)\(route.path) on this node returned status \(status)",
                 hint: isBad
-                    ? "does its program listen at port \(route.spec.port ?? 80)? Name another with --port, or see: hivemind logs \(route.spec.app)"
+                    ? "check that the app listens on port \(route.spec.port ?? 80), or set another port with --port; "
+                        + "to read its logs: hivemind logs \(route.spec.app)"
                     : nil)
         } catch {
             return WebRouteCheckView.Step(
-                "request", passed: false, "nobody answers on port \(port) of this node: \(error.message)")
+                "request", passed: false, "no response on port \(port) of this node: \(error.message)")
         }
     }
 
@@ -276,9 +280,10 @@ extension NodeBackend {
         guard !found.isEmpty else {
             return [
                 WebRouteCheckView.Step(
-                    "name", passed: false, "`\(address.domain)` has no address",
+                    "name", passed: false, "`\(address.domain)` does not resolve to an address",
                     hint:
-                        "let it lead to a node at your name server: \(nodes.prefix(3).map { "\($0.address)" }.joined(separator: ", "))"
+                        "create a DNS record that points to a node: "
+                        + "\(nodes.prefix(3).map { "\($0.address)" }.joined(separator: ", "))"
                 )
             ]
         }
@@ -286,9 +291,9 @@ extension NodeBackend {
         return [
             WebRouteCheckView.Step(
                 "name", passed: true,
-                "`\(address.domain)` is \(found.map(\.description).joined(separator: ", "))"
+                "`\(address.domain)` resolves to \(found.map(\.description).joined(separator: ", "))"
                     + (own.isEmpty
-                        ? ", which no node is called by: a balancer or router in front leads on, hopefully" : ""))
+                        ? ", which is not a node address: a load balancer or router must forward the requests" : ""))
         ]
     }
 }
@@ -308,7 +313,8 @@ private struct GoalLook {
         return (
             .ready,
             bad.reason.map {
-                Reason(.networkFailed, "\($0.message): others get its share of the requests", hint: $0.hint)
+                Reason(
+                    .networkFailed, "\($0.message); its share of the requests is sent to the other apps", hint: $0.hint)
             }
         )
     }
@@ -380,19 +386,20 @@ private struct RouteLook {
         guard let fault = refusal(of: shown) else { return nil }
         let what: String =
             shown?.source == .acme
-            ? "the authority does not renew its certificate"
-            : "no authority that browsers believe gives it a certificate yet"
+            ? "cannot renew the certificate"
+            : "no publicly trusted certificate has been issued yet"
         return Reason(
             .waiting, "\(what): \(fault)",
-            hint: "it is asked again by itself; `hivemind route check \(row.address)` says what is in the way")
+            hint: "the request is retried automatically; run `hivemind route check \(row.address)` to find the "
+                + "cause")
     }
 
     private mutating func look(at goal: WebShare, of row: WebRouteRow) throws -> GoalLook {
         let app = ObjectKey(namespace: row.namespace, name: goal.app), served = try served(app)
         guard let service = WebPlan.service(named: goal.service, of: goal.app, served.services) else {
             let reason = Reason(
-                .waiting, "app `\(app)` has no service that this could be for",
-                hint: "name one: hivemind route add \(row.address) --app \(app.name) --service NAME")
+                .waiting, "app `\(app)` has no service that matches this route",
+                hint: "specify a service: hivemind route add \(row.address) --app \(app.name) --service NAME")
             return GoalLook(port: goal.port, state: .failing, reason: reason)
         }
         var look = GoalLook(port: WebPlan.port(goal.port, service))
@@ -405,8 +412,8 @@ private struct RouteLook {
         } else if !served.answering.contains(service.name), isAsked {
             look.state = .waiting
             look.reason = Reason(
-                .waiting, "no replica of service `\(service.name)` answers yet",
-                hint: "`hivemind why app \(app.name)` says why")
+                .waiting, "no replica of service `\(service.name)` is ready yet",
+                hint: "run `hivemind why app \(app.name)` to see the cause")
         }
         return look
     }

@@ -25,7 +25,7 @@ extension NodeBackend {
     package func weights(_ key: ObjectKey) async throws -> WeightsView {
         guard let row = try await state.read({ try $0.weights(key) }),
             let view = try await weightsViews([row], asking: { _ in true }).first
-        else { throw Problem(.notFound, "no model `\(key)`", hint: "`hivemind model ls` shows what there is") }
+        else { throw Problem(.notFound, "no model `\(key)`", hint: "run `hivemind model ls` to list the models") }
         return view
     }
 
@@ -98,7 +98,7 @@ extension NodeBackend {
                         return (node, answer.weights)
                     } catch {
                         log.info(
-                            "a node does not tell of models",
+                            "cannot get model status from a node",
                             metadata: ["node": "\(node.name)", "why": "\(failureText(error))"])
                         return (node, nil)
                     }
@@ -181,7 +181,9 @@ extension NodeBackend {
         for name in names {
             let node = try await nodeRow(name)
             guard !wanted.contains(where: { $0.id == node.id }) else {
-                throw Problem(.badRequest, "node `\(node.name)` is named twice", hint: "each node has one volume")
+                throw Problem(
+                    .badRequest, "node `\(node.name)` is specified twice",
+                    hint: "specify each node once: a model has one volume per node")
             }
             wanted.append(node)
         }
@@ -189,8 +191,8 @@ extension NodeBackend {
             let homes = known.volumes.compactMap(\.node)
             guard wanted.isEmpty || Set(wanted.map(\.id)) == Set(homes) else {
                 throw Problem(
-                    .conflict, "model `\(key)` is there already, on other nodes",
-                    hint: "choose another name with --name, or see: hivemind model info \(key.name)")
+                    .conflict, "model `\(key)` is already installed on other nodes",
+                    hint: "choose another name with --name, or inspect the model: hivemind model info \(key.name)")
             }
             return known.volumes.compactMap { volume in
                 volume.node.map { PutWeights.Place(volume: volume.key.name, node: $0) }
@@ -199,7 +201,7 @@ extension NodeBackend {
         let asked = wanted.isEmpty ? try await state.read { try $0.nodes() } : wanted
         for node in wanted where node.liveness != .ready || node.availability != .active {
             throw Problem(
-                .conflict, "node `\(node.name)` does not answer, or takes no tasks",
+                .conflict, "node `\(node.name)` is not responding or does not accept tasks",
                 hint: "hivemind why node \(node.name)")
         }
         let models = try await state.read { try $0.weights() }
@@ -236,19 +238,20 @@ extension NodeBackend {
         }
         throw Problem(
             .timeout, "the files of model `\(key)` are still being deleted",
-            hint: "its nodes go on trying; see their logs")
+            hint: "the nodes keep retrying; check their logs")
     }
 
     /// Begins on every node that has them.
     package func verifyWeights(_ key: ObjectKey) async throws -> WeightsView {
         let (row, nodes) = try await state.read { (try $0.weights(key), try $0.nodes()) }
         guard let row else {
-            throw Problem(.notFound, "no model `\(key)`", hint: "`hivemind model ls` shows what there is")
+            throw Problem(.notFound, "no model `\(key)`", hint: "run `hivemind model ls` to list the models")
         }
         let ready = row.volumes.filter { $0.phase == .ready }
         guard !ready.isEmpty else {
             throw Problem(
-                .conflict, "model `\(key)` is not there yet", hint: "hivemind model info \(key.name) says how far it is"
+                .conflict, "model `\(key)` is not fully installed yet",
+                hint: "run `hivemind model info \(key.name)` to see the progress"
             )
         }
         for volume in ready {
@@ -258,7 +261,7 @@ extension NodeBackend {
             } catch let problem as Problem { throw problem } catch {
                 throw Problem(
                     .conflict,
-                    "node `\(node.name)`, which has volume `\(volume.key)`, does not answer: \(failureText(error))",
+                    "node `\(node.name)`, which has volume `\(volume.key)`, is not responding: \(failureText(error))",
                     hint: "hivemind why node \(node.name)")
             }
         }

@@ -61,7 +61,9 @@ extension NodeBackend {
         let hub = try hubReader(of: endpoint, token)
         let selection = try FileSelection(include: include ?? [], exclude: exclude ?? [])
         let found = try await asking { try await hub.find(hub.question(id, revision: revision), takesOld: takesOld) }
-        guard let model = found.answer.model else { throw Problem(.internal, "nothing is kept of model `\(id)`") }
+        guard let model = found.answer.model else {
+            throw Problem(.internal, "no cached information about model `\(id)`")
+        }
         return FoundModel(
             model: model, files: try WeightsPlan.select(model.files, selection), answeredAt: found.answeredAt)
     }
@@ -83,7 +85,7 @@ extension NodeBackend {
                         if case .success(let answer) = result, let found = answer.weights?.kept { kept.append(found) }
                     }
                 } catch {
-                    log.debug("other nodes cannot be asked for answers of a hub", metadata: ["error": "\(error)"])
+                    log.debug("cannot get cached hub responses from other nodes", metadata: ["error": "\(error)"])
                 }
                 return kept
             }, log: log)

@@ -175,8 +175,8 @@ struct Workloads: Sendable {
             let onNode = group.filter { $0.options?.network == .host }
             return try Authorization.judge(caller, to: "forward a port", affecting: "app `\(app.name)`", onNode)
         }
-        try Authorization.judge(caller, to: "enter the task", affecting: "app `\(app.name)`", group)
-        for name in spec.volumeNames { try judge(volume: name, "enter a task that mounts volume `\(name)`") }
+        try Authorization.judge(caller, to: "access the task", affecting: "app `\(app.name)`", group)
+        for name in spec.volumeNames { try judge(volume: name, "access a task that mounts volume `\(name)`") }
     }
 
     func judge(_ action: String, where isAffected: (Item) -> Bool) throws(Problem) {

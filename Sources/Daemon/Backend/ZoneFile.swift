@@ -22,8 +22,8 @@ enum ZoneFile {
         guard isName else { throw unknown(zone) }
         guard FileManager.default.fileExists(atPath: directory) else {
             throw Problem(
-                .badRequest, "zone \(Validation.shown(zone)) cannot be looked up: this node has no zone database",
-                hint: "install it (apt install tzdata), or leave the zone out for UTC")
+                .badRequest, "cannot look up time zone \(Validation.shown(zone)): this node has no time zone database",
+                hint: "install the database (apt install tzdata), or omit the time zone to use UTC")
         }
         guard let data = FileManager.default.contents(atPath: "\(directory)/\(zone)"),
             let table = ZoneTable(Array(data))
@@ -33,7 +33,7 @@ enum ZoneFile {
 
     private static func unknown(_ zone: String) -> Problem {
         Problem(
-            .badRequest, "there is no zone \(Validation.shown(zone))",
-            hint: "name one like Europe/Berlin: ls \(directory), or leave it out for UTC")
+            .badRequest, "unknown time zone \(Validation.shown(zone))",
+            hint: "use a name such as Europe/Berlin (see `ls \(directory)`), or omit the time zone to use UTC")
     }
 }

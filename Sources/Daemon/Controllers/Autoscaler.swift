@@ -67,7 +67,7 @@ package struct Autoscaler: Service {
                     continue
                 }
                 do { try await look(&memory) } catch {
-                    log.warning("nothing is scaled now", metadata: ["error": "\(failureText(error))"])
+                    log.warning("cannot evaluate autoscaling rules", metadata: ["error": "\(failureText(error))"])
                 }
             }
         }
@@ -127,16 +127,16 @@ package struct Autoscaler: Service {
             } catch let problem as Problem where problem.code == .conflict {
                 // Somebody was quicker; the others are scaled all the same.
                 log.notice(
-                    "a service is not scaled", metadata: ["app": "\(row.app)", "why": "\(problem.detail)"])
+                    "autoscaling skipped a service", metadata: ["app": "\(row.app)", "why": "\(problem.detail)"])
                 continue
             }
             backend.record(
                 Act(
                     at: Clock.now(), actor: "autoscale",
-                    what: number == 0 ? "sleep: nobody asks for it" : "scale to \(number)", kind: "app",
+                    what: number == 0 ? "scale to 0: idle" : "scale to \(number)", kind: "app",
                     namespace: row.app.namespace, name: row.app.name))
             log.notice(
-                "a service follows its use",
+                "service autoscaled",
                 metadata: ["app": "\(row.app)", "service": "\(row.service)", "replicas": "\(number)"])
         }
     }
@@ -234,10 +234,11 @@ package struct Autoscaler: Service {
         let row = subject.row
         backend.record(
             Act(
-                at: Clock.now(), actor: "autoscale", what: "stay at \(subject.most) of \(wanted): quota", kind: "app",
+                at: Clock.now(), actor: "autoscale",
+                what: "stay at \(subject.most) of \(plural(wanted, "replica")): quota reached", kind: "app",
                 namespace: row.app.namespace, name: row.app.name))
         log.notice(
-            "a quota keeps a service from more replicas",
+            "autoscaling is limited by a quota",
             metadata: [
                 "app": "\(row.app)", "service": "\(row.service)", "replicas": "\(subject.most)", "wanted": "\(wanted)",
             ])
@@ -270,7 +271,7 @@ package struct Autoscaler: Service {
             }
             return sums
         } catch {
-            log.warning("nobody knows how many requests come", metadata: ["error": "\(failureText(error))"])
+            log.warning("cannot read request rates for autoscaling", metadata: ["error": "\(failureText(error))"])
             return nil
         }
     }

@@ -36,7 +36,7 @@ package struct CanaryWatcher: Service {
                 guard backend.core.consensus.status.isReady else { continue }
                 do { try await look() } catch {
                     log.warning(
-                        "nobody knows what canaries answer", metadata: ["error": "\(failureText(error))"])
+                        "cannot read canary metrics", metadata: ["error": "\(failureText(error))"])
                 }
             }
         }
@@ -50,7 +50,7 @@ package struct CanaryWatcher: Service {
             guard let change = subject.canary.change(after: answers, of: subject.service) else { continue }
             try await backend.write(change)
             log.notice(
-                "a canary answers worse than the release before",
+                "canary performs worse than the previous release",
                 metadata: ["app": "\(subject.service.app)", "service": "\(subject.service.name)"])
         }
     }

@@ -39,7 +39,7 @@ package struct WebWaker: Service {
                         // It is tried again for as long as somebody waits.
                         if refused.insert(service).inserted {
                             log.warning(
-                                "a service that is asked for cannot be woken",
+                                "cannot wake an idle service for an incoming request",
                                 metadata: ["app": "\(service.app)", "why": "\(failureText(error))"])
                         }
                     }
@@ -56,10 +56,10 @@ package struct WebWaker: Service {
         guard effect != .unchanged else { return }
         backend.record(
             Act(
-                at: Clock.now(), actor: "autoscale", what: "wake up: somebody asks for it", kind: "app",
+                at: Clock.now(), actor: "autoscale", what: "wake up: request received", kind: "app",
                 namespace: service.app.namespace, name: service.app.name))
         log.notice(
-            "a service wakes up", metadata: ["app": "\(service.app)", "service": "\(service.service)"])
+            "waking an idle service", metadata: ["app": "\(service.app)", "service": "\(service.service)"])
     }
 
     /// By their routes.

@@ -23,7 +23,7 @@ package struct ImageCleaner: Service {
                 do { try await Task.sleep(for: Self.interval) } catch { return }
                 guard let room = disk.room else { continue }
                 do { try await clean(room, now: Clock.now()) } catch {
-                    log.warning("images are not looked through", metadata: ["why": "\(reason(for: error).message)"])
+                    log.warning("cannot check for unused images", metadata: ["why": "\(reason(for: error).message)"])
                 }
             }
         }
@@ -36,7 +36,7 @@ package struct ImageCleaner: Service {
         guard !names.isEmpty else { return }
         for image in try await disk.remove(images: Set(names)) where image.refusal == nil {
             log.notice(
-                "an image that no app needs is removed: the disk is nearly full",
+                "removed an unused image because the disk is nearly full",
                 metadata: ["image": "\(image.name)", "bytes": "\(image.sizeBytes)", "free": "\(room.freeBytes)"])
         }
     }

@@ -86,7 +86,7 @@ package struct NodeDisk: Sendable {
             do { try await runtime.removeImage(image.name) } catch {
                 let reason = reason(for: error)
                 if reason.code == .imageNotFound { continue }
-                log.warning("image not removed", metadata: ["image": "\(image.name)", "why": "\(reason.message)"])
+                log.warning("cannot remove image", metadata: ["image": "\(image.name)", "why": "\(reason.message)"])
                 leftover.refusal = reason.message
             }
             removed.append(leftover)
@@ -117,7 +117,7 @@ package struct NodeDisk: Sendable {
     private func bytes(of volume: ObjectKey) async -> Int64 {
         do { return try await volumes.usedBytes(volume) ?? 0 } catch {
             log.info(
-                "a volume cannot be measured",
+                "cannot measure the size of a volume",
                 metadata: ["volume": "\(volume)", "why": "\(reason(for: error).message)"])
             return 0
         }

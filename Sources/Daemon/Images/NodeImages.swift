@@ -40,12 +40,12 @@ package final class NodeImages: Sendable {
                         })
                 case .failure(let error):
                     log.debug(
-                        "a node does not say which images it has",
+                        "cannot list the images of a node",
                         metadata: ["node": "\(node.name)", "why": "\(error)"])
                     survey.silent.append(node.name)
                 }
             }
-        } catch { log.warning("other nodes cannot be asked for an image", metadata: ["error": "\(error)"]) }
+        } catch { log.warning("cannot look for an image on other nodes", metadata: ["error": "\(error)"]) }
         // In random order, so that nodes that need the same image at the same time do not all ask the same node first.
         survey.sources.shuffle()
         return survey
@@ -60,7 +60,7 @@ package final class NodeImages: Sendable {
                 })
         } catch {
             // Only for debugging: the node that asks reports it if no other node has the layer either.
-            log.debug("a layer is not given to a node", metadata: ["member": "\(member)", "why": "\(error)"])
+            log.debug("cannot send an image layer to a node", metadata: ["member": "\(member)", "why": "\(error)"])
             return []
         }
     }

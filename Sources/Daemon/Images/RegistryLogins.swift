@@ -54,9 +54,10 @@ package final class RegistryLogins: Sendable {
                 here: { try responder.open(row) })
         } catch let fault as ClusterSeal.Fault {
             throw LoginFault(
-                "no node opens the login of \(row.registry)\(fault.text)",
+                "no node can decrypt the login for registry \(row.registry)\(fault.text)",
                 hint:
-                    "if its key is lost, log in again: hivemind image login \(ScopedName(row.registry).name) -u \(row.username)"
+                    "if the cluster key is lost, log in again: hivemind image login \(ScopedName(row.registry).name) "
+                    + "-u \(row.username)"
             )
         }
     }

@@ -30,7 +30,7 @@ actor ServedBlobs {
     ) async throws -> [UInt8]? {
         let count = Int(request.count)
         guard count <= Self.pieceBytesMax, let offset = Int64(exactly: request.offset) else {
-            throw Problem(.badRequest, "a piece of \(count) bytes at \(request.offset) is not given")
+            throw Problem(.badRequest, "invalid layer range: length \(count) at offset \(request.offset)")
         }
         // A short blob, such as a manifest, and one that is not here need no slot.
         if offset == 0 {
@@ -41,7 +41,8 @@ actor ServedBlobs {
         let end = ContinuousClock.now + patience
         while !slots.enter(reader, now: .now) {
             guard ContinuousClock.now < end else {
-                throw Problem(.busy, "this node gives enough layers to others already", hint: "ask another one")
+                throw Problem(
+                    .busy, "this node is already sending the maximum number of image layers", hint: "try another node")
             }
             try await Task.sleep(for: Self.pause)
         }

@@ -28,7 +28,7 @@ package struct ClusterLogs: Sendable {
         }
         var now = try await sources(selection) ?? []
         if now.isEmpty, selection.isPrevious {
-            now = [LogSource(id: "none", notice: "there was no container before the present one")]
+            now = [LogSource(id: "none", notice: "no previous container: the task has not been restarted")]
         }
         var rest = selection
         rest.tail = nil
@@ -80,7 +80,7 @@ package struct ClusterLogs: Sendable {
                 guard let node = nodes.first(where: { $0.id == id }) else {
                     return LogSource(id: "node \(id.raw)") {
                         CopiedLogs(node: id, selection: selection, calls: calls).lines { copy in
-                            let gone = "node \(id.raw) was removed from the cluster, and its logs with it"
+                            let gone = "node \(id.raw) was removed from the cluster, so its logs are gone"
                             return copy.map { "\(gone): \($0.words)" } ?? gone
                         }
                     }
@@ -88,8 +88,8 @@ package struct ClusterLogs: Sendable {
                 guard level >= .level5 || selection.filter != nil else {
                     return LogSource(
                         id: "old node \(id.raw)",
-                        notice: "node `\(node.name)` gives its lines to `hivemind app logs NAME` only, until all nodes "
-                            + "that answer run this version")
+                        notice: "until all reachable nodes run this version, logs from node `\(node.name)` are only "
+                            + "available with `hivemind app logs NAME`")
                 }
                 return LogSource(id: "node \(id.raw)") {
                     RemoteLogs(node: node, selection: selection, calls: calls).stream()

@@ -16,7 +16,7 @@ struct CopiedLogs: Sendable {
         /// The time of its last line.
         var until: Timestamp
 
-        var words: String { "what it wrote up to \(until) is the copy that node `\(keeper.name)` has" }
+        var words: String { "showing the copy on node `\(keeper.name)`, which has the logs up to \(until)" }
     }
 
     let node: NodeID

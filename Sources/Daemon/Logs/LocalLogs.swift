@@ -104,7 +104,7 @@ package struct LocalLogs: Sendable {
                 var lines: [AppLogLine] = []
                 lines.reserveCapacity(batch.lines.count + 1)
                 if let time = batch.keptSince, namesApp {
-                    let text = "lines of `\(form.name)` before \(time) were cut off by rotation"
+                    let text = "lines of `\(form.name)` before \(time) were deleted by log rotation"
                     lines.append(AppLogLine(notice: text, at: time))
                 }
                 for line in batch.lines {

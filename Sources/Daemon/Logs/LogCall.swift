@@ -93,7 +93,7 @@ extension LogCall {
                 return Answer()
             case .copyLogs(let call):
                 guard let sender = try await logs.state.read({ try $0.nodes() }).first(where: { $0.member == member })
-                else { throw Problem(.forbidden, "member \(member) does not belong to the cluster") }
+                else { throw Problem(.forbidden, "Raft member \(member) does not belong to this cluster") }
                 return Answer(lacking: try await copies.take(call, from: sender.id))
             case .copiedLogs(let call):
                 let (lines, until) = try await copies.read(call.selection, of: call.node, logs.state)

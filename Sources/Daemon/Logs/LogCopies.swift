@@ -28,12 +28,12 @@ package struct LogCopies: Sendable {
     /// - Returns: tasks of which there is nothing here that the records would go on with.
     /// - Throws: `Problem`, `TaskLogError`.
     package func take(_ call: LogCopyCall, from node: NodeID) async throws -> [TaskID] {
-        guard let additions = call.additions else { throw Problem(.badRequest, "the copy of logs is damaged") }
+        guard let additions = call.additions else { throw Problem(.badRequest, "the log copy is corrupt") }
         if mkdir(directory, 0o700) != 0, errno != EEXIST {
-            throw Problem(.internal, "cannot make `\(directory)`: \(String(cString: strerror(errno)))")
+            throw Problem(.internal, "cannot create `\(directory)`: \(String(cString: strerror(errno)))")
         }
         if let room = DiskRoom(at: directory), room.freeBytes < Self.freeBytesMin {
-            throw Problem(.noSpace, "the disk has no room for copies of logs")
+            throw Problem(.noSpace, "not enough disk space for log copies")
         }
         let store = store(of: node)
         var lacking: [TaskID] = []
@@ -62,7 +62,7 @@ package struct LogCopies: Sendable {
             guard let last = try await store.tail(task: choice.task.id, lines: 1).last else { continue }
             until = max(until ?? last.at, last.at)
         }
-        guard let until else { throw Problem(.notFound, "there is no copy of these lines here") }
+        guard let until else { throw Problem(.notFound, "this node has no copy of these logs") }
         var stored = selection
         stored.follow = false
         let sources = LocalLogs.sources(choices, stored) { store.logs($0) }

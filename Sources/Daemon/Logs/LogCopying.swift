@@ -107,7 +107,8 @@ package struct LogCopying: Service {
                     // It has lost what there was: the next look begins anew.
                     for task in answer.lacking ?? [] { progress.marks[task] = nil }
                 } catch {
-                    log.debug("logs are not copied now", metadata: ["to": "\(keeper.name)", "why": "\(error)"])
+                    log.debug(
+                        "cannot copy logs to another node", metadata: ["to": "\(keeper.name)", "why": "\(error)"])
                     if error is Problem { progress.restsUntil = .now + Self.rest }
                     return
                 }
@@ -119,7 +120,7 @@ package struct LogCopying: Service {
 
     private func clear() async {
         do { try await copies.clear(calls.state, own: calls.own) } catch {
-            log.debug("copies of logs are not looked through", metadata: ["why": "\(error)"])
+            log.debug("cannot clean up log copies", metadata: ["why": "\(error)"])
         }
     }
 }

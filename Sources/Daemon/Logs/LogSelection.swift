@@ -229,8 +229,8 @@ extension LogSelection.Target: CustomStringConvertible {
             replica = Int(rest[rest.index(after: dot)...])
             guard let replica, replica > 0 else {
                 throw Problem(
-                    .badRequest, "target \(Validation.shown(String(text))) names no replica",
-                    hint: "write it like web.2 or web/main.2")
+                    .badRequest, "invalid replica in target \(Validation.shown(String(text)))",
+                    hint: "use a form such as web.2 or web/main.2")
             }
             rest = rest[..<dot]
         }

@@ -28,7 +28,10 @@ actor LogSessions {
     func open(_ lines: LogLines, for member: MemberID) async throws(Problem) -> UInt64 {
         await sweep()
         guard sessions.count < Self.sessionsMax, sessions.keys.count(where: { $0.member == member }) < Self.perNodeMax
-        else { throw Problem(.busy, "too many logs are read from this node already", hint: "end some readers") }
+        else {
+            throw Problem(
+                .busy, "too many log streams are open on this node", hint: "close some log streams and try again")
+        }
         let key = Key(member: member, number: next)
         next += 1
         let session = LogSession()
@@ -47,7 +50,7 @@ actor LogSessions {
     func page(_ number: UInt64, for member: MemberID) async throws -> LogPage {
         let key = Key(member: member, number: number)
         guard let session = sessions[key] else {
-            throw Problem(.notFound, "this node has no log session \(number)", hint: "ask again from the beginning")
+            throw Problem(.notFound, "this node has no log session \(number)", hint: "request the logs again")
         }
         let page = try await session.page(within: Self.patience)
         if page.isEnd { sessions[key] = nil }

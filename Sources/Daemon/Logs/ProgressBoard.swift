@@ -52,7 +52,7 @@ package actor ProgressBoard<Value: Sendable> {
             known = try await look(known)
             knownAt = ContinuousClock.now
         } catch {
-            log.debug("it is not known how far jobs are", metadata: ["error": "\(error)"])
+            log.debug("cannot read job progress", metadata: ["error": "\(error)"])
         }
         lookedAt = .now
         isLooking = false

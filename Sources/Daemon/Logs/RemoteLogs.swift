@@ -46,9 +46,10 @@ struct RemoteLogs: Sendable {
     /// What a neighbour has in the place of the lines, unless some have been read already, and why they do not come.
     private func giveRest(_ progress: inout Progress, _ output: LogLines.Continuation, missing why: String) async {
         let text = { @Sendable [node, selection] (copy: CopiedLogs.Copy?) -> String in
-            let begin = "node `\(node.name)` does not give its logs"
-            if let copy { return "\(begin), \(copy.words)" + (selection.follow ? "; newer lines follow" : "") }
-            return "\(begin), \(selection.follow ? "they follow when it does" : "its lines are missing"): \(why)"
+            let begin = "cannot get logs from node `\(node.name)`"
+            if let copy { return "\(begin); \(copy.words)" + (selection.follow ? "; newer lines will follow" : "") }
+            return "\(begin) (\(selection.follow ? "they will follow when it responds" : "its lines are missing")): "
+                + "\(why)"
         }
         do {
             if progress.resume.isEmpty {
@@ -108,7 +109,7 @@ struct RemoteLogs: Sendable {
             question(resume: progress.resume), of: node,
             // A node that is down is asked all the same, but only briefly.
             deadline: node.liveness == .down ? .seconds(1) : Self.pageDeadline)
-        guard let session = opened.session else { throw Problem(.internal, "it answers without a session") }
+        guard let session = opened.session else { throw Problem(.internal, "the node returned no log session") }
         do {
             while true {
                 let next =

@@ -31,7 +31,7 @@ package struct MetricExpression: Hashable, Codable, Sendable {
     /// - Throws: `badRequest`, saying what is not understood.
     package init(_ text: String) throws(Problem) {
         guard text.utf8.count <= Self.charactersMax else {
-            throw Problem(.badRequest, "name is longer than \(Self.charactersMax) characters")
+            throw Problem(.badRequest, "`name` is longer than \(Self.charactersMax) characters")
         }
         guard text.contains(where: { "({".contains($0) }) else {
             metrics = []
@@ -58,7 +58,7 @@ package struct MetricExpression: Hashable, Codable, Sendable {
         }
         guard scanner.next == nil else { throw scanner.fault() }
         guard matchers.count <= Self.matchersMax else {
-            throw Problem(.badRequest, "\(matchers.count) conditions are more than \(Self.matchersMax)")
+            throw Problem(.badRequest, "too many label matchers: \(matchers.count), the limit is \(Self.matchersMax)")
         }
     }
 
@@ -67,8 +67,8 @@ package struct MetricExpression: Hashable, Codable, Sendable {
         let found = Metric.allCases.filter { $0.shortName == name }
         guard found.isEmpty else { return found }
         throw Problem(
-            .badRequest, name.isEmpty ? "name is missing" : "no metric \(Validation.shown(name))",
-            hint: "there is \(Metric.allCases.map(\.rawValue).joined(separator: ", "))")
+            .badRequest, name.isEmpty ? "the metric name is missing" : "no metric \(Validation.shown(name))",
+            hint: "use one of \(Metric.allCases.map(\.rawValue).joined(separator: ", "))")
     }
 
     /// Reads a text from left to right, past blanks.
@@ -89,11 +89,12 @@ package struct MetricExpression: Hashable, Codable, Sendable {
         }
 
         func fault() -> Problem {
-            let place = rest.isEmpty ? "at its end" : "at \(Validation.shown(String(rest)))"
+            let place = rest.isEmpty ? "at the end" : "at \(Validation.shown(String(rest)))"
             return Problem(
-                .badRequest, "name \(Validation.shown(text)) is not understood \(place)",
+                .badRequest, "invalid metric expression \(Validation.shown(text)): syntax error \(place)",
                 hint:
-                    "write NAME, NAME{app=\"web\",service=~\"a.*\"} or sum by (app) (NAME), with sum, avg, max, min or count"
+                    "use NAME, NAME{app=\"web\",service=~\"a.*\"} or sum by (app) (NAME); the functions are sum, "
+                    + "avg, max, min and count"
             )
         }
 
@@ -125,7 +126,7 @@ package struct MetricExpression: Hashable, Codable, Sendable {
             guard !label.isEmpty else { throw fault() }
             guard MetricSubject.labelNames.contains(label) else {
                 throw Problem(
-                    .badRequest, "there is no label \(Validation.shown(label))",
+                    .badRequest, "unknown label \(Validation.shown(label))",
                     hint: "use one of \(MetricSubject.labelNames.joined(separator: ", "))")
             }
             return label

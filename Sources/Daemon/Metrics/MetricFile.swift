@@ -37,7 +37,7 @@ package enum MetricFile {
     ) -> (frames: MetricFrames, bytes: Int, end: End) {
         guard let start = start(file) else {
             let isTorn = file.count < headBytes || file.allSatisfy { $0 == 0 }
-            return (MetricFrames(start: 0), 0, isTorn ? .torn : .damaged("it does not begin as such a file does"))
+            return (MetricFrames(start: 0), 0, isTorn ? .torn : .damaged("invalid file header"))
         }
         var frames = MetricFrames(start: start)
         var rest = file.dropFirst(headBytes)
@@ -52,7 +52,7 @@ package enum MetricFile {
                 // A crash leaves the beginning of the last record, or room without content.
                 let isLast = isLength && rest.count <= recordHeadBytes + length
                 guard isLast || rest.allSatisfy({ $0 == 0 }) else {
-                    return (frames, good, .damaged("the record at \(good) is not as it was written"))
+                    return (frames, good, .damaged("the record at offset \(good) is corrupt"))
                 }
                 return (frames, good, .torn)
             }
@@ -60,7 +60,7 @@ package enum MetricFile {
                 try frames.apply(record)
                 try body(frames)
             } catch {
-                return (frames, good, .damaged("the record at \(good) cannot be understood: \(error)"))
+                return (frames, good, .damaged("cannot decode the record at offset \(good): \(error)"))
             }
             rest = rest.dropFirst(recordHeadBytes + length)
         }
@@ -116,7 +116,7 @@ package enum MetricFile {
         let size = known ?? 0
         // What is behind it was not written whole; where something is missing, the next record would mean nothing.
         guard lseek(file, 0, SEEK_END) >= off_t(size), ftruncate(file, off_t(size)) == 0 else {
-            throw DiskFailure("go on with", path)
+            throw DiskFailure("append to", path)
         }
         var written = 0
         while written < bytes.count {

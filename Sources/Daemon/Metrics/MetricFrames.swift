@@ -146,7 +146,7 @@ struct MetricFrames: Sendable {
             }
             position += 1
         }
-        guard record.left == 0 else { throw MetricFault("a record is longer than what it says") }
+        guard record.left == 0 else { throw MetricFault("a record is longer than its content") }
     }
 
     private static func subject(_ record: inout PackedReader) throws(MetricFault) -> MetricSubject {
@@ -240,6 +240,6 @@ struct PackedReader {
             if byte < 128 { return number }
             shift += 7
         }
-        throw MetricFault("a record ends within a number")
+        throw MetricFault("a record ends in the middle of a number")
     }
 }

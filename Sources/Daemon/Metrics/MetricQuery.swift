@@ -35,9 +35,9 @@ package struct MetricQuery: Hashable, Codable, Sendable {
         return Problem(
             .badRequest,
             series > Self.seriesMax
-                ? "there are more than \(Self.seriesMax) series"
-                : "\(series) or more series of \(span.count) points are too many for one answer",
-            hint: "name an app or a node, a shorter time or a longer step")
+                ? "the query matches more than \(Self.seriesMax) series"
+                : "the result is too large: at least \(series) series of \(plural(span.count, "point"))",
+            hint: "select an app or a node, a shorter time range or a longer step")
     }
 }
 
@@ -67,14 +67,15 @@ package struct MetricSpan: Hashable, Codable, Sendable {
     ///   - step: when nil, the shortest with which there are at most `countUsual` points. Shorter ones than there are values become those.
     package init(from: Int64?, to: Int64?, step wanted: Int64?, now: Int64) throws(Problem) {
         let to = to ?? now
-        guard to >= 0, to < 1 << 40 else { throw Problem(.badRequest, "nothing was measured at that time") }
+        guard to >= 0, to < 1 << 40 else { throw Problem(.badRequest, "no metrics exist for that time range") }
         let from = from ?? to - Self.usualSeconds
         guard from < to else {
-            throw Problem(.badRequest, "the time asked for ends before it begins", hint: "from is before to")
+            throw Problem(.badRequest, "the time range ends before it starts", hint: "set `from` to a time before `to`")
         }
-        guard from >= 0 else { throw Problem(.badRequest, "nothing was measured at that time") }
+        guard from >= 0 else { throw Problem(.badRequest, "no metrics exist for that time range") }
         if let wanted, wanted < 1 || wanted > 1 << 32 {
-            throw Problem(.badRequest, "step \(wanted) is not possible", hint: "give seconds, as step=60")
+            throw Problem(
+                .badRequest, "invalid step \(wanted)", hint: "specify the step in seconds, for example step=60")
         }
         func count(_ step: Int64) -> Int { Int((to - (from - from % step) + step - 1) / step) }
         var step = wanted ?? Self.steps.first { count($0) <= Self.countUsual } ?? (to - from) / 299 + 1
@@ -87,8 +88,8 @@ package struct MetricSpan: Hashable, Codable, Sendable {
         self.count = count(step)
         guard self.count <= Self.countMax else {
             throw Problem(
-                .badRequest, "\(self.count) points are more than \(Self.countMax)",
-                hint: "ask for a longer step or a shorter time")
+                .badRequest, "too many points: \(self.count), the limit is \(Self.countMax)",
+                hint: "use a longer step or a shorter time range")
         }
     }
 }
@@ -114,8 +115,8 @@ package struct MetricTarget: Hashable, Codable, Sendable {
         let parts = rest.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
         guard parts.count <= 2, !parts.contains(""), text.utf8.count <= 300 else {
             throw Problem(
-                .badRequest, "target \(Validation.shown(text)) names nothing",
-                hint: "write APP, APP/SERVICE, APP.N, the id of a task or the name of a node")
+                .badRequest, "invalid target \(Validation.shown(text))",
+                hint: "use APP, APP/SERVICE, APP.N, a task id or a node name")
         }
         app = parts[0]
         service = parts.count == 2 ? parts[1] : nil

@@ -120,7 +120,7 @@ package final class MetricStore: Sendable {
                 if head.count < MetricFile.headBytes || head.allSatisfy({ $0 == 0 }) {
                     unlink(path)
                 } else {
-                    putAside(name, why: "it does not begin as such a file does")
+                    putAside(name, why: "invalid file header")
                 }
                 return nil
             }
@@ -191,9 +191,11 @@ package final class MetricStore: Sendable {
 
     private func prepare() throws(DiskFailure) {
         guard mkdir(directory, 0o750) == 0 || errno == EEXIST else { throw DiskFailure("make", directory) }
-        guard let room = DiskRoom(at: directory) else { throw DiskFailure("look at", directory) }
+        guard let room = DiskRoom(at: directory) else { throw DiskFailure("check the free space of", directory) }
         guard room.freeBytes > limits.freeBytesMin else {
-            throw DiskFailure("the disk of `\(directory)` has \(room.freeBytes) bytes left, which the node may need")
+            throw DiskFailure(
+                "the disk of `\(directory)` has only \(room.freeBytes) bytes free, which are reserved for the "
+                    + "node")
         }
     }
 
@@ -267,7 +269,7 @@ package final class MetricStore: Sendable {
             return true
         }
         guard isFree else {
-            throw Problem(.busy, "too many ask this node for its history at a time", hint: "try again in a moment")
+            throw Problem(.busy, "too many concurrent metrics queries on this node", hint: "try again in a moment")
         }
         defer { reads.withLock { $0 -= 1 } }
         let resolution = query.span.resolution

@@ -6,21 +6,25 @@ internal import Model
 package enum MetricText {
     /// Of apps, as far as their tasks are on this node.
     private static let sums: [(name: String, help: String, metric: Metric)] = [
-        ("hivemind_app_cpu_percent", "Processor time the tasks of an app use on this node; 100 is one core.", .taskCPU),
-        ("hivemind_app_memory_bytes", "Memory of the tasks of an app on this node.", .taskMemory),
+        ("hivemind_app_cpu_percent", "CPU usage of an app's tasks on this node; 100 is one core.", .taskCPU),
+        ("hivemind_app_memory_bytes", "Memory usage of an app's tasks on this node.", .taskMemory),
         (
-            "hivemind_app_network_received_bytes_per_second", "What the tasks of an app receive on this node.",
+            "hivemind_app_network_received_bytes_per_second",
+            "Network traffic received by an app's tasks on this node.",
             .taskReceived
         ),
-        ("hivemind_app_network_sent_bytes_per_second", "What the tasks of an app send on this node.", .taskSent),
+        (
+            "hivemind_app_network_sent_bytes_per_second", "Network traffic sent by an app's tasks on this node.",
+            .taskSent
+        ),
     ]
 
     /// Of web routes, since the daemon began.
     private static var counts: [(name: String, help: String, value: KeyPath<WebTraffic, Int64>)] {
         [
-            ("hivemind_route_requests_total", "Requests of a web route that came to the node.", \.requests),
-            ("hivemind_route_forwarded_total", "Requests of a web route that went on to its app.", \.forwarded),
-            ("hivemind_route_errors_total", "Answers of a web route with a status of 500 or above.", \.errors),
+            ("hivemind_route_requests_total", "Requests for a web route received by the node.", \.requests),
+            ("hivemind_route_forwarded_total", "Requests for a web route forwarded to its app.", \.forwarded),
+            ("hivemind_route_errors_total", "Responses of a web route with status 500 or above.", \.errors),
         ]
     }
     /// Of published ports, since the daemon began.
@@ -28,9 +32,9 @@ package enum MetricText {
         [
             (
                 "hivemind_port_connections_total",
-                "Connections to a published port that the node has led to a container.", \.led
+                "Connections to a published port that the node forwarded to a container.", \.led
             ),
-            ("hivemind_port_refused_total", "Connections to a published port that were refused.", \.refused),
+            ("hivemind_port_refused_total", "Refused connections to a published port.", \.refused),
         ]
     }
     /// Of the node, since the daemon began.
@@ -70,7 +74,7 @@ package enum MetricText {
                 sorted.map { app, tasks in (labels(app), tasks.compactMap { $0[sum.metric] }.reduce(0, +)) }, &text)
         }
         family(
-            "hivemind_app_tasks", "Tasks of an app that run on this node.",
+            "hivemind_app_tasks", "Number of an app's tasks running on this node.",
             sorted.map { (labels($0), Double($1.count)) }, &text)
         for count in counts {
             family(

@@ -88,8 +88,8 @@ enum HubAnswers {
         let entries: [Entry] = try read([Entry].self, body, from: hub)
         if let entry = entries.first(where: { $0.type == "file" && $0.lfs?.size == nil && $0.size == nil }) {
             throw HubFault(
-                kind: .wrong, message: "`\(hub.host)` does not say how large `\(entry.path)` is",
-                hint: "does it speak the API of Hugging Face?")
+                kind: .wrong, message: "`\(hub.host)` did not report the size of `\(entry.path)`",
+                hint: "check that the hub implements the Hugging Face API")
         }
         return entries.compactMap { (entry: Entry) -> WeightsFile? in
             guard entry.type == "file", let size = entry.lfs?.size ?? entry.size else { return nil }
@@ -124,15 +124,16 @@ enum HubAnswers {
         let commit = found.sha ?? question.revision
         guard (1...64).contains(commit.utf8.count), commit.utf8.allSatisfy(isHexadecimal) else {
             throw HubFault(
-                kind: .wrong, message: "`\(question.hub.host)` does not say which commit `\(question.revision)` is",
-                hint: "does it speak the API of Hugging Face?")
+                kind: .wrong,
+                message: "`\(question.hub.host)` did not report the commit of revision `\(question.revision)`",
+                hint: "check that the hub implements the Hugging Face API")
         }
         var files: [WeightsFile] = []
         for file in hasSizes ? found.siblings ?? [] : [] {
             guard let size = file.lfs?.size ?? file.size else {
                 throw HubFault(
-                    kind: .wrong, message: "`\(question.hub.host)` does not say how large `\(file.rfilename)` is",
-                    hint: "does it know `?blobs=true`?")
+                    kind: .wrong, message: "`\(question.hub.host)` did not report the size of `\(file.rfilename)`",
+                    hint: "check that the hub supports `?blobs=true`")
             }
             files.append(WeightsFile(path: file.rfilename, sizeBytes: size, digest: digest(of: file)))
         }
@@ -169,8 +170,9 @@ enum HubAnswers {
     ) throws(HubFault) -> Value {
         do { return try JSON.decode(type, from: Data(body)) } catch {
             throw HubFault(
-                kind: .wrong, message: "what `\(hub.host)` answers is not what hubs of models say",
-                hint: "does it speak the API of Hugging Face? A page to log in at may stand between")
+                kind: .wrong, message: "`\(hub.host)` did not return a valid model hub response",
+                hint: "check that the hub implements the Hugging Face API and that no login page intercepts the "
+                    + "request")
         }
     }
 }

@@ -74,7 +74,7 @@ package struct HubCatalogue: Sendable {
         let path = "\(directory)/\(answer.question.fileName)"
         try await Self.threads.run { () throws(Problem) in
             guard mkdir(directory, 0o700) == 0 || errno == EEXIST else {
-                throw Problem(.internal, "cannot make `\(directory)`: \(String(cString: strerror(errno)))")
+                throw Problem(.internal, "cannot create `\(directory)`: \(String(cString: strerror(errno)))")
             }
             do { try data.write(to: URL(filePath: path), options: .atomic) } catch {
                 throw Problem(.internal, "cannot write `\(path)`: \(error)")

@@ -45,7 +45,7 @@ package struct HubClient: Sendable {
         let listed: Set<String> = Set(model.files.map { $0.path })
         let named: [String] = try HubAnswers.paths(body, from: hub)
         if let path = named.first(where: { !listed.contains($0) }) {
-            throw Self.incomplete(question, "it lacks `\(path)`")
+            throw Self.incomplete(question, "`\(path)` is missing")
         }
         return model
     }
@@ -62,7 +62,7 @@ package struct HubClient: Sendable {
             let path: String = String(page.url.prefix(while: { $0 != "?" }))
             let found: String? = link.hasPrefix("?") ? path + link : HubAddress.next(link, from: page.url)
             guard let next = found else {
-                throw Self.incomplete(question, "it goes on at an address that cannot be used")
+                throw Self.incomplete(question, "the URL of the next page is invalid")
             }
             url = next
         }
@@ -72,8 +72,8 @@ package struct HubClient: Sendable {
     private static func incomplete(_ question: HubQuestion, _ why: String) -> HubFault {
         HubFault(
             kind: .wrong,
-            message: "`\(question.hub.host)` gives no whole list of the files of `\(question.model)`: \(why)",
-            hint: "HF_ENDPOINT or --endpoint names another hub")
+            message: "`\(question.hub.host)` returned an incomplete file list for model `\(question.model)`: \(why)",
+            hint: "use HF_ENDPOINT or --endpoint to select another hub")
     }
 
     private func answer(to question: HubQuestion, _ path: String, _ token: Secret?) async throws -> [UInt8] {
@@ -158,19 +158,20 @@ package struct HubClient: Sendable {
                     throw HubFault(
                         kind: .unreachable,
                         message:
-                            "`\(RegistryName.host(of: url))`, where `\(question.hub.host)` leads, refuses the file",
+                            "`\(question.hub.host)` redirected to `\(RegistryName.host(of: url))`, which denied the "
+                            + "download",
                         hint: "try again later", isTransient: true)
                 }
                 throw question.refusal(stream.status, code: code, retryAfterSeconds: wish)
             }
             guard let next = stream.headers["Location"].flatMap({ HubAddress.next($0, from: url) }) else {
                 throw HubFault(
-                    kind: .wrong, message: "`\(RegistryName.host(of: url))` leads to an address that cannot be used",
-                    hint: "nothing is followed from https to http")
+                    kind: .wrong, message: "`\(RegistryName.host(of: url))` redirected to an unusable URL",
+                    hint: "redirects from https to http are not followed")
             }
             url = next
         }
-        throw HubFault(kind: .wrong, message: "`\(question.hub.host)` redirects in circles")
+        throw HubFault(kind: .wrong, message: "`\(question.hub.host)` redirected too many times")
     }
 
     /// The time until a rate limit resets. Hugging Face sends `RateLimit: "resolvers";r=0;t=120` instead of `Retry-After`.
@@ -195,16 +196,16 @@ package struct HubClient: Sendable {
             switch error.code {
             case .cancelled: nil
             case .couldNotConnect: "cannot connect to `\(host)`"
-            case .connectionLost: "the connection to `\(host)` broke off"
-            case .timeout: "`\(host)` keeps silent"
-            case .tls: "there is no secure connection to `\(host)`: its certificate is not known here"
-            case .tooLarge: "`\(host)` answers with more than it should"
-            default: "`\(host)` cannot be asked: \(error.code.rawValue)"
+            case .connectionLost: "the connection to `\(host)` was lost"
+            case .timeout: "`\(host)` is not responding"
+            case .tls: "cannot connect securely to `\(host)`: this node does not trust its certificate"
+            case .tooLarge: "the response from `\(host)` is too large"
+            default: "the request to `\(host)` failed: \(error.code.rawValue)"
             }
         guard let what else { return CancellationError() }
         return HubFault(
             kind: .unreachable, message: what,
-            hint: "see whether this node reaches it; HF_ENDPOINT or --endpoint names another hub",
+            hint: "check that this node can reach the hub, or select another hub with HF_ENDPOINT or --endpoint",
             isTransient: error.isTransient)
     }
 }
@@ -245,13 +246,13 @@ struct HubFileHead: Hashable, Sendable {
         let name = file.path.lowercased()
         if kind.hasPrefix("text/html"), !name.hasSuffix(".html"), !name.hasSuffix(".htm") {
             throw HubFault(
-                kind: .wrong, message: "`\(host)` answers with a web page instead of the file `\(file.path)`",
-                hint: "a proxy or a page to log in at stands between; see whether this node reaches the hub")
+                kind: .wrong, message: "`\(host)` returned an HTML page instead of the file `\(file.path)`",
+                hint: "check that this node can reach the hub: a proxy or a login page intercepts the request")
         }
         if status == 206, let total, total < file.sizeBytes { throw WeightsFetch.truncated(file, total) }
         if status == 206, let start, start != range.lowerBound {
             throw HubFault(
-                kind: .wrong, message: "`\(host)` gives another part of `\(file.path)` than was asked for",
+                kind: .wrong, message: "`\(host)` returned the wrong byte range of `\(file.path)`",
                 isTransient: true)
         }
         let rest = status == 206 ? range.upperBound - range.lowerBound : file.sizeBytes
@@ -259,7 +260,7 @@ struct HubFileHead: Hashable, Sendable {
         if length > 0, length < rest, announces(range.lowerBound..<(range.lowerBound + length)) { return }
         throw HubFault(
             kind: .wrong,
-            message: "`\(host)` gives \(length) bytes of `\(file.path)`, where the hub's list promises \(rest)",
-            hint: "try again later; the model may have been damaged where it is")
+            message: "`\(host)` returned \(length) bytes of `\(file.path)`, but the hub's file list specifies \(rest)",
+            hint: "try again later; the model may be corrupt on the hub")
     }
 }

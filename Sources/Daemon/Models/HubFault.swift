@@ -73,7 +73,7 @@ struct HubQuestion: Hashable, Sendable {
     /// It was shown one.
     var hasToken: Bool
 
-    private static let noToken = "HF_TOKEN is shown to hubs with https alone"
+    private static let noToken = "HF_TOKEN is only sent to hubs that use https"
 
     /// What an answer that is no success means. Pure.
     /// - Parameters:
@@ -86,58 +86,59 @@ struct HubQuestion: Hashable, Sendable {
             return HubFault(
                 kind: .denied,
                 message: hasToken
-                    ? "model `\(model)` is gated, and the owner of this token may not have it"
-                    : "model `\(model)` is gated: the hub wants to know who asks",
+                    ? "model `\(model)` is gated, and this token has no access to it"
+                    : "model `\(model)` is gated: the hub requires authentication",
                 hint: hasToken
-                    ? "ask for access at \(page)"
+                    ? "request access at \(page)"
                     : hub.takesToken ? "accept its terms at \(page), and set HF_TOKEN" : Self.noToken)
         case (401, _):
             guard hasToken, code != "RepoNotFound" else {
                 return HubFault(
-                    kind: .denied, message: "`\(hub.host)` has no model `\(model)` that everybody may see",
+                    kind: .denied, message: "`\(hub.host)` has no public model `\(model)`",
                     hint: hub.takesToken
-                        ? "check its name; a private one takes HF_TOKEN"
-                        : "check its name; \(Self.noToken)")
+                        ? "check the model name; for a private model, set HF_TOKEN"
+                        : "check the model name; \(Self.noToken)")
             }
             return HubFault(
-                kind: .denied, message: "`\(hub.host)` does not accept this token",
-                hint: "make another one there and set HF_TOKEN")
+                kind: .denied, message: "`\(hub.host)` rejected the token",
+                hint: "create a new token on the hub and set HF_TOKEN")
         case (403, _):
             return HubFault(
-                kind: .denied, message: "`\(hub.host)` does not give model `\(model)` to whoever asks",
+                kind: .denied, message: "`\(hub.host)` denied access to model `\(model)`",
                 hint: hub.takesToken
-                    ? "see \(page); the token may lack the right to read it"
+                    ? "see \(page); the token may lack read permission"
                     : "see \(page); \(Self.noToken)")
         case (404, "RevisionNotFound"):
             return HubFault(
                 kind: .absent, message: "model `\(model)` has no revision `\(revision)`",
-                hint: "name a branch, a tag or a commit of \(page)")
+                hint: "specify a branch, tag or commit of \(page)")
         case (404, _) where file != nil, (_, "EntryNotFound"):
             return HubFault(
-                kind: .absent, message: "model `\(model)` has no file `\(file ?? "")` any more", hint: "see \(page)")
+                kind: .absent, message: "model `\(model)` no longer has the file `\(file ?? "")`", hint: "see \(page)")
         case (404, _):
             return HubFault(
                 kind: .absent, message: "`\(hub.host)` has no model `\(model)`",
-                hint: "hivemind model search finds models")
+                hint: "run `hivemind model search` to find models")
         case (429, _):
-            let wish = retryAfterSeconds.map { " for \($0) s" } ?? ""
+            let wish = retryAfterSeconds.map { "; retry after \($0) s" } ?? ""
             return HubFault(
-                kind: .busy, message: "`\(hub.host)` asks to be left alone\(wish): there were too many requests",
+                kind: .busy, message: "`\(hub.host)` is rate limiting: too many requests\(wish)",
                 hint: hasToken || !hub.takesToken
-                    ? "try again later" : "try again later, or set HF_TOKEN, which allows more",
+                    ? "try again later" : "try again later, or set HF_TOKEN for a higher rate limit",
                 isTransient: true, retryAfterSeconds: retryAfterSeconds)
         case (416, _):
             return HubFault(
-                kind: .range, message: "`\(hub.host)` gives no part of `\(file ?? "")`", hint: "try again later",
+                kind: .range, message: "`\(hub.host)` rejected the range request for `\(file ?? "")`",
+                hint: "try again later",
                 isTransient: true)
         case (408, _), (500..., _):
             return HubFault(
-                kind: .unreachable, message: "`\(hub.host)` is in trouble: it answers with status \(status)",
+                kind: .unreachable, message: "`\(hub.host)` is unavailable: it responded with status \(status)",
                 hint: "try again later", isTransient: true, retryAfterSeconds: retryAfterSeconds)
         default:
             return HubFault(
-                kind: .wrong, message: "`\(hub.host)` answers with status \(status)",
-                hint: "does it speak the API of Hugging Face?")
+                kind: .wrong, message: "`\(hub.host)` responded with status \(status)",
+                hint: "check that the hub implements the Hugging Face API")
         }
     }
 }

@@ -80,7 +80,7 @@ package struct HubReader: Sendable {
             throw fault
         }
         do { try await catalogue.keep(answer) } catch {
-            log.warning("what a hub says is not kept", metadata: ["hub": "\(hub.host)", "why": "\(error)"])
+            log.warning("cannot cache a hub response", metadata: ["hub": "\(hub.host)", "why": "\(error)"])
         }
         return answer
     }
@@ -114,7 +114,8 @@ package struct HubReader: Sendable {
         for start in stride(from: 0, to: questions.count, by: Self.refreshedAtOnce) {
             let part = Array(questions[start..<min(start + Self.refreshedAtOnce, questions.count)])
             if silence == nil, ContinuousClock.now >= end {
-                silence = Reason(.deadlineExceeded, "there was no time left to ask", hint: "run it again")
+                silence = Reason(
+                    .deadlineExceeded, "timed out before the hub was queried", hint: "run the command again")
             }
             let results = await refresh(part, unless: silence)
             for result in results {
@@ -133,8 +134,8 @@ package struct HubReader: Sendable {
         guard let models else { return kept }
         guard (1...HubRefreshRequest.modelsMax).contains(models.count) else {
             throw Problem(
-                .badRequest, "\(models.count) models are named, and 1 to \(HubRefreshRequest.modelsMax) can be",
-                hint: "leave `models` out for all whose answers are kept")
+                .badRequest, "`models` must list 1 to \(HubRefreshRequest.modelsMax) models, not \(models.count)",
+                hint: "omit `models` to refresh all cached models")
         }
         var questions: [HubCatalogue.Question] = []
         for id in models {

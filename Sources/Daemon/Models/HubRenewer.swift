@@ -46,9 +46,10 @@ package struct HubRenewer: Service {
                 log: log)
             let views = try await reader.refresh(nil)
             guard let reason = views.compactMap(\.reason).first else { return }
-            log.info("not all answers of a hub are renewed", metadata: ["hub": "\(hub)", "why": "\(reason.message)"])
+            log.info(
+                "cannot refresh some cached hub responses", metadata: ["hub": "\(hub)", "why": "\(reason.message)"])
         } catch {
-            log.warning("the answers of a hub are not renewed", metadata: ["hub": "\(hub)", "why": "\(error)"])
+            log.warning("cannot refresh cached hub responses", metadata: ["hub": "\(hub)", "why": "\(error)"])
         }
     }
 }

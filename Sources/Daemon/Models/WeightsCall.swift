@@ -74,7 +74,9 @@ struct WeightsResponder: Sendable {
             return try view.sealedHubToken(of: weights)
         }
         guard let sealed else {
-            throw Problem(.forbidden, "member \(member) does not fetch model `\(weights)`, as far as is known here")
+            throw Problem(
+                .forbidden,
+                "according to this node's state, Raft member \(member) is not downloading model `\(weights)`")
         }
         return ModelCall.Answer(secret: try Self.open(sealed, files))
     }
@@ -82,7 +84,7 @@ struct WeightsResponder: Sendable {
     /// - Throws: `Problem` without a key, `DaemonError` with another than it was sealed with.
     static func open(_ sealed: String, _ files: ClusterFiles) throws -> SecretBytes {
         guard let key = files.clusterKey() else {
-            throw Problem(.conflict, "this node does not hold the cluster's key")
+            throw Problem(.conflict, "this node does not have the cluster key")
         }
         return SecretBytes(Array(try key.open(sealed).utf8))
     }

@@ -19,8 +19,9 @@ struct DamagedCopy: ReasonError {
 
     init(_ file: WeightsFile, _ copy: WeightsCopy) {
         reason = Reason(
-            .digestMismatch, "`\(file.path)` is damaged in \(copy.place)",
-            hint: "`hivemind model verify` finds all that is damaged, `model install` fetches it again")
+            .digestMismatch, "`\(file.path)` is corrupt in \(copy.place)",
+            hint: "run `hivemind model verify` to find all corrupt files, then `model install` to download them "
+                + "again")
     }
 }
 
@@ -45,7 +46,7 @@ extension WeightsFetch {
         }
         guard !asksHub else { return false }
         throw fault
-            ?? Problem(.conflict, "no other volume has `\(part.file.path)` any more", hint: "install the model again")
+            ?? Problem(.conflict, "no other volume still has `\(part.file.path)`", hint: "install the model again")
     }
 
     /// - Returns: false when the digest differs; nothing is there then.
@@ -101,8 +102,8 @@ extension WeightsFetch {
             group.addTask {
                 while traffic.silence < VolumeStream.silenceMax { try await Task.sleep(for: .seconds(5)) }
                 throw Problem(
-                    .timeout, "nothing came from \(place) for \(VolumeStream.silenceMax.components.seconds) s",
-                    hint: "look at its disk and at the network on the way")
+                    .timeout, "received no data from \(place) for \(VolumeStream.silenceMax.components.seconds) s",
+                    hint: "check the disk at the source and the network connection to it")
             }
             _ = try await group.next()
         }

@@ -114,7 +114,8 @@ package final class WeightsDesk: Sendable {
         }
         guard !isTaken else { return }
         throw Problem(
-            .busy, "this node checks \(Self.checksMax) volumes already", hint: "try again when some of them are done")
+            .busy, "this node is already verifying \(Self.checksMax) volumes",
+            hint: "try again when some of them have finished")
     }
 
     func takeWanted() -> Set<ObjectKey> {

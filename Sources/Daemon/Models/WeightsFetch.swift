@@ -159,8 +159,8 @@ struct WeightsFetch: Sendable {
             guard isOld else {
                 throw HubFault(
                     kind: .wrong,
-                    message: "what came of `\(part.file.path)` is not what the hub's list promises: its digest differs",
-                    hint: "try again later; the model may have been damaged where it is")
+                    message: "the digest of the downloaded file `\(part.file.path)` does not match the hub's file list",
+                    hint: "try again later; the model may be corrupt on the hub")
             }
             // What an earlier try left may be what is wrong.
             isOld = false
@@ -205,7 +205,7 @@ struct WeightsFetch: Sendable {
     func rest(after tries: Int, _ fault: HubFault) async throws {
         let time = Self.pause(after: tries, wish: fault.retryAfterSeconds)
         if fault.retryAfterSeconds != nil || fault.kind == .busy {
-            waiting(Reason(.waiting, "it waits: \(fault.message)"), time)
+            waiting(Reason(.waiting, "waiting to retry: \(fault.message)"), time)
         }
         try await pause(time)
     }
@@ -228,8 +228,9 @@ struct WeightsFetch: Sendable {
                 try Task.checkCancellation()
                 guard part.count + Int64(bytes.count) <= file.sizeBytes else {
                     throw HubFault(
-                        kind: .wrong, message: "more comes of `\(file.path)` than the hub's list promises",
-                        hint: "try again later; the model may have been changed where it is")
+                        kind: .wrong,
+                        message: "the download of `\(file.path)` is larger than the hub's file list specifies",
+                        hint: "try again later; the model may have changed on the hub")
                 }
                 try await part.write(bytes)
                 count(Int64(bytes.count), true)
@@ -243,12 +244,12 @@ struct WeightsFetch: Sendable {
     static func truncated(_ file: WeightsFile, _ count: Int64) -> HubFault {
         HubFault(
             kind: .wrong, message: "the hub has only \(count) of \(file.sizeBytes) bytes of `\(file.path)`",
-            hint: "the model is damaged there: take another hub or revision")
+            hint: "use another hub or revision: the model is corrupt on this hub")
     }
 
     static func short(_ file: WeightsFile, _ count: Int64) -> HubFault {
         HubFault(
-            kind: .unreachable, message: "only \(count) of \(file.sizeBytes) bytes of `\(file.path)` came",
+            kind: .unreachable, message: "received only \(count) of \(file.sizeBytes) bytes of `\(file.path)`",
             hint: "try again later", isTransient: true)
     }
 }

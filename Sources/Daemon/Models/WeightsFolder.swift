@@ -268,7 +268,7 @@ struct WeightsFolder: Sendable {
             let isNew = makes && mkdirat(current.descriptor, name, 0o755) == 0
             let next = openat(current.descriptor, name, flags | O_NOFOLLOW)
             guard next >= 0 else {
-                guard !makes, [ENOENT, ENOTDIR, ELOOP].contains(errno) else { throw failure("make `\(name)` in") }
+                guard !makes, [ENOENT, ENOTDIR, ELOOP].contains(errno) else { throw failure("create `\(name)` in") }
                 return nil
             }
             current = Open(next)
@@ -281,8 +281,8 @@ struct WeightsFolder: Sendable {
         let number = errno
         let text = "cannot \(doing) `\(path)`: \(String(cString: strerror(number)))"
         return switch number {
-        case ENOSPC, EDQUOT: Problem(.noSpace, text, hint: "free space on that node, then install the model again")
-        default: Problem(.conflict, text, hint: "look at the disk of that node")
+        case ENOSPC, EDQUOT: Problem(.noSpace, text, hint: "free disk space on that node, then install the model again")
+        default: Problem(.conflict, text, hint: "check the disk of that node")
         }
     }
 }

@@ -55,7 +55,7 @@ package struct WeightsKeeper: Service {
             var own = Own()
             while !Task.isCancelled {
                 do { try await look(&own) } catch {
-                    log.debug("files of models do not go on now", metadata: ["why": "\(failureText(error))"])
+                    log.debug("cannot continue model downloads", metadata: ["why": "\(failureText(error))"])
                 }
                 do { try await Task.sleep(for: Self.interval) } catch { break }
             }
@@ -116,7 +116,7 @@ package struct WeightsKeeper: Service {
             let reason = Self.reason(of: error)
             try await record(row, .failed, reason)
             log.warning(
-                "a volume does not get the files of its model",
+                "cannot install model files into a volume",
                 metadata: ["volume": "\(row.key)", "why": "\(reason.message)"])
         }
     }
@@ -143,7 +143,7 @@ package struct WeightsKeeper: Service {
             (try view.weights(ObjectKey(namespace: row.key.namespace, name: row.weights)), try view.nodes())
         }
         guard let weights, weights.version == row.version, weights.volumes.contains(where: { $0.node == node }) else {
-            throw Problem(.notFound, "model `\(row.weights)` is not wanted any more")
+            throw Problem(.notFound, "model `\(row.weights)` was deleted")
         }
         return (weights, nodes, nodes.first { $0.id == node }?.name ?? node.raw)
     }
@@ -225,8 +225,8 @@ package struct WeightsKeeper: Service {
             try await Task.sleep(for: Self.tokenPause)
         }
         throw Problem(
-            .busy, "no node opens the token for the hub\(fault.text)",
-            hint: "install the model again when the nodes with a vote answer")
+            .busy, "no node can decrypt the hub token\(fault.text)",
+            hint: "install the model again when the voters are reachable")
     }
 
     /// From the other volumes of the model.
@@ -239,13 +239,13 @@ package struct WeightsKeeper: Service {
             case .later: throw CancellationError()
             case .nowhere:
                 throw Problem(
-                    .conflict, "no other volume has the files of model `\(weights.key)` any more",
-                    hint: "install it again")
+                    .conflict, "no other volume still has the files of model `\(weights.key)`",
+                    hint: "install the model again")
             }
             do { return try await fill(row, weights, on: own, token: nil, asksHub: false) } catch {
                 guard last < Self.copiesMax, Self.mayPass(error) else { throw error }
                 log.info(
-                    "a copy of a model broke off, and goes on soon",
+                    "model copy interrupted; will retry",
                     metadata: ["volume": "\(row.key)", "why": "\(Self.reason(of: error).message)"])
                 try await Task.sleep(for: Self.copyPause)
                 desk.begin(row.key)
@@ -268,7 +268,7 @@ package struct WeightsKeeper: Service {
         }
         for key in desk.takeWanted() {
             guard let row = ready.first(where: { $0.key == key }), checks[key] == nil else {
-                desk.end(check: key, reason: Reason(.stopped, "the volume is not there any more"))
+                desk.end(check: key, reason: Reason(.stopped, "the volume no longer exists"))
                 continue
             }
             checks[key] = WeightsWork(for: row) { [self] in await check(row) }
@@ -293,12 +293,13 @@ package struct WeightsKeeper: Service {
                     row, .failed,
                     Reason(
                         .digestMismatch,
-                        "\(damaged.count) of \(weights.files.count) files are damaged or gone: \(names)",
+                        "\(damaged.count) of \(plural(weights.files.count, "file")) "
+                            + "\(damaged.count == 1 ? "is" : "are") corrupt or missing: \(names)",
                         hint: "hivemind model install \(weights.source.model) --name \(row.weights)"))
             }
         } catch {
             let reason = Self.reason(of: error)
-            log.info("a check of a model ended", metadata: ["volume": "\(row.key)", "why": "\(reason.message)"])
+            log.info("model verification stopped", metadata: ["volume": "\(row.key)", "why": "\(reason.message)"])
             desk.end(check: row.key, reason: reason)
         }
     }

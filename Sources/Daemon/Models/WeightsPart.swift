@@ -82,7 +82,9 @@ final class WeightsPart: Sendable {
     private func piece(at offset: Int64, before end: Int64) async throws -> [UInt8] {
         guard offset < end else { return [] }
         var bytes = try await folder.read(content, at: offset)
-        guard !bytes.isEmpty else { throw Problem(.conflict, "`\(file.path)` was cut by somebody else while it came") }
+        guard !bytes.isEmpty else {
+            throw Problem(.conflict, "another process truncated `\(file.path)` during the download")
+        }
         bytes.removeLast(Int(max(0, offset + Int64(bytes.count) - end)))
         return bytes
     }
@@ -101,8 +103,9 @@ final class WeightsPart: Sendable {
         let isPointer: Bool = digest.withLock { $0.isPointer }
         guard !isPointer else {
             throw HubFault(
-                kind: .wrong, message: "the hub has only a Git LFS pointer in the place of `\(file.path)`",
-                hint: "the model was put there without its large files: take another hub or revision, or --exclude it")
+                kind: .wrong, message: "the hub has only a Git LFS pointer instead of `\(file.path)`",
+                hint: "the model was uploaded without its large files: use another hub or revision, or skip the "
+                    + "file with --exclude")
         }
         try await folder.place(name, content, as: file)
     }

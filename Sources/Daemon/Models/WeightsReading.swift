@@ -17,7 +17,8 @@ struct WeightsReading: Sendable {
     func open(_ file: WeightsFile, of volume: ObjectKey, at offset: Int64) async throws -> WeightsFileSession {
         let isReady = try await check(file, of: volume)
         if !isReady, desk?.isFetching(file) == true {
-            throw Problem(.busy, "`\(file.path)` is on its way to volume `\(volume)`", hint: "try again in a moment")
+            throw Problem(
+                .busy, "`\(file.path)` is still being downloaded to volume `\(volume)`", hint: "try again in a moment")
         }
         let folder = WeightsFolder(path: try await volumes.ensure(volume).path)
         let content = try await folder.content(of: file)

@@ -29,8 +29,9 @@ struct ClusterAuthority {
             key = held
         } else {
             throw Problem(
-                .conflict, "the key of the cluster's authority is sealed, and this node does not hold what opens it",
-                hint: "give the recovery code `hivemind cluster init` printed: --recovery-code-file FILE")
+                .conflict,
+                "the key of the cluster's certificate authority is encrypted, and this node cannot decrypt it",
+                hint: "specify the recovery code that `hivemind cluster init` printed: --recovery-code-file FILE")
         }
         do throws(DaemonError) {
             return ClusterAuthority(
@@ -38,8 +39,8 @@ struct ClusterAuthority {
                 believed: rows.map(\.certificate), key: key)
         } catch {
             throw Problem(
-                .conflict, code == nil ? error.message : "the recovery code is not that of this cluster",
-                hint: "give the code `hivemind cluster init` printed for this cluster")
+                .conflict, code == nil ? error.message : "the recovery code does not belong to this cluster",
+                hint: "use the code that `hivemind cluster init` printed for this cluster")
         }
     }
 
@@ -55,8 +56,8 @@ struct ClusterAuthority {
     static func parse(_ code: String) throws(Problem) -> ClusterKey {
         guard let key = Base32.bytes(code).flatMap({ ClusterKey($0) }) else {
             throw Problem(
-                .badRequest, "the recovery code is mistyped or cut off",
-                hint: "thirteen groups of four letters and digits, as `hivemind cluster init` printed it")
+                .badRequest, "the recovery code is mistyped or incomplete",
+                hint: "enter 13 groups of 4 letters and digits, as printed by `hivemind cluster init`")
         }
         return key
     }

@@ -93,7 +93,7 @@ public struct LogReport: Encodable, Sendable {
         guard access(path, F_OK) == 0 else {
             throw Problem(
                 .notFound, "`\(dataDirectory)` is not a data directory: it has no `log`",
-                hint: "name the one the daemon was started with: --data-dir DIR")
+                hint: "specify the daemon's data directory: --data-dir DIR")
         }
         let lock = try lockShared(dataDirectory)
         defer { withExtendedLifetime(lock) {} }
@@ -102,8 +102,8 @@ public struct LogReport: Encodable, Sendable {
             return LogReport(path, found)
         } catch let error as LogError where error.code == .notAvailable {
             throw Problem(
-                .notFound, "`\(path)` holds no log: \(error.message)",
-                hint: "name the data directory the daemon was started with: --data-dir DIR")
+                .notFound, "`\(path)` contains no Raft log: \(error.message)",
+                hint: "specify the daemon's data directory: --data-dir DIR")
         } catch {
             throw Problem(.internal, "cannot read `\(path)`: \(error)", hint: "run as root, and check the disk")
         }
@@ -117,7 +117,8 @@ public struct LogReport: Encodable, Sendable {
                 throw Problem(.internal, "cannot lock `\(dataDirectory)/lock`: \(error)", hint: "run as root")
             }
             throw Problem(
-                .conflict, "a daemon uses `\(dataDirectory)`", hint: "stop it first, or look at a copy of the directory"
+                .conflict, "a running daemon is using `\(dataDirectory)`",
+                hint: "stop the daemon first, or inspect a copy of the directory"
             )
         }
     }
@@ -129,12 +130,13 @@ extension LogReport {
         switch found.verdict {
         case .clean:
             verdict = "clean"
-            summary = "all \(found.recordsFound) records are whole"
+            summary = "\(plural(found.recordsFound, "record")) checked, no damage found"
         case .tornTail(let place):
             verdict = "torn_tail"
             self.place = Place(segment: place.segment, offset: place.offset, problem: place.problem)
             summary =
-                "the last record was never finished and is cut off at the next start; nothing acknowledged is lost"
+                "the last record is incomplete and will be truncated at the next start; no acknowledged change is "
+                + "lost"
         case .damaged(let place):
             verdict = "damaged"
             self.place = Place(segment: place.segment, offset: place.offset, problem: place.problem)

@@ -48,8 +48,8 @@ public enum NameStandIn {
             fcntl(firstFile + Int32(sockets), F_GETFD) >= 0
         else {
             throw DaemonError(
-                "only a daemon starts this, with the sockets of its name server",
-                hint: "names are answered while `hivemind daemon` runs, and after its end")
+                "this command is internal: the daemon starts it and passes it the DNS sockets",
+                hint: "run `hivemind daemon` instead: it serves DNS and starts this fallback server automatically")
         }
         let directory = String(state.dropLast(stateName.count + 1))
         let names = NameSockets(descriptors: (1...Int32(sockets)).map { firstFile + $0 })

@@ -71,7 +71,7 @@ public enum Recovery {
         let clusterID = IdentifierMaker.make(using: &generator)
         try directory.requireFree(
             directory.bytes(of: NodeDirectory.stateNames + [ClusterFiles.directoryName]),
-            to: "back `\(directory.path)` up")
+            to: "back up `\(directory.path)`")
         let backup = "before-\(clusterID)"
         try directory.copy(NodeDirectory.stateNames + [ClusterFiles.directoryName], to: backup)
         let plan = NodeDirectory.Plan(
@@ -96,13 +96,15 @@ private struct Survivor {
         if let plan, plan.verb != .recover {
             throw Problem(
                 .conflict, "`hivemind cluster snapshot restore` was interrupted in `\(directory.path)`",
-                hint: "run that again first")
+                hint: "run that command again first")
         }
         identity = try NodeFile.read(directory.path)
         if FileManager.default.fileExists(atPath: "\(directory.path)/\(NodeIdentity.markName)") {
             throw Problem(
-                .conflict, "`\(directory.path)` is in quarantine: it may have forgotten what it promised",
-                hint: "choose another survivor, or restore a snapshot: hivemind cluster snapshot restore FILE")
+                .conflict,
+                "`\(directory.path)` is in quarantine: it may have lost votes or log entries that it "
+                    + "acknowledged",
+                hint: "choose another surviving node, or restore a snapshot: hivemind cluster snapshot restore FILE")
         }
         do {
             state = try StateMachine(path: directory.path + "/state.sqlite")
@@ -123,8 +125,8 @@ private struct Survivor {
             self.meta = meta
         } catch let error as LogError {
             throw Problem(
-                .conflict, "this survivor cannot be used: \(error.message)",
-                hint: "choose another one, or restore a snapshot: hivemind cluster snapshot restore FILE")
+                .conflict, "cannot recover the cluster from this node: \(error.message)",
+                hint: "choose another surviving node, or restore a snapshot: hivemind cluster snapshot restore FILE")
         }
     }
 
@@ -151,14 +153,15 @@ private struct Survivor {
             throw Problem(
                 .conflict,
                 membership.removed.contains(identity.memberId)
-                    ? "node `\(identity.name)` was removed from its cluster: it may lack what happened since"
-                    : "node `\(identity.name)` never was a member of a cluster: it has nothing to recover",
-                hint: "use a survivor that was a member: `--dry-run` on each of them shows what it holds")
+                    ? "node `\(identity.name)` was removed from its cluster and may be missing later changes"
+                    : "node `\(identity.name)` was never a cluster member, so it has nothing to recover",
+                hint: "use a surviving node that was a member; run the command with `--dry-run` on each node to "
+                    + "see its state")
         }
         guard membership.voters != [identity.memberId] else {
             throw Problem(
-                .conflict, "node `\(identity.name)` is the only voter of its cluster: it needs nobody else",
-                hint: "start it: hivemind daemon --data-dir \(directory.path)")
+                .conflict, "node `\(identity.name)` is the only voter of its cluster, so it needs no recovery",
+                hint: "start the daemon: hivemind daemon --data-dir \(directory.path)")
         }
         let removed = (Set(membership.members + membership.removed)).subtracting([identity.memberId])
         guard removed.count <= Membership.removedMax else {

@@ -105,7 +105,8 @@ public enum Restoration {
         if let code = options.recoveryCode { _ = try ClusterAuthority.parse(code) }
         guard mkdir(dataDirectory, 0o700) == 0 || errno == EEXIST else {
             throw Problem(
-                .internal, "cannot make `\(dataDirectory)`: \(NodeDirectory.text(errno))", hint: "make it yourself")
+                .internal, "cannot create `\(dataDirectory)`: \(NodeDirectory.text(errno))",
+                hint: "create the directory manually")
         }
         let directory = try NodeDirectory(dataDirectory)
         let plan = try begin(directory)
@@ -135,8 +136,8 @@ public enum Restoration {
         let removed = Set(old.members + old.removed)
         guard removed.count <= Membership.removedMax else {
             throw Problem(
-                .conflict, "more than \(Membership.removedMax) members were removed from the cluster of the snapshot",
-                hint: "make a new cluster and deploy its apps there")
+                .conflict, "more than \(Membership.removedMax) members were removed from the snapshot's cluster",
+                hint: "create a new cluster and deploy the apps there")
         }
         let position = LogPosition(
             index: snapshot.position.index + indexStep, term: snapshot.position.term + Recovery.termStep)
@@ -148,7 +149,7 @@ public enum Restoration {
                 voters: [member], removed: removed.sorted()),
             at: position, own: row.map { ($0.id, member) }, authority: authority?.row)
         guard try state.checkpoint() else {
-            throw Problem(.internal, "the state could not be made durable", hint: "run it again")
+            throw Problem(.internal, "cannot sync the restored state to disk", hint: "run the command again")
         }
         let log = try LogFile(directory: try POSIXLogDirectory(path: directory.path + "/log"), minimumIndex: 0)
         try log.reset(to: position)
@@ -182,7 +183,7 @@ public enum Restoration {
             throw Problem(
                 problem.code, problem.detail,
                 hint: (problem.hint.map { "\($0); " } ?? "")
-                    + "without it: --new-authority, which ends join tokens and contexts")
+                    + "or use --new-authority, which invalidates all join tokens and contexts")
         }
     }
 
@@ -193,7 +194,8 @@ public enum Restoration {
         guard IPv4Address(host) != nil, HostAddresses.all().contains(host) else {
             throw Problem(
                 .badRequest, "this machine does not have the address \(host)",
-                hint: "it has \(HostAddresses.all().joined(separator: ", ")): --advertise ADDRESS")
+                hint: "use --advertise ADDRESS with one of its addresses: "
+                    + "\(HostAddresses.all().joined(separator: ", "))")
         }
         let joined = NodeFile.JoinedCluster(
             advertise: host, peerPort: options.peerPort ?? PeerAddress.standardPort,
@@ -206,8 +208,8 @@ public enum Restoration {
     private static func readManifest(of file: String) throws -> SnapshotManifest {
         guard file.hasSuffix(".sqlite") else {
             throw Problem(
-                .badRequest, "`\(file)` is not the file of a snapshot",
-                hint: "give NAME.sqlite; NAME.manifest must lie beside it")
+                .badRequest, "`\(file)` is not a snapshot file",
+                hint: "specify NAME.sqlite; NAME.manifest must be in the same directory")
         }
         let path = String(file.dropLast(".sqlite".count)) + ".manifest"
         guard access(file, R_OK) == 0 else {
@@ -218,9 +220,9 @@ public enum Restoration {
             data.count <= SnapshotManifest.encodedBytesMax
         else {
             throw Problem(
-                .notFound, "there is no manifest `\(path)`, or it is too large for one",
+                .notFound, "the manifest `\(path)` is missing or too large",
                 hint:
-                    "copy NAME.manifest from beside the snapshot: without it nobody can tell whether the file is whole")
+                    "copy NAME.manifest together with the snapshot: it is needed to verify the file")
         }
         return try SnapshotManifest(decoding: Array(data))
     }
@@ -231,7 +233,7 @@ public enum Restoration {
             guard plan.verb == .restore else {
                 throw Problem(
                     .conflict, "`hivemind cluster recover` was interrupted in `\(directory.path)`",
-                    hint: "run that again first")
+                    hint: "run that command again first")
             }
             for name in NodeDirectory.stateNames + [ClusterFiles.directoryName] {
                 try directory.removeTree("\(directory.path)/\(name)")
@@ -241,8 +243,8 @@ public enum Restoration {
         let found = try FileManager.default.contentsOfDirectory(atPath: directory.path).filter { $0 != "lock" }.sorted()
         guard found.isEmpty else {
             throw Problem(
-                .conflict, "`\(directory.path)` is not empty: it has `\(found[0])`",
-                hint: "give an empty --data-dir: a snapshot never replaces what a node holds")
+                .conflict, "`\(directory.path)` is not empty: it contains `\(found[0])`",
+                hint: "specify an empty --data-dir: a restore never overwrites a node's data")
         }
         var generator = SystemRandomNumberGenerator()
         let plan = NodeDirectory.Plan(
@@ -260,7 +262,7 @@ public enum Restoration {
         try directory.requireFree(Int64(clamping: manifest.bytes) * 2, to: "restore `\(manifest.name)`")
         let target = directory.path + "/snapshots"
         guard mkdir(target, 0o700) == 0 else {
-            throw Problem(.internal, "cannot make `\(target)`: \(NodeDirectory.text(errno))")
+            throw Problem(.internal, "cannot create `\(target)`: \(NodeDirectory.text(errno))")
         }
         try NodeDirectory.copyFile(
             file, from: source.offset, bytes: manifest.bytes, to: "\(target)/\(manifest.name).sqlite")
@@ -268,7 +270,7 @@ public enum Restoration {
         let store = try SnapshotStore(path: target)
         guard let snapshot = store.newest else {
             throw Problem(
-                .conflict, "`\(file)` has another size than its manifest says", hint: "copy the snapshot again")
+                .conflict, "the size of `\(file)` does not match its manifest", hint: "copy the snapshot again")
         }
         try store.verify(snapshot)
         return (store, snapshot)
@@ -278,15 +280,15 @@ public enum Restoration {
         if let wanted {
             guard let node = nodes.first(where: { $0.name == wanted || $0.id.raw == wanted }) else {
                 throw Problem(
-                    .notFound, "the snapshot knows no node `\(wanted)`",
-                    hint: "it knows \(nodes.map(\.name).joined(separator: ", "))")
+                    .notFound, "the snapshot has no node `\(wanted)`",
+                    hint: "use one of its nodes: \(nodes.map(\.name).joined(separator: ", "))")
             }
             return node
         }
         if nodes.count <= 1 { return nodes.first }
         if let own = nodes.first(where: { $0.name == NodeIdentity.label(NodeIdentity.hostName()) }) { return own }
         throw Problem(
-            .badRequest, "the snapshot knows several nodes: \(nodes.map(\.name).joined(separator: ", "))",
-            hint: "say which of them this machine is: --node NAME; its tasks go on here")
+            .badRequest, "the snapshot has more than one node: \(nodes.map(\.name).joined(separator: ", "))",
+            hint: "use --node NAME to select the node that this machine replaces; that node's tasks will run here")
     }
 }

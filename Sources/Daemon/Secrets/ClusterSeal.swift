@@ -47,7 +47,9 @@ package struct ClusterSeal: Sendable {
         let voters = try await voters()
         // A node that became a voter a moment ago gets the cluster's key here.
         if voters.contains(where: { $0.id == own }) { _ = try await calls.clusterKey() }
-        do { return try here() } catch { log.debug("a secret is opened elsewhere", metadata: ["why": "\(error)"]) }
+        do { return try here() } catch {
+            log.debug("cannot decrypt a secret on this node; trying other nodes", metadata: ["why": "\(error)"])
+        }
         var faults: [String] = []
         for node in voters where node.id != own {
             do {
@@ -68,13 +70,15 @@ package struct ClusterSeal: Sendable {
                 let answer = try await calls.ask(SealCall.login(.seal(secret)), of: node, deadline: Self.callLimit)
                 if let sealed = answer.sealed { return sealed }
             } catch {
-                log.debug("a node seals nothing", metadata: ["node": "\(node.name)", "why": "\(Self.text(error))"])
+                log.debug(
+                    "a node could not encrypt a secret",
+                    metadata: ["node": "\(node.name)", "why": "\(Self.text(error))"])
             }
         }
         guard makesKey, isVoter else {
             throw Problem(
-                .busy, "no node that holds the cluster's key answers",
-                hint: "try again in a moment; see hivemind node ls")
+                .busy, "no node with the cluster key is reachable",
+                hint: "try again in a moment; run `hivemind node ls` to check the nodes")
         }
         return try files.ensureClusterKey().seal(secret.text)
     }

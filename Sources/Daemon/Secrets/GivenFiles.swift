@@ -96,8 +96,9 @@ package final class GivenFiles: Sendable {
         } catch let fault as ClusterSeal.Fault {
             throw AgentError(
                 reason: Reason(
-                    .secretUnavailable, "no node that holds the cluster's key opens secret `\(name)`\(fault.text)",
-                    hint: "it is tried again; `hivemind node ls` shows which nodes vote and answer"))
+                    .secretUnavailable, "no node with the cluster key can decrypt secret `\(name)`\(fault.text)",
+                    hint: "this is retried automatically; run `hivemind node ls` to check that the voters are "
+                        + "reachable"))
         }
         held.withLock { $0[task, default: [:]][key] = bytes }
         return bytes
@@ -106,8 +107,8 @@ package final class GivenFiles: Sendable {
     private static func gone(_ kind: String, _ name: ObjectKey, _ version: UInt64) -> AgentError {
         AgentError(
             reason: Reason(
-                .secretUnavailable, "\(kind) `\(name)` has no version \(version) any more",
-                hint: "write it again: hivemind \(kind) set \(name.name)"))
+                .secretUnavailable, "version \(version) of \(kind) `\(name)` no longer exists",
+                hint: "set it again: hivemind \(kind) set \(name.name)"))
     }
 
     private static func check(_ content: SecretBytes, as variable: String, _ name: String) throws(AgentError) {
@@ -115,14 +116,14 @@ package final class GivenFiles: Sendable {
             if content.bytes.contains(0) || String(validating: content.bytes, as: UTF8.self) == nil {
                 "it is not text"
             } else if content.bytes.count + variable.utf8.count + 2 > variableBytesMax {
-                "it has more than \(variableBytesMax) bytes with the name"
+                "its name and value together exceed \(variableBytesMax) bytes"
             } else {
                 nil
             }
         guard let fault else { return }
         throw AgentError(
             reason: Reason(
-                .secretUnfit, "secret `\(name)` cannot be the variable `\(variable)`: \(fault)",
-                hint: "give it as a file: --secret \(name)"))
+                .secretUnfit, "cannot use secret `\(name)` as environment variable `\(variable)`: \(fault)",
+                hint: "mount it as a file instead: --secret \(name)"))
     }
 }

@@ -45,7 +45,7 @@ package struct IdentityRenewer: Service {
                 }
             }
         } catch {
-            log.warning("tokens of containers are not renewed yet", metadata: ["error": "\(error)"])
+            log.warning("cannot renew container API tokens yet", metadata: ["error": "\(error)"])
             return last
         }
         var renewed: [ContainerID: Timestamp] = [:]
@@ -61,7 +61,8 @@ package struct IdentityRenewer: Service {
                 renewed[container] = now
             } catch {
                 // It may have ended meanwhile; else the next round is in time.
-                log.debug("a token was not renewed", metadata: ["container": "\(container)", "error": "\(error)"])
+                log.debug(
+                    "cannot renew a container API token", metadata: ["container": "\(container)", "error": "\(error)"])
             }
         }
         return renewed

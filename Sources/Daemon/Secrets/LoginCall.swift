@@ -26,13 +26,13 @@ package struct LoginResponder: Sendable {
     package func answer(_ call: LoginCall, for member: MemberID) async throws -> SealCall.Answer {
         let (nodes, membership) = try await state.read { (try $0.nodes(), try $0.meta().configuration.membership) }
         guard nodes.contains(where: { $0.member == member }), !membership.removed.contains(member) else {
-            throw Problem(.forbidden, "member \(member) does not belong to this cluster")
+            throw Problem(.forbidden, "Raft member \(member) does not belong to this cluster")
         }
         switch call {
         case .open(let registry, let version):
             let row = try await state.read { try $0.registryLogin(registry) }
             guard let row, row.version >= version else {
-                throw Problem(.conflict, "this node does not know that login of \(registry) yet")
+                throw Problem(.conflict, "this node has not received the login for registry \(registry) yet")
             }
             return SealCall.Answer(login: try open(row))
         case .seal(let secret): return SealCall.Answer(sealed: try key().seal(secret.text))
@@ -46,7 +46,7 @@ package struct LoginResponder: Sendable {
 
     private func key() throws(Problem) -> ClusterKey {
         guard let key = files.clusterKey() else {
-            throw Problem(.conflict, "this node does not hold the cluster's key")
+            throw Problem(.conflict, "this node does not have the cluster key")
         }
         return key
     }

@@ -49,7 +49,8 @@ package struct SecretResponder: Sendable {
         guard let row else {
             throw Problem(
                 .forbidden,
-                "member \(member) has no task, route or backup with secret `\(call.secret)`, as far as is known here")
+                "according to this node's state, Raft member \(member) has no task, route or backup that uses secret "
+                    + "`\(call.secret)`")
         }
         let value = try open(row)
         return SealCall.Answer(secret: call.candidate == nil || call.candidate == value ? value : SecretBytes([]))
@@ -58,11 +59,11 @@ package struct SecretResponder: Sendable {
     /// - Throws: `Problem` without a key, `DaemonError` with another than it was sealed with.
     package func open(_ row: SecretVersionRow) throws -> SecretBytes {
         guard let key = files.clusterKey() else {
-            throw Problem(.conflict, "this node does not hold the cluster's key")
+            throw Problem(.conflict, "this node does not have the cluster key")
         }
         guard let bytes = SecretBytes(base64: Secret(try key.open(row.sealedData))) else {
             throw DaemonError(
-                "secret `\(row.key)` is damaged", hint: "write it again: hivemind secret set \(row.key.name)")
+                "secret `\(row.key)` is corrupt", hint: "set it again: hivemind secret set \(row.key.name)")
         }
         return bytes
     }

@@ -76,17 +76,17 @@ package struct TaskIdentities: Sendable {
     ///   - isOpen: a stream that began with a good token goes on for as long as the task lives.
     /// - Throws: `unauthenticated`.
     package func verify(_ text: String?, now: Timestamp, isOpen: Bool) async throws -> (task: TaskID, holder: Holder) {
-        let hint = "send `Authorization: Bearer` with what \(ContainerIdentity.tokenPath) says now"
+        let hint = "send `Authorization: Bearer` with the current content of \(ContainerIdentity.tokenPath)"
         guard let text else { throw Problem(.unauthenticated, "the request has no token", hint: hint) }
         guard let (task, end) = claim(text) else {
-            throw Problem(.unauthenticated, "the token is none that this node gave to a container", hint: hint)
+            throw Problem(.unauthenticated, "this node did not issue the token to a container", hint: hint)
         }
         guard isOpen || end > now else {
-            throw Problem(.unauthenticated, "the token ended at \(end); the container has another one", hint: hint)
+            throw Problem(.unauthenticated, "the token expired at \(end); the container has a newer token", hint: hint)
         }
         guard let holder = try await find(task) else {
             throw Problem(
-                .unauthenticated, "task `\(task)` has ended, or may not use the API",
+                .unauthenticated, "task `\(task)` has exited or is not allowed to use the API",
                 hint: "deploy its app with --identity viewer")
         }
         return (task, holder)

@@ -29,7 +29,7 @@ package final class RemoteSession: ContainerSession {
     package init<Call: NodeCall>(_ opening: Call, on node: NodeRow, _ calls: NodeCalls) async throws
     where Call.Answer: SessionAnswer {
         let answer = try await calls.ask(opening, of: node, deadline: Self.openLimit)
-        guard let number = answer.session else { throw Problem(.internal, "`\(node.name)` answers without a session") }
+        guard let number = answer.session else { throw Problem(.internal, "node `\(node.name)` returned no session") }
         (self.calls, self.node, self.number) = (calls, node, number)
         company.withLock {
             $0 = Task {
@@ -73,7 +73,7 @@ package final class RemoteSession: ContainerSession {
             }
             let answer = try await exchange(SessionTraffic(sequence: sequence, session: number, input: bytes))
             guard let taken = Int(String(decoding: answer, as: UTF8.self)) else {
-                throw Problem(.internal, "what `\(node.name)` says of a session's input cannot be read")
+                throw Problem(.internal, "node `\(node.name)` sent an invalid response to session input")
             }
             if taken > 0 || bytes.isEmpty || ContinuousClock.now >= deadline { return taken }
         }

@@ -35,7 +35,7 @@ package actor ServedSessions {
         guard entries.count < Self.allSessionsMax, entries.keys.count(where: { $0.member == member }) < Self.sessionsMax
         else {
             await session.close()
-            throw Problem(.busy, "too many sessions are open on that node", hint: "end some of them")
+            throw Problem(.busy, "too many sessions are open on the node", hint: "close some sessions and try again")
         }
         let key = Key(member: member, number: next)
         next += 1
@@ -53,7 +53,7 @@ package actor ServedSessions {
 
     private func find(_ key: Key) throws(Problem) -> Entry {
         guard let entry = entries[key] else {
-            throw Problem(.notFound, "that node has no session \(key.number) any more", hint: "open another one")
+            throw Problem(.notFound, "session \(key.number) no longer exists on the node", hint: "open a new session")
         }
         entries[key]?.heard = .now
         return entry

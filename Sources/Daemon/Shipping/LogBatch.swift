@@ -67,6 +67,6 @@ struct LogBatch: Sendable {
         while end > text.startIndex, end.samePosition(in: text.unicodeScalars) == nil {
             end = text.utf8.index(before: end)
         }
-        return "\(text[..<end])… (\(text.utf8[end...].count) bytes more)"
+        return "\(text[..<end])… (\(plural(text.utf8[end...].count, "more byte")))"
     }
 }

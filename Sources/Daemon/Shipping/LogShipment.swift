@@ -116,7 +116,7 @@ struct LogShipment {
             take(now)
             lookedAt = .now
         } catch {
-            means.log.debug("log targets cannot be read", metadata: ["error": "\(error)"])
+            means.log.debug("cannot read log targets", metadata: ["error": "\(error)"])
             try? await Task.sleep(for: means.pace)
         }
         return true
@@ -200,7 +200,7 @@ struct LogShipment {
         let page: TaskLogPage
         do { page = try await pages.next() } catch {
             means.log.warning(
-                "a log cannot be read to be sent",
+                "cannot read a task log for forwarding",
                 metadata: ["target": "\(name)", "task": "\(id)", "error": "\(error.reason.message)"])
             reader.pages = nil
             reader.restsUntil = .now + means.pace * Self.restPaces
@@ -216,7 +216,7 @@ struct LogShipment {
             progress.lostLines += page.lostLines
             let count = page.lostLines > 0 ? "\(page.lostLines)" : "some"
             means.log.warning(
-                "lines were deleted by rotation before a log target took them",
+                "log rotation deleted lines before they were sent to a log target",
                 metadata: ["target": "\(name)", "task": "\(id)", "lines": "\(count)"])
             let text = "[\(count) lines are missing here: they were deleted before they could be sent]"
             let line = TaskLogLine(at: page.lines.first?.at ?? Clock.now(), stream: .stderr, text: text)
@@ -277,7 +277,7 @@ struct LogShipment {
         progress.sentLines += Int64(max(0, batch.count - (refusal?.lines ?? 0)))
         progress.sentAt = Clock.now()
         if isAway {
-            means.log.notice("a log target takes lines again", metadata: ["target": "\(name)"])
+            means.log.notice("log target is accepting lines again", metadata: ["target": "\(name)"])
             progress.error = nil
         }
         isAway = false
@@ -285,7 +285,7 @@ struct LogShipment {
             progress.refusedLines += Int64(refusal.lines)
             if progress.error != refusal.why {
                 means.log.warning(
-                    "a log target refuses lines for good",
+                    "log target permanently rejected lines",
                     metadata: ["target": "\(name)", "lines": "\(refusal.lines)", "error": "\(refusal.why)"])
             }
             progress.error = refusal.why
@@ -297,7 +297,7 @@ struct LogShipment {
     private mutating func failed(_ why: String, _ oldest: Timestamp?) {
         if !isAway || progress.error != why {
             means.log.warning(
-                "a log target takes no lines, they wait in their files",
+                "cannot send to log target; lines stay in the log files until it recovers",
                 metadata: ["target": "\(name)", "error": "\(why)"])
         }
         (isAway, progress.error) = (true, why)
@@ -331,7 +331,7 @@ struct LogShipment {
         }
         if let fault {
             means.log.warning(
-                "what a log target has cannot be noted: after a restart lines come twice",
+                "cannot save the position of a log target: lines will be sent twice after a restart",
                 metadata: ["target": "\(name)", "error": "\(fault)"])
         }
         saved = fault == nil ? record : nil

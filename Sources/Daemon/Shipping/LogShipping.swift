@@ -37,7 +37,7 @@ package final class LogShipping: Service {
     package func run() async throws {
         if mkdir(directory, 0o700) != 0, errno != EEXIST {
             log.warning(
-                "what log targets have cannot be noted: after a restart lines come twice",
+                "cannot save the positions of log targets: lines will be sent twice after a restart",
                 metadata: ["directory": "\(directory)", "error": "\(String(cString: strerror(errno)))"])
         }
         await cancelWhenGracefulShutdown { [self] in
@@ -62,7 +62,7 @@ package final class LogShipping: Service {
 
     private func targets() async -> [LogTargetRow] {
         do { return try await desk.state.read { try $0.logTargets() } } catch {
-            log.debug("log targets cannot be read", metadata: ["error": "\(error)"])
+            log.debug("cannot read log targets", metadata: ["error": "\(error)"])
             return []
         }
     }
@@ -79,7 +79,7 @@ package final class LogShipping: Service {
             }
             time = ended.compactMap(\.0).max() ?? known
             if isLeading() { desk.traces.add(ended.flatMap(\.1)) }
-        } catch { log.debug("deploys cannot be traced", metadata: ["error": "\(error)"]) }
+        } catch { log.debug("cannot create deploy traces", metadata: ["error": "\(error)"]) }
     }
 
     private func means(of name: String) -> LogShipment.Means {

@@ -52,9 +52,9 @@ extension LogTargetCall {
                     && !view.meta().configuration.membership.removed.contains(member)
             )
         }
-        guard isHere else { throw Problem(.forbidden, "member \(member) does not belong to the cluster") }
+        guard isHere else { throw Problem(.forbidden, "Raft member \(member) does not belong to this cluster") }
         guard let row = rows.first(where: { $0.name == name }) else {
-            throw Problem(.notFound, "there is no log target \(Validation.shown(name))")
+            throw Problem(.notFound, "no log target \(Validation.shown(name))")
         }
         return try LogTargetDesk.open(row, files)
     }

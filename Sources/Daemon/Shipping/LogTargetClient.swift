@@ -113,7 +113,7 @@ actor LogTargetClient {
         // Looking a name up blocks.
         let (host, port) = (address.host, address.port)
         let found = await Thread.value { Result { try SocketAddress.makeAddressResolvingHost(host, port: port) } }
-        guard case .success(let there) = found else { throw Away(why: "the name `\(host)` is not known") }
+        guard case .success(let there) = found else { throw Away(why: "cannot resolve `\(host)`") }
         let channel = try await DatagramBootstrap(group: MultiThreadedEventLoopGroup.singleton)
             .connect(to: there).get()
         defer { channel.close(promise: nil) }
@@ -164,12 +164,12 @@ actor LogTargetClient {
             guard isOTLP, let answer = try? JSON.decode(PartialSuccess.self, from: Data(response.body)).partialSuccess,
                 let rejected = answer.rejectedLogRecords ?? answer.rejectedSpans, rejected.value > 0
             else { return nil }
-            return Refusal(lines: Int(clamping: rejected.value), why: answer.errorMessage ?? "it does not say why")
+            return Refusal(lines: Int(clamping: rejected.value), why: answer.errorMessage ?? "no reason given")
         }
         let words = String(decoding: response.body.prefix(1_000), as: UTF8.self).unicodeScalars
             .map { $0.value < 32 || $0.value == 127 ? " " : $0 }.prefix(300)
         let text = String(String.UnicodeScalarView(words)).split(separator: " ").joined(separator: " ")
-        let why = "it answers with status \(response.status)\(text.isEmpty ? "" : ": \(text)")"
+        let why = "the target responded with status \(response.status)\(text.isEmpty ? "" : ": \(text)")"
         if [400, 413, 422].contains(response.status) || isOTLP && [500, 501].contains(response.status) {
             return Refusal(lines: count, why: why)
         }
@@ -200,13 +200,13 @@ actor LogTargetClient {
     /// Not in the words of the client, which may have the address in them, and that a password.
     private func why(_ error: HTTPError) -> String {
         switch error.code {
-        case .timeout: "`\(address.host)` does not answer in time"
+        case .timeout: "`\(address.host)` did not respond in time"
         case .tls:
-            "no secure connection to `\(address.host)`: its certificate has to be for that name, by an authority that "
-                + "this node believes"
-        case .couldNotConnect: "`\(address.host)` cannot be reached at port \(address.port)"
+            "cannot connect securely to `\(address.host)`: its certificate must be valid for that name and signed by "
+                + "a CA that this node trusts"
+        case .couldNotConnect: "cannot reach `\(address.host)` on port \(address.port)"
         case .libraryMissing: error.message
-        default: "the connection to `\(address.host)` broke off"
+        default: "the connection to `\(address.host)` was lost"
         }
     }
 }

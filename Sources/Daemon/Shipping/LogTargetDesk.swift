@@ -36,8 +36,8 @@ package final class LogTargetDesk: Sendable {
                 LogTargetCall.logTargetSettings(row.name), result: \.secret, here: { try Self.open(row, files) })
         } catch let fault as ClusterSeal.Fault {
             throw Problem(
-                .busy, "no node opens the address of log target `\(row.name)` now\(fault.text)",
-                hint: "see hivemind node ls")
+                .busy, "no node can currently decrypt the address of log target `\(row.name)`\(fault.text)",
+                hint: "run `hivemind node ls` to check the nodes")
         }
         return try LogTargetClient(
             try JSON.decodeExact(LogTargetSettings.self, from: Data(secret.bytes)), http: http, limit: limit)
@@ -46,7 +46,7 @@ package final class LogTargetDesk: Sendable {
     /// On a node that holds the cluster's key.
     package static func open(_ row: LogTargetRow, _ files: ClusterFiles) throws -> SecretBytes {
         guard let key = files.clusterKey() else {
-            throw Problem(.conflict, "this node does not hold the cluster's key")
+            throw Problem(.conflict, "this node does not have the cluster key")
         }
         return SecretBytes(Array(try key.open(row.sealed).utf8))
     }
@@ -64,7 +64,7 @@ package final class LogTargetDesk: Sendable {
         guard let row = try await state.read({ try $0.logTargets() }).first(where: { $0.name == name }) else {
             throw Problem(
                 .notFound, "no log target \(Validation.shown(name))",
-                hint: "`hivemind log-target ls` shows where logs are sent")
+                hint: "run `hivemind log-target ls` to list the log targets")
         }
         return try await greet(try await client(for: row, limit: Self.trialLimit), row.isForTraces)
     }
@@ -79,7 +79,7 @@ package final class LogTargetDesk: Sendable {
             batch.node = name
             batch.spans = [TraceSpan(trace: random() + random(), id: random(), name: "test", start: now, end: now)]
         } else {
-            let text = "node \(name) sends what containers write here"
+            let text = "test message: node \(name) sends container logs to this target"
             let app = ObjectKey(namespace: ObjectKey.defaultNamespace, name: "hivemind")
             batch.add(
                 [TaskLogLine(at: Clock.now(), stream: .stdout, text: text)], first: 0,

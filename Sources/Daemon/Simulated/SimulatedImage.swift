@@ -23,7 +23,7 @@ struct SimulatedImage {
             repository = String(base)
         }
         guard !repository.isEmpty else {
-            throw SimulatedError(.imageInvalid, "`\(reference)` names no repository")
+            throw SimulatedError(.imageInvalid, "image reference `\(reference)` has no repository")
         }
         text = named.count == 2 || base.count != repository.count ? reference : "\(reference):latest"
     }
@@ -38,7 +38,7 @@ struct SimulatedImage {
     var scopedRegistry: String { ScopedName(owner: ScopedName(text).owner, name: registry).description }
 
     var missing: SimulatedError {
-        SimulatedError(.imageNotFound, "there is no image `\(text)`", hint: "check its name and tag")
+        SimulatedError(.imageNotFound, "image `\(text)` not found", hint: "check the image name and tag")
     }
 
     /// All that nodes give one another of it.

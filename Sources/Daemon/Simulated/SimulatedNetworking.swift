@@ -78,7 +78,7 @@ package final class SimulatedNetworking: Networking {
                     node: node.id, finding: .missingRoute,
                     reason: Reason(
                         .networkFailed, "node `\(node.name)` is not connected yet",
-                        hint: "it is within a minute; see the log of this node"))
+                        hint: "wait up to a minute, or check the log of this node"))
             }
         }
     }

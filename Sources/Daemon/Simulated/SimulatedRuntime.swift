@@ -117,7 +117,7 @@ package final class SimulatedRuntime: Runtime {
         if isHere { return }
         try await enter(name)
         guard name.digest == digest else {
-            throw SimulatedError(.digestMismatch, "`\(name.text)` is \(name.digest), not \(digest)")
+            throw SimulatedError(.digestMismatch, "the digest of `\(name.text)` is \(name.digest), not \(digest)")
         }
         var importedAt: Timestamp?
         if name.isMissing {
@@ -137,7 +137,7 @@ package final class SimulatedRuntime: Runtime {
         let logins = state.withLock { $0.logins }
         guard name.isPrivate, try await logins(name.scopedRegistry, nil) == nil else { return }
         var error = SimulatedError(
-            .registryDenied, "registry \(name.registry) refuses `\(name.text)` to whoever is not logged in",
+            .registryDenied, "registry \(name.registry) requires a login to pull `\(name.text)`",
             hint: "log in: hivemind image login \(name.registry) -u USER")
         error.registryWithoutLogin = name.registry
         throw error
@@ -146,8 +146,8 @@ package final class SimulatedRuntime: Runtime {
     package func check(_ login: RegistryLogin, for registry: String) async throws {
         guard login.secret.text == "wrong" else { return }
         throw SimulatedError(
-            .registryDenied, "registry \(registry) does not take this login of `\(login.username)`",
-            hint: "check user and password")
+            .registryDenied, "registry \(registry) rejected the login of `\(login.username)`",
+            hint: "check the user name and password")
     }
 
     package func useLogins(_ source: @escaping LoginSource) { state.withLock { $0.logins = source } }
@@ -160,7 +160,8 @@ package final class SimulatedRuntime: Runtime {
             try state.faults.take(.importImages)
             guard let name else {
                 throw SimulatedError(
-                    .imageInvalid, "a simulated runtime does not read archives", hint: "say what it is called: --name")
+                    .imageInvalid, "the simulated runtime cannot read image archives",
+                    hint: "specify the image name with --name")
             }
             let image = try SimulatedImage(try storedAs(name))
             state.imports[image.text] = at
@@ -176,7 +177,7 @@ package final class SimulatedRuntime: Runtime {
         try state.withLock { state in
             let name = try SimulatedImage(reference)
             guard state.images.removeValue(forKey: name.text) != nil else {
-                throw SimulatedError(.imageNotFound, "there is no image `\(name.text)` here")
+                throw SimulatedError(.imageNotFound, "image `\(name.text)` not found on this node")
             }
             state.imports[name.text] = nil
         }
@@ -226,7 +227,7 @@ package final class SimulatedRuntime: Runtime {
         guard let image = state.images[name.text] else {
             throw SimulatedError(
                 .imageNotFound, "image \(name.text) is not stored on this node",
-                hint: "fetch it: hivemind image pull \(reference)")
+                hint: "pull it: hivemind image pull \(reference)")
         }
         return image
     }
@@ -296,17 +297,18 @@ package final class SimulatedRuntime: Runtime {
     package func probe(_ request: ProbeRequest) async throws -> ProbeResult {
         state.withLock { state in
             guard let container = state.containers[request.container], case .running = container.state else {
-                return ProbeResult(.failed, "it does not run")
+                return ProbeResult(.failed, "the container is not running")
             }
             let words = (container.spec.service.entrypoint ?? []) + (container.spec.service.command ?? [])
-            return words.first == "ailing" ? ProbeResult(.failed, "it is ailing") : ProbeResult(.passed)
+            return words.first == "ailing"
+                ? ProbeResult(.failed, "simulated health check failure") : ProbeResult(.passed)
         }
     }
 
     /// A program that says its input again, and `exit N`, which ends with that code.
     package func open(_ session: SessionSpec) async throws -> any ContainerSession {
         guard case .run(let program) = session.purpose else {
-            throw SimulatedError(.startFailed, "a simulated container has neither files nor ports")
+            throw SimulatedError(.startFailed, "a simulated container has no files or ports")
         }
         return SimulatedProgram(program)
     }
@@ -314,7 +316,7 @@ package final class SimulatedRuntime: Runtime {
     package func openFiles(below directory: String, _ purpose: FilePurpose, sparse: Bool) async throws
         -> any ContainerSession
     {
-        throw SimulatedError(.startFailed, "a simulated node does not copy files")
+        throw SimulatedError(.startFailed, "a simulated node cannot copy files")
     }
 
     package func stop(_ id: ContainerID, signal: String?, timeoutMilliseconds: Int) async throws {
@@ -497,7 +499,10 @@ package final class SimulatedRuntime: Runtime {
     package func info() async -> RuntimeInfo {
         RuntimeInfo(
             kind: "simulated", version: "1", address: "memory", isReady: true,
-            conditions: ["simulated runtime: containers are pretended and forgotten when the daemon ends"])
+            conditions: [
+                "simulated runtime: no real containers run, and simulated containers are lost when the daemon "
+                    + "exits"
+            ])
     }
 }
 

@@ -92,7 +92,7 @@ package final class SimulatedVolumes: VolumeDriver {
                 if FileManager.default.fileExists(atPath: target) {
                     if try FileManager.default.contentsOfDirectory(atPath: old).isEmpty { return }
                     // Only an empty one gives way.
-                    guard rmdir(target) == 0 else { throw SimulatedError(.volumeFailed, "\(target) has files") }
+                    guard rmdir(target) == 0 else { throw SimulatedError(.volumeFailed, "\(target) is not empty") }
                 }
                 try FileManager.default.moveItem(atPath: old, toPath: target)
             }

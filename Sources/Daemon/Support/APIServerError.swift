@@ -24,7 +24,7 @@ package struct APIServerError: Error, CustomStringConvertible {
         return Self(
             code: denied ? .notPermitted : .system,
             message: "cannot \(action) `\(path)`: \(String(cString: strerror(number)))",
-            hint: denied ? "run as root, or choose a path of your own with --socket and --data-dir" : nil,
+            hint: denied ? "run as root, or choose writable paths with --socket and --data-dir" : nil,
             errno: number)
     }
 }
@@ -39,5 +39,5 @@ package func ensureDirectory(_ path: String, mode: mode_t) throws(APIServerError
     if let slash = path.lastIndex(of: "/"), slash != path.startIndex {
         try ensureDirectory(String(path[..<slash]), mode: 0o755)
     }
-    if mkdir(path, mode) != 0, errno != EEXIST { throw .system("make directory", path, errno) }
+    if mkdir(path, mode) != 0, errno != EEXIST { throw .system("create directory", path, errno) }
 }

@@ -103,43 +103,47 @@ extension DaemonConfiguration {
     /// Refuses what cannot work before anything is touched.
     package func validate() throws(DaemonError) {
         guard dataDirectory.hasPrefix("/"), socketPath.hasPrefix("/") else {
-            throw DaemonError("data directory and socket must be absolute paths")
+            throw DaemonError("the data directory and the socket must be absolute paths")
         }
         guard socketPath.utf8.count <= 100 else {
             throw DaemonError(
-                "socket path `\(socketPath)` has \(socketPath.utf8.count) bytes, a Unix socket takes 107",
-                hint: "use a shorter --socket")
+                "socket path `\(socketPath)` is too long: \(socketPath.utf8.count) bytes, and the limit for a Unix "
+                    + "socket is 107",
+                hint: "use a shorter path for --socket")
         }
         guard listen == nil || peersFile == nil else {
             throw DaemonError(
-                "a cluster that is a list of peers has no tokens, so nobody could use --listen",
-                hint: "leave it out, or form the cluster with `hivemind cluster init`")
+                "cannot use --listen: a cluster with a static peer list has no API tokens",
+                hint: "omit --listen, or create the cluster with `hivemind cluster init`")
         }
         if let fault = ranges(insteadOf: .standard).fault {
-            throw DaemonError(fault, hint: "for example --container-subnet 10.210.0.0/16")
+            throw DaemonError(fault, hint: "use a range such as --container-subnet 10.210.0.0/16")
         }
         guard compareInterval >= .seconds(1) else {
-            throw DaemonError("states cannot be compared more often than every second", hint: "for example 10m")
+            throw DaemonError(
+                "the interval between state comparisons must be at least 1 second", hint: "use a duration such as 10m")
         }
         guard snapshotInterval.map({ $0 >= .seconds(1) && $0 <= .seconds(366 * 86_400) }) ?? true else {
             throw DaemonError(
-                "snapshots are taken between every second and once a year", hint: "for example 24h, or off")
+                "the snapshot interval must be between 1 second and 1 year", hint: "use a duration such as 24h, or off")
         }
         guard minHealthy <= .seconds(3600) else {
-            throw DaemonError("a release cannot be watched for longer than an hour", hint: "for example 10s")
+            throw DaemonError(
+                "the time for which a new release is monitored must not exceed 1 hour",
+                hint: "use a duration such as 10s")
         }
         for (registry, file) in registries.authorities.sorted(by: { $0.key < $1.key }) {
             let text = FileManager.default.contents(atPath: file).map { String(decoding: $0, as: UTF8.self) }
             guard let text, text.contains("-----BEGIN CERTIFICATE-----") else {
                 throw DaemonError(
-                    "`\(file)`, the authority of registry \(registry), "
-                        + (text == nil ? "cannot be read" : "holds no certificate in PEM"),
-                    hint: "give its certificate: --registry-ca \(registry)=FILE")
+                    "the CA file `\(file)` for registry \(registry) "
+                        + (text == nil ? "cannot be read" : "contains no PEM certificate"),
+                    hint: "specify the CA certificate: --registry-ca \(registry)=FILE")
             }
         }
         if runtime == .containerd, geteuid() != 0 {
             throw DaemonError(
-                "the daemon needs root to make namespaces, mounts and rules",
+                "the daemon must run as root to create namespaces, mounts and firewall rules",
                 hint: "run it as root, or try it without containers: hivemind daemon --runtime simulated")
         }
     }

@@ -74,7 +74,7 @@ package struct MemoryTrimmer: Service {
                 let left = Self.residentBytes() ?? resident
                 schedule.trimmed(resident: left)
                 log.debug(
-                    "memory not in use was given back", metadata: ["before": "\(resident)", "after": "\(left)"])
+                    "released unused memory", metadata: ["before": "\(resident)", "after": "\(left)"])
             }
         }
     }

@@ -46,8 +46,8 @@ package final class OutgoingConnection: Sendable {
         } catch {
             let why = Self.why(error)
             throw Problem(
-                why == Self.silence ? .timeout : .conflict, "`\(host)` cannot be reached at port \(port): \(why)",
-                hint: "see whether the address is right, and whether this node reaches it")
+                why == Self.silence ? .timeout : .conflict, "cannot reach `\(host)` on port \(port): \(why)",
+                hint: "check the address, and that this node can reach it")
         }
     }
 
@@ -65,15 +65,15 @@ package final class OutgoingConnection: Sendable {
         try await channel.eventLoop.submit {
             // What came in clear after the agreement could be from anybody. Here nothing can come between this look and TLS.
             guard inbox.state.withLock({ $0.bytes.isEmpty }) else {
-                throw Problem(.conflict, "`\(host)` says more before TLS than it was asked")
+                throw Problem(.conflict, "`\(host)` sent unexpected data before the TLS handshake")
             }
             try channel.pipeline.syncOperations.addHandler(
                 NIOSSLClientHandler(context: context, serverHostname: name), position: .first)
         }.get()
         do { try await wait { $0.isSecure } } catch {
             throw Problem(
-                .conflict, "no secure connection to `\(host)`: \(Self.why(error))",
-                hint: "its certificate has to be for that name, by an authority that this node believes")
+                .conflict, "cannot connect securely to `\(host)`: \(Self.why(error))",
+                hint: "check that its certificate is valid for that name and signed by a CA that this node trusts")
         }
     }
 
@@ -123,7 +123,7 @@ package final class OutgoingConnection: Sendable {
     ) async throws -> Value {
         let (channel, inbox, host) = (channel, inbox, host)
         let timer = channel.eventLoop.scheduleTask(in: TimeAmount(limit)) {
-            inbox.end(Problem(.timeout, "`\(host)` does not answer in time", hint: "see whether it has trouble"))
+            inbox.end(Problem(.timeout, "`\(host)` did not respond in time", hint: "check that the server is working"))
             channel.close(promise: nil)
         }
         defer { timer.cancel() }
@@ -138,13 +138,13 @@ package final class OutgoingConnection: Sendable {
         }
     }
 
-    private static let silence = "it does not answer"
+    private static let silence = "connection timed out"
 
     package static func why(_ error: any Error) -> String {
         switch error {
         case let problem as Problem: problem.detail
         case let error as NIOConnectionError:
-            error.connectionErrors.first.map { why($0.error) } ?? "its name is not known"
+            error.connectionErrors.first.map { why($0.error) } ?? "host name not found"
         case ChannelError.connectTimeout: silence
         case let error as IOError where error.errnoCode == ETIMEDOUT: silence
         case let error as IOError: String(cString: strerror(error.errnoCode))
@@ -202,7 +202,7 @@ package final class OutgoingConnection: Sendable {
             let bytes = Array(unwrapInboundIn(data).readableBytesView)
             change { $0.bytes += bytes }
             guard state.withLock({ $0.bytes.count }) > OutgoingConnection.unreadBytesMax else { return }
-            end(Problem(.conflict, "the other side says more than it was asked"))
+            end(Problem(.conflict, "the server sent unexpected data"))
             context.close(promise: nil)
         }
 
@@ -217,7 +217,7 @@ package final class OutgoingConnection: Sendable {
         }
 
         func channelInactive(context: ChannelHandlerContext) {
-            end(Problem(.timeout, "the other side has closed the connection"))
+            end(Problem(.timeout, "the server closed the connection"))
             context.fireChannelInactive()
         }
     }

@@ -44,7 +44,7 @@ package enum QueryProcess {
         } catch {
             answer.problem = error as? Problem ?? Problem(.internal, "the query failed: \(error)")
         }
-        let infinite = Problem(.badRequest, "the result has an infinite number", hint: "cast it to text")
+        let infinite = Problem(.badRequest, "the result contains an infinite number", hint: "cast it to text")
         guard let output = (try? JSON.encodeExact(answer)) ?? (try? JSON.encodeExact(Answer(problem: infinite))) else {
             _exit(1)
         }
@@ -80,10 +80,10 @@ package enum QueryProcess {
         guard let bytes else { throw StateMachine.queryTimeout }
         guard status == 0, let answer = try? JSON.decodeExact(Answer.self, from: Data(bytes)) else {
             throw Problem(
-                .internal, "the query's process gave no result (exit code \(status))",
+                .internal, "the query process returned no result (exit code \(status))",
                 hint: "select fewer or smaller columns")
         }
         if let view = answer.view { return view }
-        throw answer.problem ?? Problem(.internal, "the query's process gave no result")
+        throw answer.problem ?? Problem(.internal, "the query process returned no result")
     }
 }

@@ -68,7 +68,7 @@ package enum DeployTrace {
                 "hivemind.release": "\(rollout.release)", "hivemind.state": rollout.state.rawValue,
             ])
         if rollout.state == .failed || rollout.state == .rolledBack {
-            deploy.failure = rollout.reason?.message ?? "it was taken back"
+            deploy.failure = rollout.reason?.message ?? "the release was rolled back"
         }
         let own = tasks.filter { $0.createdAt >= rollout.startedAt && $0.createdAt <= end }
         return [deploy]
@@ -81,7 +81,9 @@ package enum DeployTrace {
                     attributes: [
                         "hivemind.task": task.id.raw, "hivemind.node": nodes[task.node] ?? task.node.raw,
                         "hivemind.release": "\(task.release)", "hivemind.image": task.image,
-                    ], failure: task.status.startedAt == nil ? task.status.reason?.message ?? "it never ran" : nil)
+                    ],
+                    failure: task.status.startedAt == nil
+                        ? task.status.reason?.message ?? "the task never started" : nil)
             }
     }
 

@@ -163,8 +163,9 @@ package struct BackupPlaces: Sendable {
         }
         guard let access = access ?? known else {
             throw Problem(
-                .notFound, "nobody knows any more what opens `\(place)`",
-                hint: "say it again with --credentials: hivemind volume restore \(volume.name) --from \(place)/FILE")
+                .notFound, "the credentials for `\(place)` are no longer configured",
+                hint: "add --credentials to the command: hivemind volume restore \(volume.name) --from "
+                    + "\(place)/FILE")
         }
         return access
     }
@@ -188,8 +189,8 @@ package struct BackupPlaces: Sendable {
         }
         guard let row else {
             throw Problem(
-                .notFound, "there is no secret `\(secret)`, which opens the place of the backups",
-                hint: "write it: hivemind secret set \(secret.name)")
+                .notFound, "secret `\(secret)` with the backup credentials does not exist",
+                hint: "create it: hivemind secret set \(secret.name)")
         }
         do {
             return try await seal.open(
@@ -197,8 +198,8 @@ package struct BackupPlaces: Sendable {
                 here: { try SecretResponder(state: state, files: files).open(row) })
         } catch let fault as ClusterSeal.Fault {
             throw Problem(
-                .busy, "no node that holds the cluster's key opens secret `\(secret)`\(fault.text)",
-                hint: "`hivemind node ls` shows which nodes vote and answer")
+                .busy, "no node with the cluster key can decrypt secret `\(secret)`\(fault.text)",
+                hint: "run `hivemind node ls` to check that the voters are reachable")
         }
     }
 }

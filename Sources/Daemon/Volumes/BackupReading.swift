@@ -56,7 +56,8 @@ final class BackupReading: ReadOnlySession {
             }
             guard file.sha256 ?? digest == digest else {
                 throw Problem(
-                    .conflict, "`\(file.path)` is not what was written when it was made", hint: "take another backup")
+                    .conflict, "backup `\(file.path)` is corrupt: it has changed since it was created",
+                    hint: "use another backup")
             }
         case .errorOutput, .ended, nil: break
         }

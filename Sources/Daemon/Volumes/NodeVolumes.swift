@@ -77,7 +77,7 @@ package struct NodeVolumes: Sendable {
     /// Copies all files of a volume, wherever it is, into one of this node.
     package func cloneVolume(_ source: ObjectKey, into target: ObjectKey) async throws -> any ContainerSession {
         let home = try await state.read { view in try view.volume(source)?.node.flatMap { try view.node($0) } }
-        guard let home else { throw Problem(.notFound, "volume `\(source)` is on no node of the cluster") }
+        guard let home else { throw Problem(.notFound, "volume `\(source)` is not on any node of the cluster") }
         let stream = VolumeStream(local: self)
         return VolumeWork { count in
             do {
@@ -110,14 +110,15 @@ extension StateView {
         if let move = try volumeMove(of: key), !move.phase.isOver {
             throw Problem(
                 .conflict, "volume `\(key)` is being moved",
-                hint: "hivemind volume move \(key.name) shows how far it is")
+                hint: "run `hivemind volume move \(key.name)` to see the progress")
         }
         let users = try tasks(namespace: key.namespace).filter {
             !$0.status.state.isTerminal && $0.ownSpec.volumes(of: [Int]()).contains(key.name)
         }
         guard let app = users.first?.app.name else { return }
         throw Problem(
-            .conflict, "app `\(app)` runs with volume `\(key)`", hint: "stop it first: hivemind stop \(app)")
+            .conflict, "app `\(app)` is running and uses volume `\(key)`",
+            hint: "stop the app first: hivemind stop \(app)")
     }
 
 }

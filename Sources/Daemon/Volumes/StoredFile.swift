@@ -22,7 +22,8 @@ final class StoredFile: Sendable {
         guard fstat(descriptor, &info) == 0, info.st_mode & S_IFMT == S_IFREG else {
             close(descriptor)
             throw Problem(
-                .badRequest, "`\(path)` is not a file", hint: "`hivemind volume backup ls NAME` lists backups")
+                .badRequest, "`\(path)` is not a file", hint: "run `hivemind volume backup ls NAME` to list the backups"
+            )
         }
         (self.path, self.descriptor) = (path, descriptor)
     }

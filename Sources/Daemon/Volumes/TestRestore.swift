@@ -39,7 +39,8 @@ struct TestRestore: Sendable {
             if let room = try await VolumeFile.room(in: directory), room.freeBytes - Self.spareBytes < size {
                 throw Self.noRoom(
                     for: file,
-                    "it takes \((size >> 20) + (Self.spareBytes >> 20)) MiB, and \(room.freeBytes >> 20) MiB are left")
+                    "\((size >> 20) + (Self.spareBytes >> 20)) MiB are needed, and \(room.freeBytes >> 20) MiB are "
+                        + "free")
             }
             result = .success(try await prove(file, of: key, in: directory, count: count, open: open))
         } catch { result = .failure(error) }
@@ -54,7 +55,7 @@ struct TestRestore: Sendable {
         do { return try await volumes.usedBytes(key) ?? 0 } catch {
             if Task.isCancelled || error is CancellationError { throw error }
             log.warning(
-                "a backup is tested without knowing whether there is room",
+                "cannot check the free disk space; testing the backup anyway",
                 metadata: ["volume": "\(key)", "why": "\(error)"])
             return 0
         }
@@ -65,7 +66,7 @@ struct TestRestore: Sendable {
         open: @Sendable () async throws -> BackupReading
     ) async throws -> VolumeProof {
         var proof = VolumeProof(at: Clock.now(), path: file.path)
-        let complaint = "`\(file.path)` cannot be restored"
+        let complaint = "cannot restore `\(file.path)`"
         do {
             let reading = try await open()
             let sink: any ContainerSession
@@ -75,14 +76,14 @@ struct TestRestore: Sendable {
             }
             let source = SummarizedSession(reading)
             try await VolumeStream.pour(
-                key, source, from: "where the backup is", into: sink, complaint: complaint, count: count)
+                key, source, from: "the backup location", into: sink, complaint: complaint, count: count)
             let restored = try await readBack(directory, complaint: complaint)
             // Other programs write the same files in other ways, or pack them.
             let isOwn = file.sha256 != nil
             guard !isOwn || restored.digest == source.digest else {
                 throw Problem(
-                    .conflict, "\(complaint): the files that come of it here are not those that are in it",
-                    hint: "look at the disk of the volume's node, and whether its file system keeps owners and links")
+                    .conflict, "\(complaint): the restored files differ from the files in the backup",
+                    hint: "check the disk of the volume's node, and that its file system supports owners and links")
             }
             (proof.entries, proof.isCompared) = (restored.entries, isOwn)
             (proof.bytes, proof.sha256) = (reading.bytes, reading.digest ?? "")
@@ -112,8 +113,9 @@ struct TestRestore: Sendable {
 
     private static func noRoom(for file: VolumeBackupFile, _ why: String) -> Problem {
         Problem(
-            .noSpace, "the node of the volume has no room to restore `\(file.path)` beside it: \(why)",
-            hint: "this says nothing of the backup; free space there: hivemind system df, hivemind system prune")
+            .noSpace, "the volume's node does not have enough disk space for a test restore of `\(file.path)`: \(why)",
+            hint: "the backup itself may be fine; free disk space on that node: hivemind system df, hivemind "
+                + "system prune")
     }
 
     // MARK: - Cleaning up
@@ -124,7 +126,7 @@ struct TestRestore: Sendable {
             for key in try await volumes.list() where Self.isLeftover(key) {
                 if try await state.read({ try $0.volume(key) }) == nil { await remove(key) }
             }
-        } catch { log.warning("files of test restores are not looked for", metadata: ["why": "\(error)"]) }
+        } catch { log.warning("cannot check for leftover files of test restores", metadata: ["why": "\(error)"]) }
     }
 
     static func isLeftover(_ key: ObjectKey) -> Bool {
@@ -134,7 +136,8 @@ struct TestRestore: Sendable {
     private func remove(_ scratch: ObjectKey) async {
         do { try await volumes.delete(scratch) } catch {
             log.warning(
-                "files of a test restore are deleted later", metadata: ["volume": "\(scratch)", "why": "\(error)"])
+                "cannot delete the files of a test restore; will retry",
+                metadata: ["volume": "\(scratch)", "why": "\(error)"])
         }
     }
 }

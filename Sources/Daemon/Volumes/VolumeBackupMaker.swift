@@ -51,7 +51,7 @@ package struct VolumeBackupMaker: Service {
                                 running.end(row.volume)
                             }
                         }
-                    } catch { log.debug("backups are not looked for now", metadata: ["why": "\(error)"]) }
+                    } catch { log.debug("cannot check for due backups", metadata: ["why": "\(error)"]) }
                     do { try await Task.sleep(for: Self.interval) } catch { break }
                 }
                 group.cancelAll()
@@ -88,7 +88,7 @@ package struct VolumeBackupMaker: Service {
         var end = RecordVolumeBackup.End(at: at, next: nil, files: row.files, reason: nil)
         // Only so that people see it: without a leader it is made all the same.
         do { try await propose(nil, of: row, due: due) } catch {
-            log.debug("nobody hears that a backup begins", metadata: ["why": "\(failureText(error))"])
+            log.debug("cannot record the start of a backup", metadata: ["why": "\(failureText(error))"])
         }
         do {
             guard let own = try await state.read({ try $0.node(node) }) else { return }
@@ -101,13 +101,13 @@ package struct VolumeBackupMaker: Service {
             let removed = await places.remove(sorted.go, of: row.volume)
             end.files = sorted.stay + removed.left.sorted { ($0.at, $0.path) > ($1.at, $1.path) }
             if let fault = removed.fault { end.reason = VolumeCopy.fault(fault) }
-            log.info("a volume was backed up", metadata: ["volume": "\(row.volume)", "file": "\(outcome.file.path)"])
+            log.info("volume backed up", metadata: ["volume": "\(row.volume)", "file": "\(outcome.file.path)"])
         } catch {
             // Told to stop: it is begun anew when the node is back.
             if Task.isCancelled { return }
             end.reason = VolumeCopy.fault(error)
             log.warning(
-                "a backup failed", metadata: ["volume": "\(row.volume)", "why": "\(end.reason?.message ?? "")"])
+                "backup failed", metadata: ["volume": "\(row.volume)", "why": "\(end.reason?.message ?? "")"])
         }
         await record(end, of: row, due: due)
     }
@@ -127,7 +127,7 @@ package struct VolumeBackupMaker: Service {
                 end.schedule = row.schedule
                 return try await propose(end, of: row, due: due)
             } catch {
-                log.debug("a backup cannot be recorded yet", metadata: ["why": "\(failureText(error))"])
+                log.debug("cannot record the result of a backup yet", metadata: ["why": "\(failureText(error))"])
             }
             try? await Task.sleep(for: Self.interval)
         }

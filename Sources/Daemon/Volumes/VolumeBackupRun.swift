@@ -46,7 +46,8 @@ struct VolumeBackupRun: Sendable {
                 do { try await runLast(after, in: user) } catch {
                     let why = VolumeCopy.fault(error)
                     fault = Reason(
-                        why.code, "the file is whole, but the command afterwards failed: \(why.message)", hint: why.hint
+                        why.code, "the backup is complete, but the --after command failed: \(why.message)",
+                        hint: why.hint
                     )
                 }
             }
@@ -70,8 +71,9 @@ struct VolumeBackupRun: Sendable {
         }
         throw Problem(
             .noSpace,
-            "`\(directory)` has \(room.freeBytes >> 20) MiB left, and volume `\(key)` has \(used >> 20) MiB of files",
-            hint: "free space there, or keep fewer backups; those that are there stay")
+            "`\(directory)` has only \(room.freeBytes >> 20) MiB free, and volume `\(key)` contains \(used >> 20) MiB",
+            hint: "free disk space at the backup destination, or keep fewer backups; existing backups are not "
+                + "deleted")
     }
 
     // MARK: - Files
@@ -96,11 +98,11 @@ struct VolumeBackupRun: Sendable {
             await session.close()
             do { return try result.get() } catch let unread as Unread {
                 fault = Problem(
-                    .conflict, "not all of volume `\(key)` can be read: \(unread.text)",
-                    hint: "programs change it meanwhile: use --before and --after to keep them from it")
+                    .conflict, "cannot read all files of volume `\(key)`: \(unread.text)",
+                    hint: "use --before and --after to stop programs from changing files during the backup")
             }
         }
-        throw fault ?? Problem(.internal, "volume `\(key)` cannot be read")
+        throw fault ?? Problem(.internal, "cannot read volume `\(key)`")
     }
 
     private struct Unread: Error { var text: String }
@@ -122,7 +124,7 @@ struct VolumeBackupRun: Sendable {
             case .ended: throw Unread(text: text.split(separator: "\n").joined(separator: "; "))
             }
         }
-        throw Unread(text: "it broke off")
+        throw Unread(text: "reading was interrupted")
     }
 
     // MARK: - Commands
@@ -139,7 +141,7 @@ struct VolumeBackupRun: Sendable {
         }
         guard let task = running.first(where: writes) ?? running.first else {
             throw Problem(
-                .conflict, "no container of app `\(tasks[0].app.name)` runs, in which the command could",
+                .conflict, "cannot run the backup command: app `\(tasks[0].app.name)` has no running container",
                 hint: "hivemind why app \(tasks[0].app.name)")
         }
         return task
@@ -185,13 +187,15 @@ struct VolumeBackupRun: Sendable {
         guard let outcome = try result.get() else {
             try Task.checkCancellation()
             throw Problem(
-                .timeout, "`\(shown)` was not over after an hour", hint: "try it: hivemind shell \(task.app.name)")
+                .timeout, "`\(shown)` timed out after 1 hour",
+                hint: "test the command in a shell: hivemind shell \(task.app.name)")
         }
         guard outcome.code == 0 else {
             throw Problem(
                 .conflict,
-                "`\(shown)` ended with \(outcome.code)\(outcome.text.isEmpty ? "" : ": \(outcome.text.prefix(500))")",
-                hint: "try it: hivemind shell \(task.app.name)")
+                "`\(shown)` exited with code "
+                    + "\(outcome.code)\(outcome.text.isEmpty ? "" : ": \(outcome.text.prefix(500))")",
+                hint: "test the command in a shell: hivemind shell \(task.app.name)")
         }
     }
 }

@@ -126,7 +126,7 @@ package struct VolumeBackupWork: Sendable {
                 await sink.close()
                 throw error
             }
-            try await VolumeStream.pour(key, reading, from: "where the backup is", into: sink, count: count)
+            try await VolumeStream.pour(key, reading, from: "the backup location", into: sink, count: count)
             return try Self.text(VolumeRestoreOutcome(file: source.file, skipped: source.skipped))
         }
     }
@@ -191,7 +191,7 @@ package struct VolumeBackupWork: Sendable {
 
     private func look(_ key: ObjectKey, in place: String) async -> SeenBackups {
         let silent = SeenBackups(
-            place: place, files: [], fault: VolumeCopy.fault(Problem(.timeout, "`\(place)` did not answer in time")))
+            place: place, files: [], fault: VolumeCopy.fault(Problem(.timeout, "`\(place)` did not respond in time")))
         let (answers, first) = AsyncStream<SeenBackups>.makeStream(bufferingPolicy: .bufferingOldest(1))
         // A disk of the network may never answer, nor hear that nobody waits any more: a group would wait with it.
         let work = Task {

@@ -51,16 +51,18 @@ package final class VolumeCopy: Sendable {
         let path = try await volumes.ensure(key).path
         guard VolumeFacts.isMount(path) else { return }
         throw Problem(
-            .conflict, "something is mounted at `\(path)` of the new node",
-            hint: "unmount it there and move the volume again, or name another node")
+            .conflict, "a file system is mounted at `\(path)` on the destination node",
+            hint: "unmount it and move the volume again, or choose another node")
     }
 
     /// Before the apps of this node find its disk full.
     private static func checkRoom(for size: Int64?, in directory: String) async throws {
         guard let size, let room = try await VolumeFile.room(in: directory), room.freeBytes < size else { return }
         throw Problem(
-            .noSpace, "the new node has \(room.freeBytes >> 20) MiB left, and the files take \(size >> 20) MiB",
-            hint: "free space there, or name another node")
+            .noSpace,
+            "the destination node has only \(room.freeBytes >> 20) MiB free, and the files need "
+                + "\(size >> 20) MiB",
+            hint: "free disk space on that node, or choose another node")
     }
 
     package var state: State { work.withLock { $0.state } }
@@ -111,8 +113,10 @@ package final class VolumeCopy: Sendable {
     package static func fault(_ error: any Error) -> Reason {
         if let unread = error as? VolumeStream.Unread { return fault(unread.problem) }
         if let problem = error as? Problem { return Reason(.volumeFailed, problem.detail, hint: problem.hint) }
-        if let error = error as? PeerError { return Reason(.volumeFailed, "the other node: \(error.message)") }
-        if error is CancellationError { return Reason(.stopped, "the copy was broken off") }
+        if let error = error as? PeerError {
+            return Reason(.volumeFailed, "the request to the other node failed: \(error.message)")
+        }
+        if error is CancellationError { return Reason(.stopped, "the copy was cancelled") }
         return reason(for: error)
     }
 }

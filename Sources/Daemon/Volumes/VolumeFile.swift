@@ -67,7 +67,7 @@ final class VolumeFile: Sendable {
         var info = stat()
         guard stat(directory, &info) == 0 else { throw Self.failure("use", directory) }
         guard info.st_mode & S_IFMT == S_IFDIR else {
-            throw Problem(.badRequest, "`\(directory)` is not a directory", hint: "name one that is there")
+            throw Problem(.badRequest, "`\(directory)` is not a directory", hint: "specify an existing directory")
         }
         let partial = "\(directory)/.\(name)\(Self.suffix)"
         // What a crash left goes.
@@ -142,8 +142,8 @@ final class VolumeFile: Sendable {
             // Else half a file of another cluster would get the name.
             guard isOwn else {
                 throw Problem(
-                    .conflict, "another cluster makes `\(path)`, too, or somebody has deleted it",
-                    hint: "give each cluster a directory of its own")
+                    .conflict, "another cluster is also writing `\(path)`, or the file was deleted",
+                    hint: "use a separate directory for each cluster")
             }
             guard rename(partial, path) == 0 else { throw Self.failure("write to", directory) }
             let parent = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
@@ -164,10 +164,14 @@ final class VolumeFile: Sendable {
         let text = "cannot \(doing) `\(path)`: \(String(cString: strerror(number)))"
         return switch number {
         case ENOSPC, EDQUOT:
-            Problem(.noSpace, text, hint: "free space there, or keep fewer backups; those that are there stay")
-        case ENOENT: Problem(.notFound, text, hint: "make the directory on the node of the volume, or mount its disk")
-        case EACCES, EPERM, EROFS: Problem(.forbidden, text, hint: "root of the node must be able to write there")
-        default: Problem(.conflict, text, hint: "look at that disk")
+            Problem(
+                .noSpace, text,
+                hint: "free disk space at the backup destination, or keep fewer backups; existing backups are not "
+                    + "deleted")
+        case ENOENT: Problem(.notFound, text, hint: "create the directory on the volume's node, or mount its disk")
+        case EACCES, EPERM, EROFS:
+            Problem(.forbidden, text, hint: "allow the node's root user to write to the directory")
+        default: Problem(.conflict, text, hint: "check the disk of the backup directory")
         }
     }
 }

@@ -30,7 +30,7 @@ struct VolumeFolder: Sendable {
             Problem(
                 number == ENOENT ? .notFound : .conflict,
                 "cannot list \(Validation.shown(shown)) of volume `\(volume)`: \(String(cString: strerror(number)))",
-                hint: "see what is there: hivemind volume ls-files \(volume.name)")
+                hint: "list the files of the volume: hivemind volume ls-files \(volume.name)")
         }
         let top = open(root, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard top >= 0 else { throw failure(errno) }

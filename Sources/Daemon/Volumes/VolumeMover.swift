@@ -39,7 +39,7 @@ package struct VolumeMover: Service {
         await cancelWhenGracefulShutdown {
             await withDiscardingTaskGroup { group in
                 group.addTask {
-                    await repeating("moves of volumes do not go on now") {
+                    await repeating("cannot advance volume moves") {
                         if core.consensus.status.isReady { try await lead() }
                     }
                 }
@@ -71,10 +71,10 @@ package struct VolumeMover: Service {
         let (_, effect) = try await core.propose(.stepVolumeMove(step), deadline: Self.deadline)
         guard effect == .changed, step.from != step.to else { return }
         log.notice(
-            "a move of volumes goes on",
+            "volume move entered a new phase",
             metadata: [
                 "move": "\(step.move)", "phase": "\(step.to.rawValue)",
-                "why": "\(step.reason?.message ?? "all is well")",
+                "why": "\(step.reason?.message ?? "-")",
             ])
     }
 
@@ -88,7 +88,7 @@ package struct VolumeMover: Service {
 
     private func work() async {
         var own = Own()
-        await repeating("nothing is copied or deleted for moves of volumes now") { try await look(&own) }
+        await repeating("cannot copy or delete data for volume moves") { try await look(&own) }
         for copy in own.copies.values { await copy.end() }
     }
 
@@ -113,7 +113,8 @@ package struct VolumeMover: Service {
                 try await propose(
                     move.step(
                         .cleaning,
-                        Reason(.nodeLost, "the node it was moved to started again meanwhile", hint: "move it once more")
+                        Reason(
+                            .nodeLost, "the destination node restarted during the move", hint: "move the volume again")
                     ))
                 continue
             }
@@ -160,13 +161,13 @@ package struct VolumeMover: Service {
                 guard let home = try await state.read({ try $0.volume(key)?.node }), home != node else { continue }
                 if try await volumes.deleteCopy(of: key) { continue }
                 log.notice(
-                    "a disk that is mounted in a volume stays, and the volume is elsewhere",
+                    "volume moved; a disk mounted inside its old directory was left in place",
                     metadata: ["volume": "\(key)"])
             }
         } catch {
             own.pauses[move.id] = ContinuousClock.now + Self.pause
             log.warning(
-                "the copy of a volume that has moved cannot be deleted yet",
+                "cannot delete the old copy of a moved volume yet",
                 metadata: ["volumes": "\(move.volumes)", "why": "\(failureText(error))"])
             return
         }

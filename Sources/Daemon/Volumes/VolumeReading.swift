@@ -35,10 +35,10 @@ extension StateView {
     /// - Throws: `notFound` when it is deleted, `conflict` when another node has it.
     func checkHome(of key: ObjectKey, is node: NodeID) throws {
         guard let volume = try volume(key), !volume.deleting else {
-            throw Problem(.notFound, "no volume `\(key)`", hint: "`hivemind volume ls` shows what there is")
+            throw Problem(.notFound, "no volume `\(key)`", hint: "run `hivemind volume ls` to list the volumes")
         }
         guard let home = volume.node, home != node else { return }
         throw Problem(
-            .conflict, "volume `\(key)` is on another node by now", hint: "try it again")
+            .conflict, "volume `\(key)` has moved to another node", hint: "try again")
     }
 }

@@ -81,7 +81,8 @@ package final class VolumeRestorer: Service {
         try await core.readBarrier()
         try await checkNeedsHome(key)
         guard claimed.withLock({ $0.insert(key).inserted }) else {
-            throw Problem(.conflict, "volume `\(key)` is being restored already", hint: "wait for that restore to end")
+            throw Problem(
+                .conflict, "volume `\(key)` is already being restored", hint: "wait for that restore to finish")
         }
     }
 
@@ -90,7 +91,7 @@ package final class VolumeRestorer: Service {
     private func checkNeedsHome(_ key: ObjectKey) async throws {
         guard try await !core.state.read({ try $0.needsHome(key) }) else { return }
         throw Problem(
-            .conflict, "volume `\(key)` is on a node that is up by now; its files were not changed",
+            .conflict, "the node of volume `\(key)` is up again; the volume's files were not changed",
             hint: "to replace them, run the restore again with --stop")
     }
 
@@ -136,7 +137,9 @@ package final class VolumeRestorer: Service {
                         if !hasListed { try await reportUnknownCopies() }
                         hasListed = true
                     }
-                } catch { log.debug("cannot look after old copies now", metadata: ["why": "\(failureText(error))"]) }
+                } catch {
+                    log.debug("cannot check for old copies of volumes", metadata: ["why": "\(failureText(error))"])
+                }
                 do { try await Task.sleep(for: Self.interval) } catch { return }
             }
         }
@@ -164,6 +167,6 @@ package final class VolumeRestorer: Service {
 
     private func record(_ copy: ObjectKey) async throws {
         try await core.propose(.recordOldCopy(RecordOldCopy(volume: copy, node: node)), deadline: Self.deadline)
-        log.notice("an old copy of a volume is kept until it is deleted", metadata: ["volume": "\(copy)"])
+        log.notice("keeping an old copy of a volume until you delete it", metadata: ["volume": "\(copy)"])
     }
 }

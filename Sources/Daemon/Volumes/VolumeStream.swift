@@ -68,7 +68,7 @@ package struct VolumeStream: Sendable {
         _ key: ObjectKey, _ source: any ContainerSession, from origin: String, into sink: any ContainerSession,
         complaint: String? = nil, isFirst: Bool = false, count: @escaping @Sendable (Int) -> Void
     ) async throws -> Outcome {
-        let complaint = complaint ?? "volume `\(key)` cannot be written"
+        let complaint = complaint ?? "cannot write to volume `\(key)`"
         let traffic = Traffic()
         let result: Result<Outcome, any Error>
         do {
@@ -92,8 +92,8 @@ package struct VolumeStream: Sendable {
                 if let outcome = try await group.next() ?? nil { return outcome }
                 try Task.checkCancellation()
                 throw Problem(
-                    .timeout, "nothing came from \(origin) for \(silenceMax.components.seconds) s",
-                    hint: "look at its disk and at the network on the way")
+                    .timeout, "received no data from \(origin) for \(silenceMax.components.seconds) s",
+                    hint: "check the disk at the source and the network connection to it")
             }
             result = .success(outcome)
         } catch { result = .failure(error) }
@@ -135,11 +135,11 @@ package struct VolumeStream: Sendable {
         // A file that changes while it is read is read again by the second pass. What is cut off has no end, and the sink says so.
         if code != 0, !text.isEmpty, !isFirst || outcome.code != 0 {
             throw Unread(
-                problem: Problem(.conflict, "volume `\(key)` cannot be read on \(origin): \(line(text))"))
+                problem: Problem(.conflict, "cannot read volume `\(key)` from \(origin): \(line(text))"))
         }
         guard outcome.code == 0 else { throw Problem(.conflict, "\(complaint): \(outcome.text)") }
         guard code == 0 || isFirst else {
-            throw Unread(problem: Problem(.conflict, "\(origin) did not say that this was all of volume `\(key)`"))
+            throw Unread(problem: Problem(.conflict, "\(origin) did not confirm that it sent all of volume `\(key)`"))
         }
         return outcome
     }

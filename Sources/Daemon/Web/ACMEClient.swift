@@ -54,7 +54,7 @@ struct ACMEClient: Sendable {
     var names: DNSHook?
     /// The HMAC key for `settings.eabKeyId`. It is read only to create the account.
     var bindingKey: @Sendable () async throws -> SymmetricKey = {
-        throw Fault(message: "there is no key for external account binding", isOfAccount: true)
+        throw Fault(message: "no key is configured for external account binding", isOfAccount: true)
     }
     /// Stores an order before it is finalized.
     var save: @Sendable (PendingOrder) async throws -> Void = { _ in }
@@ -74,7 +74,9 @@ struct ACMEClient: Sendable {
         if let pending, let issued = try await resume(pending, of: domain, &session) { return issued }
 
         let answer = try await newOrder(of: domain, replaces: replaces, &session)
-        guard let url = answer.headers["Location"] else { throw Fault(message: "the order has no address") }
+        guard let url = answer.headers["Location"] else {
+            throw Fault(message: "the ACME server returned no order URL")
+        }
         for address in try Self.decode(Order.self, answer).authorizations { try await prove(address, &session) }
         let order = PendingOrder(
             directory: settings.directory, url: url, key: P256.Signing.PrivateKey().pemRepresentation,
@@ -164,7 +166,7 @@ struct ACMEClient: Sendable {
     static func issued(_ text: String, for domain: String) throws(Fault) -> Issued {
         let pair: KeyPair
         do throws(KeyPair.Fault) { pair = try KeyPair(text, for: domain) } catch {
-            throw Fault(message: "the certificate that the authority gave \(error.message)")
+            throw Fault(message: "the certificate from the ACME server \(error.message)")
         }
         return Issued(
             text: text, start: pair.certificate.notValidBefore.timestamp, end: pair.certificate.notValidAfter.timestamp)
@@ -175,7 +177,7 @@ struct ACMEClient: Sendable {
         if authorization.status == "valid" { return }
         if let names { return try await prove(address, &session, authorization, names) }
         guard let challenge = authorization.challenges.first(where: { $0.type == "http-01" }) else {
-            throw Fault(message: "the authority takes no proof over http for this domain")
+            throw Fault(message: "the ACME server offers no HTTP-01 challenge for this domain")
         }
         try await validate(challenge, of: address, &session)
     }
@@ -185,7 +187,7 @@ struct ACMEClient: Sendable {
     ) async throws {
         guard let challenge = authorization.challenges.first(where: { $0.type == "dns-01" }),
             let token = challenge.token
-        else { throw Fault(message: "the authority takes no proof by name servers for this domain") }
+        else { throw Fault(message: "the ACME server offers no DNS-01 challenge for this domain") }
         let name = DNSHook.name(of: authorization.identifier.value)
         let value = Self.proof(token: token, thumbprint: try Self.thumbprint(of: key))
         try await names.note(value)
@@ -222,7 +224,7 @@ struct ACMEClient: Sendable {
             if status == "valid" { return }
             if status == "invalid" { throw Fault(message: Self.complaint(answer.body)) }
             guard status == "pending" || status == "processing" else {
-                throw Fault(message: "the domain's authorization is \(Validation.shown(status))")
+                throw Fault(message: "the ACME authorization of the domain is \(Validation.shown(status))")
             }
             guard try await pauseBetweenPolls(Self.retrySeconds(answer), waited: &waited) else { throw Self.undecided }
         }
@@ -231,7 +233,7 @@ struct ACMEClient: Sendable {
     // MARK: - Waiting and retrying
 
     private static let undecided = Fault(
-        message: "the authority did not decide within \(patienceSeconds) seconds", isTransient: true)
+        message: "the ACME server did not finish within \(patienceSeconds) seconds", isTransient: true)
 
     /// - Returns: false when the time is up.
     private func pauseBetweenPolls(_ wish: Int?, waited: inout Int) async throws -> Bool {
@@ -289,7 +291,7 @@ struct ACMEClient: Sendable {
 
     static func decode<Value: Decodable>(_ type: Value.Type, _ response: HTTPResponse) throws -> Value {
         do { return try JSON.decodeExact(type, from: Data(response.body)) } catch {
-            throw Fault(message: "what the authority says cannot be read")
+            throw Fault(message: "cannot parse the response of the ACME server")
         }
     }
 
@@ -304,7 +306,7 @@ struct ACMEClient: Sendable {
         }
         let words = try? JSON.decodeExact(Words.self, from: Data(body))
         let said = words?.challenges?.compactMap { $0.error?.detail }.first ?? words?.error?.detail ?? words?.detail
-        return said.map { String($0.prefix(400)) } ?? "it gives no reason"
+        return said.map { String($0.prefix(400)) } ?? "no reason given"
     }
 
     static func retrySeconds(_ answer: HTTPResponse) -> Int? {
@@ -338,7 +340,7 @@ struct ACMEClient: Sendable {
         let answer = try await send(HTTPRequest(url: settings.directory))
         guard answer.isSuccess, let directory = try? Self.decode(ACMESession.Directory.self, answer) else {
             throw Fault(
-                message: "there is no authority at \(settings.directory) (status \(answer.status))", isOfAccount: true,
+                message: "no ACME directory at \(settings.directory) (status \(answer.status))", isOfAccount: true,
                 retrySeconds: Self.retrySeconds(answer), isTransient: answer.status >= 500)
         }
         return directory
@@ -351,7 +353,7 @@ struct ACMEClient: Sendable {
         do throws(HTTPError) { return try await http.send(request) } catch {
             // A connection can also break during the TLS handshake.
             throw Fault(
-                message: "the authority cannot be reached: \(error.message)", isOfAccount: true,
+                message: "cannot reach the ACME server: \(error.message)", isOfAccount: true,
                 isTransient: error.isTransient || error.code == .tls)
         }
     }

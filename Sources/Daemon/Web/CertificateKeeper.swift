@@ -51,7 +51,8 @@ package struct CertificateKeeper: Service {
                 // Many domains that come at once have theirs at once.
                 for _ in 0..<Self.stepsMax where try await !look(isPublic: isPublic) { break }
             } catch {
-                log.warning("certificates of web routes wait", metadata: ["error": "\(failureText(error))"])
+                log.warning(
+                    "cannot update the certificates of web routes", metadata: ["error": "\(failureText(error))"])
             }
         }
     }
@@ -116,8 +117,8 @@ package struct CertificateKeeper: Service {
     package static func why(_ error: any Error) -> String {
         switch error {
         case let fault as ACMEClient.Fault: fault.message
-        case let fault as KeyPair.Fault: "it \(fault.message)"
-        case let fault as ClusterSeal.Fault: "no node that holds the cluster's key answers\(fault.text)"
+        case let fault as KeyPair.Fault: "the certificate \(fault.message)"
+        case let fault as ClusterSeal.Fault: "no node with the cluster key is reachable\(fault.text)"
         default: failureText(error)
         }
     }
@@ -130,7 +131,7 @@ package struct CertificateKeeper: Service {
             row.open = nil
         } catch let fault as ACMEClient.Fault {
             log.warning(
-                "a name server still shows an old proof",
+                "cannot remove an old DNS-01 challenge record",
                 metadata: ["name": "\(DNSHook.name(of: row.name))", "reason": "\(fault.message)"])
             (row.faults, row.triedAt) = (row.faults + 1, Clock.now())
             // It harms nobody, and a certificate must not wait for it.
@@ -145,7 +146,7 @@ package struct CertificateKeeper: Service {
         guard let account = known.first(where: { $0.source == .account }),
             let old = known.first(where: { $0.name == domain })
         else { return }
-        log.info("a certificate is asked for", metadata: ["domain": "\(domain)", "authority": "\(settings.directory)"])
+        log.info("requesting certificate", metadata: ["domain": "\(domain)", "authority": "\(settings.directory)"])
         let new: ACMEClient.Issued
         do {
             let key = try P256.Signing.PrivateKey(pemRepresentation: try open(account))
@@ -161,7 +162,7 @@ package struct CertificateKeeper: Service {
             // Whoever leads next asks.
             guard !Task.isCancelled else { throw error }
             log.warning(
-                "no certificate for a domain", metadata: ["domain": "\(domain)", "reason": "\(Self.why(error))"])
+                "cannot obtain certificate", metadata: ["domain": "\(domain)", "reason": "\(Self.why(error))"])
             let isOfAccount = (error as? ACMEClient.Fault)?.isOfAccount ?? false
             try await settle(account, fault: isOfAccount ? error : nil)
             guard !isOfAccount, let current = try await row(of: domain) else { return }
@@ -170,7 +171,7 @@ package struct CertificateKeeper: Service {
             return
         }
         try await keep(new, of: domain, now: now)
-        log.notice("a domain has its certificate", metadata: ["domain": "\(domain)", "until": "\(new.end)"])
+        log.notice("certificate issued", metadata: ["domain": "\(domain)", "until": "\(new.end)"])
         try await settle(account, fault: nil)
     }
 
@@ -228,7 +229,7 @@ package struct CertificateKeeper: Service {
             } catch {
                 guard !Task.isCancelled, core.consensus.status.isReady else { throw error }
                 log.warning(
-                    "the certificate of a domain is not written down yet",
+                    "cannot store certificate yet",
                     metadata: ["domain": "\(domain)", "error": "\(Self.why(error))"])
                 try await Task.sleep(for: .seconds(5))
             }
@@ -269,7 +270,7 @@ package struct CertificateKeeper: Service {
         guard let address = settings.dnsHook else { return nil }
         var hook = DNSHook(address: address, http: http)
         if let wait = settings.dnsWaitMilliseconds { hook.pause = .milliseconds(wait) }
-        if let name = settings.dnsSecret { hook.login = try await secret(name, for: "the hook of the name server") }
+        if let name = settings.dnsSecret { hook.login = try await secret(name, for: "the DNS hook") }
         return hook
     }
 
@@ -279,7 +280,7 @@ package struct CertificateKeeper: Service {
         do {
             let text = try await secret(name, for: "external account binding")
             if let key = ACMESession.bindingKey(text.bytes) { return key }
-            throw ACMEClient.Fault(message: "secret `\(name)` does not hold an HMAC key in base64url")
+            throw ACMEClient.Fault(message: "secret `\(name)` does not contain a base64url HMAC key")
         } catch var fault as ACMEClient.Fault {
             fault.isOfAccount = true
             throw fault
@@ -290,10 +291,10 @@ package struct CertificateKeeper: Service {
     private func secret(_ name: String, for purpose: String) async throws -> SecretBytes {
         let key = ObjectKey(name: name)
         guard let row = try await state.read({ try $0.secrets(namespace: key.namespace, name: name).first }) else {
-            throw ACMEClient.Fault(message: "there is no secret `\(name)` for \(purpose)")
+            throw ACMEClient.Fault(message: "secret `\(name)` for \(purpose) does not exist")
         }
         do { return try await WebCertificates(seal: seal).open(.secret(key, row.version)) } catch {
-            throw ACMEClient.Fault(message: "secret `\(name)` cannot be opened now: \(failureText(error))")
+            throw ACMEClient.Fault(message: "cannot decrypt secret `\(name)`: \(failureText(error))")
         }
     }
 

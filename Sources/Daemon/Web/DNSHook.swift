@@ -51,11 +51,11 @@ struct DNSHook: Sendable {
         request.followsRedirects = false
         let answer: HTTPResponse
         do throws(HTTPError) { answer = try await http.send(request) } catch {
-            throw ACMEClient.Fault(message: "the hook of the name server cannot be reached: \(error.message)")
+            throw ACMEClient.Fault(message: "cannot reach the DNS hook: \(error.message)")
         }
         guard answer.isSuccess else {
             throw ACMEClient.Fault(
-                message: "the hook of the name server does not take `\(name)` (status \(answer.status))")
+                message: "the DNS hook rejected `\(name)` (status \(answer.status))")
         }
     }
 }

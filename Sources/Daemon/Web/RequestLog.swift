@@ -43,7 +43,7 @@ package struct RequestLog: Sendable {
             for age in stride(from: Self.filesMax - 2, through: 1, by: -1) {
                 rename("\(path).\(age)", "\(path).\(age + 1)")
             }
-            guard rename(path, "\(path).1") == 0 else { throw DiskFailure("put aside", path) }
+            guard rename(path, "\(path).1") == 0 else { throw DiskFailure("rotate", path) }
             size = nil
         }
         if size == nil {

@@ -42,9 +42,9 @@ package struct RequestLogger: Service {
                 } catch { why = "\(error)" }
                 // Said once, however many are lost.
                 if let why, why != fault {
-                    log.warning("web requests are not written down", metadata: ["reason": "\(why)"])
+                    log.warning("cannot write the request log", metadata: ["reason": "\(why)"])
                 } else if why == nil, fault != nil {
-                    log.notice("web requests are written down again")
+                    log.notice("writing the request log again")
                 }
                 fault = why
             }

@@ -81,17 +81,18 @@ package struct KeyPair: Sendable {
         let hint = "cat fullchain.pem privkey.pem | hivemind secret set NAME"
         let documents = (try? PEMDocument.parseMultiple(pemString: text)) ?? []
         let chain = documents.filter { $0.discriminator == "CERTIFICATE" }
-        guard !chain.isEmpty else { throw Fault(message: "is none in PEM", hint: hint) }
+        guard !chain.isEmpty else { throw Fault(message: "is missing or not in PEM format", hint: hint) }
         guard let second = documents.first(where: { $0.discriminator.hasSuffix("PRIVATE KEY") }) else {
-            throw Fault(message: "comes without its private key", hint: hint)
+            throw Fault(message: "has no private key", hint: hint)
         }
         guard let key = try? Certificate.PrivateKey(pemDocument: second) else {
             throw Fault(
-                message: "has a private key that cannot be read", hint: "it must be in PEM, and without a password")
+                message: "has a private key that cannot be read",
+                hint: "use a private key in PEM format without a password")
         }
         let own = chain.firstIndex { (try? Certificate(pemDocument: $0))?.publicKey == key.publicKey }
         guard let own, let certificate = try? Certificate(pemDocument: chain[own]) else {
-            throw Fault(message: "does not belong to the private key beside it", hint: hint)
+            throw Fault(message: "does not match its private key", hint: hint)
         }
         self.certificate = certificate
         self.key = key
@@ -105,20 +106,21 @@ package struct KeyPair: Sendable {
         guard isFor(domain) else {
             throw Fault(
                 message: "is for \(names.isEmpty ? "no domain" : names.joined(separator: ", "))",
-                hint: "browsers refuse it: have one made that names \(domain)")
+                hint: "use a certificate that includes \(domain); browsers reject any other")
         }
     }
 
     /// Why browsers do not take it now; nil when they do.
     package func fault(at now: Date) -> Fault? {
-        let hint = "have it renewed, then: cat fullchain.pem privkey.pem | hivemind secret set NAME"
+        let hint = "renew the certificate, then run: cat fullchain.pem privkey.pem | hivemind secret set NAME"
         if certificate.notValidAfter <= now {
-            return Fault(message: "has ended at \(certificate.notValidAfter.timestamp)", hint: hint)
+            return Fault(message: "expired at \(certificate.notValidAfter.timestamp)", hint: hint)
         }
         // Clocks differ.
         guard certificate.notValidBefore > now + Self.clockSeconds else { return nil }
         return Fault(
-            message: "begins at \(certificate.notValidBefore.timestamp)", hint: "browsers refuse it until then")
+            message: "is not valid before \(certificate.notValidBefore.timestamp)",
+            hint: "browsers reject the certificate until then")
     }
 
     /// DNS names it is for.

@@ -69,7 +69,7 @@ extension WebCall {
         let row = try await state.read { try $0.webCertificates().first { $0.name == domain } }
         // What signs others, and the account's key, stay with those who vote.
         guard let row, row.source == .local || row.source == .acme else {
-            throw Problem(.notFound, "there is no certificate of \(Validation.shown(domain))")
+            throw Problem(.notFound, "no certificate for \(Validation.shown(domain))")
         }
         return try WebCertificates.open(row, domain, files)
     }

@@ -32,14 +32,15 @@ package final class WebCertificates: Sendable {
                     WebObstacle(
                         domain: domain,
                         reason: Reason(
-                            .secretUnavailable, "\(what) cannot be opened now\(why)",
-                            hint: "it is tried again; `hivemind node ls` shows which nodes vote and answer")))
+                            .secretUnavailable, "cannot decrypt \(what)\(why)",
+                            hint: "this is retried automatically; run `hivemind node ls` to check that the voters "
+                                + "are reachable")))
                 return nil
             }
         }
         for (domain, source) in plan.certificates.sorted(by: { $0.key < $1.key }) {
             let old = good.withLock { $0[domain] }
-            guard let bytes = await content(source, domain, "the certificate of `\(domain)`") else {
+            guard let bytes = await content(source, domain, "the certificate for `\(domain)`") else {
                 table.certificates[domain] = old
                 continue
             }
@@ -55,7 +56,8 @@ package final class WebCertificates: Sendable {
                     WebObstacle(
                         domain: domain,
                         reason: Reason(
-                            .secretUnfit, "the certificate given for `\(domain)` \(error.message)", hint: error.hint)))
+                            .secretUnfit, "the certificate provided for `\(domain)` \(error.message)", hint: error.hint)
+                    ))
             }
         }
         let shown = table.certificates
@@ -66,7 +68,10 @@ package final class WebCertificates: Sendable {
             var target = route.target
             if let source = route.users {
                 // Without it everybody would come in.
-                guard let users = await content(source, target.address.domain, "who may use `\(target.address)`") else {
+                guard
+                    let users = await content(
+                        source, target.address.domain, "the user list of route `\(target.address)`")
+                else {
                     target.spec.maintenance = true
                     table.targets.append(target)
                     continue
@@ -117,9 +122,9 @@ package final class WebCertificates: Sendable {
 
     /// On a node that holds the cluster's key.
     package static func open(_ row: WebCertificateRow?, _ domain: String, _ files: ClusterFiles) throws -> SecretBytes {
-        guard let sealed = row?.sealed else { throw Problem(.notFound, "there is no certificate of `\(domain)`") }
+        guard let sealed = row?.sealed else { throw Problem(.notFound, "no certificate for `\(domain)`") }
         guard let key = files.clusterKey() else {
-            throw Problem(.conflict, "this node does not hold the cluster's key")
+            throw Problem(.conflict, "this node does not have the cluster key")
         }
         return SecretBytes(Array(try key.open(sealed).utf8))
     }

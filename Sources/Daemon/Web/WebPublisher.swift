@@ -73,7 +73,7 @@ package final class WebPublisher: Service {
                 let own = node
                 let plan: WebPlan
                 do { plan = try await state.read { try WebPlan.make($0, node: own) } } catch {
-                    log.warning("web routes cannot be read", metadata: ["error": "\(error)"])
+                    log.warning("cannot read web routes", metadata: ["error": "\(error)"])
                     try? await Task.sleep(for: .seconds(1))
                     continue
                 }
@@ -100,9 +100,9 @@ package final class WebPublisher: Service {
         let before = obstacles.replace(by: found, index: index)
         for reason in found.map(\.reason) where !before.contains(where: { $0.reason == reason }) {
             log.warning(
-                "web routes are not served as they should",
+                "cannot serve all web routes",
                 metadata: ["reason": "\(reason.message)", "hint": "\(reason.hint ?? "-")"])
         }
-        if found.isEmpty, !before.isEmpty { log.notice("nothing is in the way of web routes any more") }
+        if found.isEmpty, !before.isEmpty { log.notice("all web routes are served again") }
     }
 }

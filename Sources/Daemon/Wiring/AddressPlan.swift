@@ -41,11 +41,11 @@ struct AddressPlan {
                 dataDirectory: configuration.dataDirectory)
         if wanted != present, !mayChange {
             log.warning(
-                "the address ranges stay as they are: they change only while a node is alone and has no apps",
+                "address ranges not changed: they can only change on a standalone node without apps",
                 metadata: ["containers": "\(present.containers)", "services": "\(present.virtual)"])
             wanted = present
         }
-        if let fault = wanted.fault { throw DaemonError(fault, hint: "see --container-subnet and --virtual-subnet") }
+        if let fault = wanted.fault { throw DaemonError(fault, hint: "check --container-subnet and --virtual-subnet") }
         ranges = wanted
         isMoving = wanted != present && !isNew
         // A node keeps the subnet it has: its peer list may have changed, or be gone when the node was recovered as the last of

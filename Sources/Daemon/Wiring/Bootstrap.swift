@@ -68,7 +68,8 @@ struct Bootstrap: Service {
                 return
             } catch let problem as Problem {
                 guard [.noLeader, .busy, .timeout, .noSpace].contains(problem.code) else {
-                    throw DaemonError("this node cannot take its place: \(problem.detail)", hint: problem.hint)
+                    throw DaemonError(
+                        "cannot register this node in the cluster state: \(problem.detail)", hint: problem.hint)
                 }
                 try await Task.sleep(for: .milliseconds(5))
             }

@@ -26,14 +26,14 @@ public enum DaemonMain {
         let lock = try DirectoryLock(configuration.dataDirectory)
         let effects = EffectsLoader()
         do {
-            while try await runNode(configuration, lock, effects, readers, log) { log.info("the node begins again") }
+            while try await runNode(configuration, lock, effects, readers, log) { log.info("restarting the node") }
         } catch {
             await effects.shutdown()
             throw error
         }
         SystemdNotice.send("STOPPING=1")
         await effects.shutdown()
-        log.info("daemon ended; containers go on")
+        log.info("daemon stopped; containers keep running")
     }
 
     /// From the files of the data directory to the end of the node's services.
@@ -50,7 +50,7 @@ public enum DaemonMain {
             lock, dataDirectory: configuration.dataDirectory, name: configuration.nodeName, peers: listed)
         let cluster = listed ?? PeerConfiguration(identity, dataDirectory: configuration.dataDirectory)
         log.info(
-            "daemon starts",
+            "daemon starting",
             metadata: [
                 "version": "\(BuildInfo.version)", "node": "\(identity.name)", "data": "\(configuration.dataDirectory)",
             ])
@@ -67,11 +67,12 @@ public enum DaemonMain {
     private static func warnOfNames(_ wanted: String?, _ identity: NodeIdentity, _ log: Logger) {
         if let wanted, NodeIdentity.label(wanted) != identity.name {
             log.warning(
-                "a node of a cluster keeps its name", metadata: ["name": "\(identity.name)", "wanted": "\(wanted)"])
+                "node name not changed: a node in a cluster cannot be renamed",
+                metadata: ["name": "\(identity.name)", "wanted": "\(wanted)"])
         }
         if let host = identity.newHostName {
             log.notice(
-                "the machine has a new name; a node of a cluster keeps its own",
+                "the host name changed; the node keeps its name in the cluster",
                 metadata: ["name": "\(identity.name)", "machine": "\(host)"])
         }
     }

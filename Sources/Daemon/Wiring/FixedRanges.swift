@@ -14,14 +14,18 @@ struct FixedRanges: Sendable {
     func error(_ conflict: Reason) -> DaemonError {
         var message: String = conflict.message
         if areOthersWanted {
-            message += "; the range you gave was not taken, as this node "
+            message += "; the range that you specified was not applied because this node "
             message += isOfCluster ? "is in a cluster" : "has apps"
         }
-        let remove: String = "take that route away (ip route delete)"
-        if isOfCluster { return DaemonError(message, hint: "\(remove); the ranges of a cluster cannot change") }
+        let remove: String = "delete that route (ip route delete)"
+        if isOfCluster {
+            return DaemonError(message, hint: "\(remove); the address ranges of a cluster cannot be changed")
+        }
         // In a network of its own nothing is in the daemon's way, and its socket is a file that is reached all the same.
-        var hint: String = "\(remove); or delete the apps (volumes stay), with the service stopped and "
-        hint += "`unshare --net hivemind daemon --data-dir \(dataDirectory)` running, then start with another range"
+        var hint: String = "\(remove); or stop the service, run "
+        hint +=
+            "`unshare --net hivemind daemon --data-dir \(dataDirectory)`, delete the apps (volumes are kept), "
+            + "then start with another range"
         if !areOthersWanted, let free = conflict.hint { hint += "; \(free)" }
         return DaemonError(message, hint: hint)
     }

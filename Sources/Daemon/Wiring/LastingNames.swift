@@ -43,7 +43,7 @@ final class LastingNames: NameService {
     func start() async throws -> UInt16? {
         if let port = state.withLock({ $0.port }) { return UInt16(port) }
         if let former = await FormerStandIn.find(dataDirectory: dataDirectory), let port = former.sockets.port {
-            log.info("names are answered by a stand-in until the state is read")
+            log.info("the fallback DNS server answers queries until the state is loaded")
             state.withLock { ($0.former, $0.port) = (former, port) }
             return UInt16(port)
         }
@@ -67,7 +67,7 @@ final class LastingNames: NameService {
             former.dismiss()
         } catch {
             // It goes on with what it knows until the next table.
-            log.error("the sockets of a stand-in cannot be taken over", metadata: ["error": "\(error)"])
+            log.error("cannot take over the sockets of the fallback DNS server", metadata: ["error": "\(error)"])
         }
     }
 
@@ -79,7 +79,7 @@ final class LastingNames: NameService {
         }
         guard isNew else { return }
         do { try NameStandIn.keep(twins, in: dataDirectory) } catch {
-            log.warning("a stand-in will give no IPv6 addresses", metadata: ["error": "\(error)"])
+            log.warning("the fallback DNS server will not return IPv6 addresses", metadata: ["error": "\(error)"])
         }
     }
 
@@ -106,7 +106,9 @@ final class LastingNames: NameService {
         switch begin(StandInStart(dataDirectory: dataDirectory, sockets: copies)) {
         case .waits(let absence): state.withLock { $0.absence = absence }
         case .failed(let why):
-            log.warning("containers will find no names while no daemon runs", metadata: ["error": "\(why)"])
+            log.warning(
+                "containers will not be able to resolve names while the daemon is stopped",
+                metadata: ["error": "\(why)"])
         }
     }
 }

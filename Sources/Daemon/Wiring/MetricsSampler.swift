@@ -198,11 +198,11 @@ extension MetricStore {
             switch notice {
             case .damaged(let file, let why):
                 log.warning(
-                    "a part of the history of what containers use is put aside",
+                    "moved a corrupt metrics history file aside",
                     metadata: ["file": "\(file)", "why": "\(why)"])
             case .stopped(let why):
-                log.warning("no history of what containers use is written now", metadata: ["why": "\(why)"])
-            case .resumed: log.notice("the history of what containers use goes on")
+                log.warning("cannot write the metrics history", metadata: ["why": "\(why)"])
+            case .resumed: log.notice("writing the metrics history again")
             }
         }
     }

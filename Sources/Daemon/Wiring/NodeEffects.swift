@@ -47,7 +47,7 @@ struct NodeEffects: Sendable {
             let untold: @Sendable ([IPv4Address]) -> Void = { addresses in
                 let shown: String = addresses.prefix(10).map { "\($0)" }.joined(separator: ",")
                 log.warning(
-                    "the web proxy did not answer when replicas changed: it may keep connections to those that left",
+                    "the web proxy did not respond when replicas changed: it may keep connections to removed replicas",
                     metadata: ["addresses": "\(shown)"])
             }
             do {
@@ -83,7 +83,9 @@ final class EffectsLoader: Sendable {
 
     /// Waits until they have started.
     func value() async throws -> NodeEffects {
-        guard let task = loading.withLock({ $0 }) else { throw DaemonError("the effects were never started") }
+        guard let task = loading.withLock({ $0 }) else {
+            throw DaemonError("the container runtime and network were never started")
+        }
         return try await task.value
     }
 

@@ -227,8 +227,8 @@ struct Services {
             try await effects.networking.prepare(alone)
             let reason = reason(for: error)
             log.error(
-                "containers of other nodes are not reached",
-                metadata: ["reason": "\(reason.message)", "hint": "\(reason.hint ?? "it is tried again")"])
+                "cannot reach containers on other nodes",
+                metadata: ["reason": "\(reason.message)", "hint": "\(reason.hint ?? "this is retried automatically")"])
             return reason.message
         }
         return nil
@@ -367,7 +367,7 @@ struct Services {
         APIServer(
             socketPath: configuration.socketPath, dataDirectory: configuration.dataDirectory, routes: routes,
             node: backend, logger: log, metrics: metrics,
-            onListening: { [identity] in SystemdNotice.send("READY=1\nSTATUS=node \(identity.name) runs") })
+            onListening: { [identity] in SystemdNotice.send("READY=1\nSTATUS=node \(identity.name) is running") })
     }
 
     /// The API for containers that may use it.
@@ -376,7 +376,7 @@ struct Services {
     ) -> [any Service] {
         guard identities.socketPath.utf8.count <= SocketLock.pathBytesMax else {
             log.warning(
-                "containers cannot use the API: the path of the data directory is too long",
+                "containers cannot use the API: the data directory path is too long",
                 metadata: ["path": "\(identities.socketPath)"])
             return []
         }

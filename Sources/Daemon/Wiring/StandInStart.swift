@@ -25,16 +25,16 @@ struct StandInStart: Sendable {
             .failed("cannot \(doing): \(String(cString: strerror(number)))")
         }
         guard let (listener, file) = NameStandIn.listen(dataDirectory) else {
-            return failure("make a socket in `\(dataDirectory)`", errno)
+            return failure("create a socket in `\(dataDirectory)`", errno)
         }
         defer { close(listener) }
         // The program as it runs, also when an update has put another one in its place: state and program fit together.
         let program = open("/proc/self/exe", O_RDONLY | O_CLOEXEC)
-        guard program >= 0 else { return failure("open this program", errno) }
+        guard program >= 0 else { return failure("open the hivemind executable", errno) }
         defer { close(program) }
         var ends: [Int32] = [-1, -1]
         guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &ends) == 0 else {
-            return failure("open what a stand-in needs", errno)
+            return failure("open the file descriptors for the fallback DNS server", errno)
         }
         defer { close(ends[1]) }
         let pid: Int32

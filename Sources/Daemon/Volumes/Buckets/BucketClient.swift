@@ -61,8 +61,8 @@ struct BucketClient: Sendable {
                 method: "POST", name: name, query: [("uploads", "")], headers: [("content-type", "application/x-tar")]))
         guard let id = BucketAnswer(answer.body).text("UploadId"), !id.isEmpty else {
             throw Problem(
-                .conflict, "`\(host.authority)` begins no upload, and does not say why",
-                hint: "is it a service that speaks as S3 does?")
+                .conflict, "`\(host.authority)` did not start the upload and returned no reason",
+                hint: "check that the service is S3-compatible")
         }
         return id
     }
@@ -72,7 +72,7 @@ struct BucketClient: Sendable {
             Request(
                 method: "PUT", name: name, query: [("partNumber", "\(number)"), ("uploadId", upload)], body: bytes))
         guard let tag = answer.headers["ETag"] else {
-            throw Problem(.conflict, "`\(host.authority)` does not say that it has part \(number) of `\(path(name))`")
+            throw Problem(.conflict, "`\(host.authority)` did not confirm part \(number) of `\(path(name))`")
         }
         return Part(number: number, tag: tag)
     }
@@ -191,7 +191,7 @@ struct BucketClient: Sendable {
             guard answer.isSuccess, !Self.isError(answer.body) else { throw BucketFault(answer) }
             if let result = request.result, !String(decoding: answer.body, as: UTF8.self).contains(result) {
                 var fault = BucketFault(answer)
-                (fault.code, fault.message) = (BucketFault.noResult, "the server answered without \(result)")
+                (fault.code, fault.message) = (BucketFault.noResult, "the server's response has no \(result)")
                 throw fault
             }
             return answer

@@ -25,9 +25,10 @@ struct BucketCredentials: Hashable, Sendable {
         let found = isFile ? Self.profile(lines) : lines
         guard (2...3).contains(found.count), found.allSatisfy({ !$0.isEmpty && Self.isPlain($0) }) else {
             throw Problem(
-                .badRequest, "secret `\(secret)` does not have the keys of a bucket",
+                .badRequest, "secret `\(secret)` does not contain bucket access keys",
                 hint:
-                    "it takes an AWS credentials file, or key id and secret key, one a line: hivemind secret set \(secret.name)"
+                    "store an AWS credentials file, or the key id and secret key on separate lines: hivemind secret "
+                    + "set \(secret.name)"
             )
         }
         self.init(id: found[0], key: Secret(found[1]), token: found.count > 2 ? Secret(found[2]) : nil)

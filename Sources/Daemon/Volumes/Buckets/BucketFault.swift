@@ -60,16 +60,19 @@ struct BucketFault: Error, Hashable, Sendable {
         switch code {
         case "AccessDenied", "AllAccessDisabled", "AccountProblem", "Forbidden":
             return make(
-                .forbidden, "`\(host)` does not let the keys in secret `\(credentials)` use `\(what)`",
-                "let them read, write, list and delete objects there")
+                .forbidden, "`\(host)` denied access to `\(what)` with the keys in secret `\(credentials)`",
+                "allow these keys to read, write, list and delete objects there")
         case "InvalidAccessKeyId", "SignatureDoesNotMatch", "InvalidToken", "ExpiredToken":
             return make(
-                .forbidden, "`\(host)` does not take the keys in secret `\(credentials)`",
-                "write them again: hivemind secret set \(credentials)")
+                .forbidden, "`\(host)` rejected the keys in secret `\(credentials)`",
+                "set the keys again: hivemind secret set \(credentials)")
         case "NoSuchBucket":
-            return make(.notFound, "`\(host)` has no bucket for `\(what)`", "make it there first, or name another one")
+            return make(
+                .notFound, "`\(host)` has no bucket for `\(what)`", "create the bucket first, or specify another bucket"
+            )
         case "NoSuchKey", "NotFound":
-            return make(.notFound, "`\(what)` is not there", "hivemind volume backup ls NAME lists what is")
+            return make(
+                .notFound, "`\(what)` does not exist", "run `hivemind volume backup ls NAME` to list the backups")
         case "RequestTimeTooSkewed", "RequestExpired":
             let seconds = time.map { abs(now - $0) / 1_000 }
             return make(
@@ -79,14 +82,16 @@ struct BucketFault: Error, Hashable, Sendable {
         case "AuthorizationHeaderMalformed", "PermanentRedirect", "TemporaryRedirect",
             "IllegalLocationConstraintException":
             return make(
-                .conflict, "`\(what)` is in another region or place",
-                region.map { "add --region \($0)" } ?? "name its region with --region, or its address with --endpoint")
+                .conflict, "`\(what)` is in another region or at another endpoint",
+                region.map { "add --region \($0)" } ?? "specify its region with --region, or its URL with --endpoint")
         case "QuotaExceeded", "XMinioStorageFull", "InsufficientCapacity", "StorageFull", "InsufficientStorage":
-            return make(.noSpace, "`\(host)` has no room for `\(what)`", "free space there, or keep fewer backups")
+            return make(
+                .noSpace, "`\(host)` does not have enough space for `\(what)`",
+                "free space in the bucket, or keep fewer backups")
         default:
             return make(
-                isTransient ? .busy : .conflict, "`\(host)` answers with status \(status) to `\(what)`",
-                isTransient ? "try again later" : "look up that word where the bucket is")
+                isTransient ? .busy : .conflict, "`\(host)` responded with status \(status) for `\(what)`",
+                isTransient ? "try again later" : "look up the error code in the storage provider's documentation")
         }
     }
 }

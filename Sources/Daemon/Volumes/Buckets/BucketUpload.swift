@@ -82,8 +82,10 @@ actor BucketUpload: BackupTarget {
     private func send() async throws {
         guard parts.count < Self.partsMax else {
             throw Problem(
-                .payloadTooLarge, "the volume has more than \(sentBytes >> 30) GiB with the holes of its files",
-                hint: "back it up into a directory")
+                .payloadTooLarge,
+                "the volume is too large for a bucket: more than \(sentBytes >> 30) GiB, counting sparse "
+                    + "files at their full size",
+                hint: "back it up to a directory instead")
         }
         do { parts.append(try await client.put(buffer, parts.count + 1, of: upload, name)) } catch {
             throw client.problem(error, name)

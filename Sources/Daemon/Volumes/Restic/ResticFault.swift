@@ -26,19 +26,19 @@ struct ResticFault: Hashable, Sendable {
         if let locked = line("repository is already locked") {
             (code, reason) = (.busy, locked)
         } else if status == 11 {
-            (code, reason) = (.busy, fatal ?? "it is locked")
+            (code, reason) = (.busy, fatal ?? "the repository is locked")
         } else if status == 12 || says("wrong password or no key found") {
             (code, reason) = (.forbidden, fatal ?? "wrong password or no key found")
         } else if status == 10
             || says("unable to open config file")
                 && says("no such file", "not exist", "404", "The specified key", "NoSuchBucket")
         {
-            (code, reason) = (.notFound, fatal ?? "there is no repository")
+            (code, reason) = (.notFound, fatal ?? "the repository does not exist")
         } else if says("no space left on device", "disk quota exceeded") {
             (code, reason) = (.noSpace, fatal ?? "no space left on device")
         } else {
             // What ssh says is more than that it has ended.
-            (code, reason) = (.conflict, ssh ?? fatal ?? lines.last ?? "it ended with \(status)")
+            (code, reason) = (.conflict, ssh ?? fatal ?? lines.last ?? "restic exited with code \(status)")
         }
         reason = String(Secret.hide(secrets, in: reason).prefix(Self.reasonMax))
     }
@@ -56,13 +56,18 @@ struct ResticFault: Hashable, Sendable {
     func problem(_ place: ResticPlace, _ secret: ObjectKey) -> Problem {
         let hint =
             switch code {
-            case .busy: "try it when that is over; a lock that stays is taken off by `restic unlock --remove-all`"
-            case .forbidden: "write its password into the secret: hivemind secret set \(secret.name)"
-            case .notFound: "name the right one, or add --init to `hivemind volume backup`, and it is made"
-            case .noSpace: "free space there, or keep fewer backups; those that are there stay"
-            default: "see why, on the node of the volume: restic -r \(place.location) snapshots"
+            case .busy:
+                "try again when the other operation has finished; to remove a stale lock, run `restic unlock "
+                    + "--remove-all`"
+            case .forbidden: "store the repository password in the secret: hivemind secret set \(secret.name)"
+            case .notFound: "check the repository location, or add --init to `hivemind volume backup` to create it"
+            case .noSpace:
+                "free disk space at the backup destination, or keep fewer backups; existing backups are not "
+                    + "deleted"
+            default: "to see the cause, run this on the volume's node: restic -r \(place.location) snapshots"
             }
-        let text = code == .forbidden ? "secret `\(secret)` does not open `\(place)`" : "cannot use `\(place)`"
+        let text =
+            code == .forbidden ? "secret `\(secret)` has the wrong password for `\(place)`" : "cannot use `\(place)`"
         return Problem(code, "\(text): \(reason)", hint: hint)
     }
 }

@@ -33,8 +33,8 @@ final class ResticProcess: Sendable {
     init(_ arguments: [String], _ variables: [String: String], takesInput: Bool, program: String?) throws(Problem) {
         guard let path = program ?? Self.folders.map({ "\($0)/restic" }).first(where: { access($0, X_OK) == 0 }) else {
             throw Problem(
-                .conflict, "`restic` is not installed on the node of the volume (package restic is missing)",
-                hint: "apt-get install restic there")
+                .conflict, "`restic` is not installed on the volume's node (package restic is missing)",
+                hint: "run `apt-get install restic` on that node")
         }
         var ends: [Int32] = [-1, -1], said: [Int32] = [-1, -1]
         guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &ends) == 0 else {
@@ -87,7 +87,9 @@ final class ResticProcess: Sendable {
     }
 
     private static func failure(_ doing: String, _ number: Int32) -> Problem {
-        Problem(.internal, "cannot \(doing): \(String(cString: strerror(number)))", hint: "look at the node's memory")
+        Problem(
+            .internal, "cannot \(doing): \(String(cString: strerror(number)))",
+            hint: "check the free memory of the node")
     }
 
     // MARK: - What goes in and comes out
@@ -138,7 +140,9 @@ final class ResticProcess: Sendable {
 
     func silent() -> Problem {
         let last = text.split(separator: "\n").last.map { ": \($0.prefix(300))" } ?? ""
-        return Problem(.timeout, "`restic` did not go on in time\(last)", hint: "look at the way to the repository")
+        return Problem(
+            .timeout, "`restic` timed out without making progress\(last)",
+            hint: "check the connection to the repository")
     }
 
     // MARK: - Its end

@@ -79,7 +79,8 @@ struct ResticRepository: Sendable {
         let list = try await run(["snapshots", "--json", "--no-lock", "--tag", Self.tag])
         do { return try Self.snapshots(list) } catch {
             throw Problem(
-                .internal, "what `restic` lists of `\(place)` cannot be read", hint: "see it: restic snapshots --json")
+                .internal, "cannot parse the `restic` snapshot list of `\(place)`",
+                hint: "inspect the list: restic snapshots --json")
         }
     }
 
@@ -99,7 +100,8 @@ struct ResticRepository: Sendable {
     func open(_ name: String) async throws -> any ContainerSession {
         guard let snapshot = try await snapshots().last(where: { $0.name == name }) else {
             throw Problem(
-                .notFound, "there is no `\(name)` in `\(place)`", hint: "`hivemind volume backup ls NAME` lists backups"
+                .notFound, "no backup `\(name)` in `\(place)`",
+                hint: "run `hivemind volume backup ls NAME` to list the backups"
             )
         }
         try await waitForLock()
@@ -188,7 +190,7 @@ actor ResticUpload: BackupTarget {
         isFresh = false
         guard try await !process.write(bytes) else { return }
         try await repository.finish(process)
-        throw Problem(.internal, "`restic` ended before it had all", hint: "take another backup")
+        throw Problem(.internal, "`restic` exited before all data was transferred", hint: "use another backup")
     }
 
     func restart() async throws {

@@ -32,8 +32,9 @@ struct ResticSecret: Sendable {
             values.values.allSatisfy({ !$0.text.utf8.contains(0) })
         else {
             throw Problem(
-                .badRequest, "secret `\(secret)` does not have the password of a repository",
-                hint: "it takes the password alone, or lines as RESTIC_PASSWORD=…: hivemind secret set \(secret.name)")
+                .badRequest, "secret `\(secret)` does not contain a repository password",
+                hint: "store only the password, or lines such as RESTIC_PASSWORD=…: hivemind secret set "
+                    + "\(secret.name)")
         }
         self.values = values
     }
