@@ -151,7 +151,7 @@ public final class KernelNetworking: Networking {
     public func twins() async -> IPv6Twins? { await engine.twins() }
 
     /// By an HAProxy of the node, whose connections to services are balanced like all others.
-    public func serve(_ table: WebTable) async throws -> [Reason] {
+    public func serve(_ table: WebTable) async throws -> [WebObstacle] {
         proxyRest.know(table.targets, isInForce: false)
         let obstacles = try await webProxy.serve(table)
         proxyRest.know(table.targets, isInForce: true)

@@ -79,7 +79,7 @@ struct AdminLogTests {
             }
             try #require(mkdir(directory.file("log"), 0o700) == 0)
             let empty = await hivemind("admin", "log", "verify", "--data-dir", directory.path)
-            #expect(empty.status == 6 && empty.err.contains("holds no log"))
+            #expect(empty.status == 6 && empty.err.contains("contains no Raft log"))
         }
     }
 
@@ -90,7 +90,7 @@ struct AdminLogTests {
             defer { close(lock) }
             try #require(lock >= 0 && flock(lock, LOCK_EX | LOCK_NB) == 0)
             let used = await hivemind("admin", "log", "verify", "--data-dir", directory.path)
-            #expect(used.status == 7 && used.err.contains("a daemon uses"))
+            #expect(used.status == 7 && used.err.contains("a running daemon is using"))
             // Not by closing: a program that another test starts has a copy of the descriptor for a moment.
             try #require(flock(lock, LOCK_UN) == 0)
             #expect(await hivemind("admin", "log", "verify", "--data-dir", directory.path).status == 0)

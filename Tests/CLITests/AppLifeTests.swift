@@ -12,7 +12,7 @@ import Testing
 /// Verbs of the life of an app, and their short forms.
 struct AppLifeTests {
     private func stopped(_ name: String = "web", ending: Bool = false) -> AppView {
-        let reason = ending ? Reason(.waiting, "2 tasks are still ending") : nil
+        let reason = ending ? Reason(.waiting, "2 tasks are still stopping") : nil
         return Sample.app(name, status: .stopped, ready: 0, reason: reason)
     }
 

@@ -148,7 +148,7 @@ import Testing
                     server.node.backend.core.status.consensus.configuration?.membership.isVoter(3) == false
                 }
                 let refusal = try await transfer(#"{"to":"n3"}"#)
-                #expect(refusal.status == 409 && refusal.problem?.detail.contains("does not vote") == true)
+                #expect(refusal.status == 409 && refusal.problem?.detail.contains("is not a voter") == true)
             }
         }
     }

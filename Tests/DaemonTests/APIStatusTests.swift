@@ -123,7 +123,7 @@ import Testing
             ])
             // The request reaches the runtime, and only a real one copies files.
             let files = try await server.request("POST", "/v1/volumes/data/files?to=read")
-            #expect(files.status == 409 && files.problem?.detail == "a simulated node does not copy files")
+            #expect(files.status == 409 && files.problem?.detail == "a simulated node cannot copy files")
         }
     }
 

@@ -168,7 +168,7 @@ import Testing
             #expect(none?.hint?.contains("--new-authority") == true)
             let wrong = try refusal(
                 .init(node: "alpha", advertise: "127.0.0.1", recoveryCode: ClusterKey().recoveryCode))
-            #expect(wrong?.code == .conflict && wrong?.detail.contains("not that of this cluster") == true)
+            #expect(wrong?.code == .conflict && wrong?.detail.contains("does not belong to this cluster") == true)
             let typo = try refusal(.init(node: "alpha", advertise: "127.0.0.1", recoveryCode: "abcd-ef"))
             #expect(typo?.code == .badRequest)
             let address = try refusal(.init(node: "alpha", advertise: "192.0.2.77", newAuthority: true))

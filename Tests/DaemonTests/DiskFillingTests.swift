@@ -28,12 +28,12 @@ import Testing
         ground.look(10, free: 330)
         #expect(ground.known == nil, "one image is no trend")
         ground.look(20, free: 250)
-        #expect(ground.known?.message.contains("it is full at 2023-11-14T23:") == true)
+        #expect(ground.known?.message.contains("run out of space at 2023-11-14T23:") == true)
         ground = Ground()
         ground.look(0, free: 250)
         #expect(ground.known == nil)
         ground.look(1, free: 50)
-        #expect(ground.known?.message.hasPrefix("95 % of the disk") == true)
+        #expect(ground.known?.message.contains("is 95% full") == true)
     }
 
     @Test func `a disk that stays near the threshold is one alert, until there is room for a while`() {

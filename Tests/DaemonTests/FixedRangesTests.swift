@@ -17,11 +17,11 @@ import Testing
 
     @Test func `a range that was given in vain is said to be so`() {
         let error = FixedRanges(isOfCluster: false, areOthersWanted: true, dataDirectory: "/d").error(conflict)
-        #expect(error.message == "it overlaps; the range you gave was not taken, as this node has apps")
+        #expect(error.message == "it overlaps; the range that you specified was not applied because this node has apps")
     }
 
     @Test func `a node of a cluster is not sent to another range`() {
         let error = FixedRanges(isOfCluster: true, areOthersWanted: false, dataDirectory: "/d").error(conflict)
-        #expect(error.hint == "take that route away (ip route delete); the ranges of a cluster cannot change")
+        #expect(error.hint == "delete that route (ip route delete); the address ranges of a cluster cannot be changed")
     }
 }

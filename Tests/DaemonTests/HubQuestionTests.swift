@@ -91,8 +91,8 @@ import Testing
             ("<?cursor=0>; rel=\"prev\", <?cursor=2>; rel=next", nil),
             ("<\(other.url)/more>; rel=\"next\"", nil),
             ("<?recursive=true>; rel=\"next\"", "pages"),
-            ("<urn:more>; rel=\"next\"", "cannot be used"),
-            ("<?cursor=0>; rel=\"prev\"", "lacks `b`"),
+            ("<urn:more>; rel=\"next\"", "next page is invalid"),
+            ("<?cursor=0>; rel=\"prev\"", "`b` is missing"),
         ]
         for (link, refusal) in links {
             try await Fetch.withHub { request in
@@ -119,9 +119,9 @@ import Testing
 
     @Test(
         arguments: [
-            (401, "GatedRepo", false, .denied, "HF_TOKEN"), (403, "GatedRepo", true, .denied, "ask for access"),
-            (401, "RepoNotFound", false, .denied, "check its name"), (401, nil, true, .denied, "another one"),
-            (403, nil, true, .denied, "right to read"), (404, "RevisionNotFound", false, .absent, "branch"),
+            (401, "GatedRepo", false, .denied, "HF_TOKEN"), (403, "GatedRepo", true, .denied, "request access"),
+            (401, "RepoNotFound", false, .denied, "check the model name"), (401, nil, true, .denied, "a new token"),
+            (403, nil, true, .denied, "read permission"), (404, "RevisionNotFound", false, .absent, "branch"),
             (404, nil, false, .absent, "model search"), (429, nil, false, .busy, "HF_TOKEN"),
             (502, nil, false, .unreachable, "later"), (418, nil, false, .wrong, "Hugging Face"),
         ] as [(Int, String?, Bool, HubFault.Kind, String)])
@@ -182,7 +182,9 @@ import Testing
         let refusals: [(status: Int, code: String?)] = [(401, "GatedRepo"), (401, nil), (403, nil)]
         for (status, code) in refusals {
             let fault = plain.refusal(status, code: code, retryAfterSeconds: nil)
-            #expect(!fault.message.contains("token") && fault.hint?.contains("https alone") == true, "\(fault)")
+            #expect(
+                !fault.message.contains("token") && fault.hint?.contains("only sent to hubs that use https") == true,
+                "\(fault)")
         }
         let secure = HubQuestion(try HubAddress("https://hub.example"), "a/m", revision: "main", token: Secret("t"))
         #expect(secure.hasToken && !plain.hasToken)

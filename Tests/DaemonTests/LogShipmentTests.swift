@@ -333,12 +333,12 @@ import Testing
                     replica: nil))
             let client = try LogTargetClient(settings, http: HTTPClient(), roots: roots)
             #expect(try await client.send(batch) == nil)
-            try await eventually("it comes") { heard.texts.first?.hasSuffix("ü… (195200 bytes more)") == true }
+            try await eventually("it comes") { heard.texts.first?.hasSuffix("ü… (195200 more bytes)") == true }
             #expect(heard.messages.withLock { $0.first }?.hasPrefix("<27>1 1970") == true)
             let away = await #expect(throws: LogTargetClient.Away.self) {
                 try await LogTargetClient(settings, http: HTTPClient()).send(batch)
             }
-            #expect(away?.why.contains("no secure connection") == true)
+            #expect(away?.why.contains("cannot connect securely") == true)
             try await server.stop()
         }
     }

@@ -105,7 +105,7 @@ import Testing
             let problem = await #expect(throws: Problem.self) {
                 try await MailSender().send(Self.alert("x"), by: target, now: Self.now)
             }
-            #expect(problem?.detail.contains("no secure connection") == true, "\(String(describing: problem))")
+            #expect(problem?.detail.contains("cannot connect securely") == true, "\(String(describing: problem))")
             try await server.stop()
         }
     }
@@ -118,7 +118,7 @@ import Testing
         let problem = await #expect(throws: Problem.self) {
             try await MailSender().send(Self.alert("x"), by: target, now: Self.now)
         }
-        #expect(problem?.detail.contains("offers no TLS") == true)
+        #expect(problem?.detail.contains("does not offer STARTTLS") == true)
         #expect(heard.commands.withLock { $0.count } == 1)
         heard.commands.withLock { $0 = [] }
         target.encryption = .none
@@ -136,7 +136,9 @@ import Testing
         let problem = await #expect(throws: Problem.self) {
             try await MailSender().send(Self.alert("x"), by: target, now: Self.now)
         }
-        #expect(problem?.detail.contains("more before TLS") == true, "\(String(describing: problem))")
+        #expect(
+            problem?.detail.contains("unexpected data before the TLS handshake") == true,
+            "\(String(describing: problem))")
         #expect(heard.commands.withLock { $0.count } == 2)
         try await server.stop()
     }
@@ -160,7 +162,7 @@ import Testing
             refused?.detail.hasSuffix("550 5.1.1 nobody [31mof that name") == true, "\(String(describing: refused))")
         try await server.stop()
         let away = try await problem(server.port)
-        #expect(away?.code == .conflict && away?.detail.contains("cannot be reached") == true)
+        #expect(away?.code == .conflict && away?.detail.contains("cannot reach") == true)
         let silent = try await LoopbackServer.start { _, _ in [] }
         #expect(try await problem(silent.port, limit: .milliseconds(200))?.code == .timeout)
         try await silent.stop()

@@ -65,14 +65,14 @@ import Testing
             return items.map { "\($0.about): \($0.reason?.message ?? "")" }
         }
         let ofCallee: [String] = [
-            "calls to service db: policy `door` refuses all but `api/api`",
-            "calls by api/api to service db: policy `api-out` refuses them",
-            "calls by api/api to service db: policy `door` refuses all ports but 5432/tcp",
+            "calls to service db: policy `door` denies all connections except from `api/api`",
+            "calls by api/api to service db: policy `api-out` denies these connections",
+            "calls by api/api to service db: policy `door` denies all ports except 5432/tcp",
         ]
         #expect(try lines("db") == ofCallee)
         let ofCaller: [String] = [
-            "calls by service web: policy `web-out` refuses all but those to `db/db`",
-            "calls by service web to db/db: policy `door` refuses them",
+            "calls by service web: policy `web-out` denies all outgoing connections except to `db/db`",
+            "calls by service web to db/db: policy `door` denies these connections",
         ]
         #expect(try lines("web") == ofCaller)
     }
@@ -96,7 +96,8 @@ import Testing
             try state.read { try NodeBackend.refusals(of: key, $0) }.first?.reason?.message
         }
         #expect(
-            try reason(keys[0]) == "policy `out` refuses all but those to `db/db`, 192.0.2.0/24 to 443/tcp")
-        #expect(try reason(keys[1]) == "the egress default of namespace `default` refuses all to others")
+            try reason(keys[0])
+                == "policy `out` denies all outgoing connections except to `db/db`, 192.0.2.0/24 to 443/tcp")
+        #expect(try reason(keys[1]) == "the egress default of namespace `default` denies all outgoing connections")
     }
 }

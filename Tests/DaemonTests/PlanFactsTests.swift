@@ -50,9 +50,9 @@ import Testing
     @Test func `a plan that does not hold any more names what is different`() throws {
         let id = try Self.facts().id
         let cases: [(PlanFacts, String)] = [
-            (try Self.facts(version: 9), "version 7, now 9"), (try Self.facts(version: 0), "the app is gone"),
-            (try Self.facts(image: "web:2"), "other services are asked for"),
-            (try Self.facts(digest: "sha256:b"), "an image means another one"),
+            (try Self.facts(version: 9), "version 7, now 9"), (try Self.facts(version: 0), "the app was deleted"),
+            (try Self.facts(image: "web:2"), "the requested services differ"),
+            (try Self.facts(digest: "sha256:b"), "points to a different image"),
             (try Self.facts(config: 4), "a secret or config"),
             (try Self.facts(node: Self.node(.drained)), "nodes or volumes"),
             (try Self.facts(node: Self.node(.active, .down)), "nodes or volumes"),

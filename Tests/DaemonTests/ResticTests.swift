@@ -57,7 +57,7 @@ import Testing
                 "subprocess ssh: ssh: connect to host nas port 22: Connection refused\nFatal: unable to open repository",
                 1, .conflict, "ssh: connect to host nas port 22: Connection refused"
             ),
-            ("", 137, .conflict, "it ended with 137"),
+            ("", 137, .conflict, "restic exited with code 137"),
         ] as [(String, Int32, Problem.Code, String)])
     func `restic's reason is one line, and says what to do`(
         text: String, status: Int32, code: Problem.Code, reason: String

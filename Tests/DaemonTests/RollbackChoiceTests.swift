@@ -65,7 +65,7 @@ import Testing
             Issue.record("nobody asked for release 1")
         } catch {
             #expect(error.code == .conflict && error.detail.contains("from release \(images.count)"), "\(error)")
-            #expect(error.detail.contains("release 2 is current"), "\(error)")
+            #expect(error.detail.contains("the current release is 2"), "\(error)")
             #expect(error.hint?.contains("rollback web --to") == true, "\(error)")
         }
         #expect(try RollbackChoice.choose(1, among: all, of: key).number == 1)
@@ -81,7 +81,9 @@ import Testing
             try RollbackChoice.refuseUnprepared(bad, among: all, tasks: [], of: key)
             Issue.record("nothing has migrated for release 2")
         } catch {
-            #expect(error.code == .conflict && error.detail.contains("before release 2"), "\(error)")
+            #expect(
+                error.code == .conflict && error.detail.contains("in release 2 has no recorded successful run"),
+                "\(error)")
         }
         let plain: [ReleaseRow] = try releases(images)
         let failed: ReleaseRow = try RollbackChoice.choose(2, among: plain, of: key)
@@ -97,7 +99,7 @@ import Testing
             _ = try RollbackChoice.choose(7, among: two, of: key)
             Issue.record("there is no release 7")
         } catch {
-            #expect(error.code == .notFound && error.detail.contains("kept are 1, 2"), "\(error)")
+            #expect(error.code == .notFound && error.detail.contains("available releases: 1, 2"), "\(error)")
         }
     }
 }

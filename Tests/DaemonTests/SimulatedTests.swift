@@ -128,7 +128,7 @@ import Testing
     @Test func `it says that it forgets`() async {
         let info = await runtime.info()
         #expect(info.kind == "simulated")
-        #expect(info.conditions.first?.contains("forgotten") == true)
+        #expect(info.conditions.first?.contains("lost when the daemon exits") == true)
     }
 
     @Test func `the simulated network hands an address to one task only`() async throws {

@@ -23,11 +23,11 @@ import Testing
         let pair = try KeyPair(text, for: "a.example")
         #expect(pair.fault(at: now) == nil)
         #expect(pair.fault(at: now + 89 * day) == nil)
-        #expect(pair.fault(at: now + 91 * day)?.message.contains("has ended") == true)
+        #expect(pair.fault(at: now + 91 * day)?.message.contains("expired at") == true)
         // A clock that is behind is no reason, and a certificate for next week is.
         let start = pair.certificate.notValidBefore
         #expect(pair.fault(at: start - 600) == nil)
-        #expect(pair.fault(at: start - 7 * day)?.message.contains("begins at") == true)
+        #expect(pair.fault(at: start - 7 * day)?.message.contains("is not valid before") == true)
     }
 
     @Test func `what an authority gives that nobody could show is a refusal of it`() throws {
@@ -35,7 +35,7 @@ import Testing
         #expect(try ACMEClient.issued(text, for: "a.example").text == text)
         for (text, domain) in [("no certificate", "a.example"), (text, "b.example")] {
             let fault = #expect(throws: ACMEClient.Fault.self) { try ACMEClient.issued(text, for: domain) }
-            #expect(fault?.message.hasPrefix("the certificate that the authority gave ") == true)
+            #expect(fault?.message.hasPrefix("the certificate from the ACME server ") == true)
         }
     }
 
@@ -59,7 +59,9 @@ import Testing
         let row = WebCertificateRow(
             name: "a.example", source: .local, sealed: "AA==", faults: 1, triedAt: Timestamp(milliseconds: 0))
         let time = now.timestamp
-        for error in [Odd(), KeyPair.Fault(message: "is none in PEM", hint: ""), ACMEClient.Fault(message: "no")]
+        for error in [
+            Odd(), KeyPair.Fault(message: "is missing or not in PEM format", hint: ""), ACMEClient.Fault(message: "no"),
+        ]
             as [any Error]
         {
             let refused = CertificateKeeper.refused(row, error, now: time)

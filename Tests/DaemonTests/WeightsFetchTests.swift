@@ -267,7 +267,7 @@ import struct Store.WeightsSource
             let damage = await #expect(throws: DamagedCopy.self) {
                 try await Self.fetch(from: hub, into: second, copies: Self.copies(in: other), asksHub: false)
             }
-            #expect(damage?.reason.message.contains("`config.json` is damaged in volume `v`") == true)
+            #expect(damage?.reason.message.contains("`config.json` is corrupt in volume `v`") == true)
             #expect(Self.bytes(second, "config.json") == nil && hub.requests.count == before)
             try await Self.fetch(from: hub, into: second, copies: Self.copies(in: other))
             #expect(Self.bytes(second, "config.json") == Self.small && hub.requests.count == before + 1)
@@ -384,7 +384,7 @@ import struct Store.WeightsSource
             TestHub.Reply(headers: ["Content-Type": "text/html; charset=utf-8"], body: Self.large),
             TestHub.Reply(body: Array(Self.large.prefix(135))),
         ]
-        for (reply, word) in zip(replies, ["web page", "135 bytes"]) {
+        for (reply, word) in zip(replies, ["HTML page", "135 bytes"]) {
             try await Self.withHub { _ in
                 reply
             } _: { hub, directory in

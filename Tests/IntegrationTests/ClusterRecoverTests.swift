@@ -32,7 +32,7 @@ extension Clusters {
                 let running = try await survivor.cli([
                     "cluster", "recover", "--data-dir", survivor.dataDirectory, "--yes",
                 ])
-                #expect(running.status == 7 && running.stderr.contains("a daemon uses"), "\(running)")
+                #expect(running.status == 7 && running.stderr.contains("a running daemon is using"), "\(running)")
 
                 try await cluster.kill9(cluster.indices)
                 let look = try await survivor.json(

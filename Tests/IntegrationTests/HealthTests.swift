@@ -99,7 +99,7 @@ extension BlackBox {
                 let other = try await daemon.cli(
                     "app", "deploy", "db2", "--image", image, "--volume", "db-data:/data", "--no-wait"
                 ).checked()
-                #expect(other.stderr.contains("volume `db-data` is written by app `db` at the same time"), "\(other)")
+                #expect(other.stderr.contains("app `db` also writes to volume `db-data`"), "\(other)")
                 try await daemon.delete("db2")
                 let deleted = try await daemon.cli("app", "delete", "db", "--yes").checked()
                 #expect(deleted.stderr.contains("its data stays in volume db-data"), "\(deleted)")

@@ -67,7 +67,7 @@ extension BlackBox {
                     return now.count == 3 && now.allSatisfy { text.contains($0) }
                 }
                 let output = try await second.cli("app", "logs", "web").checked()
-                #expect(output.stderr.contains("note: node `node3` does not give its logs"), "\(output)")
+                #expect(output.stderr.contains("note: cannot get logs from node `node3`"), "\(output)")
                 #expect(output.stdout.split(separator: "\n").count == 3, "\(output)")
                 follower.signal(SIGTERM)
                 _ = try await follower.wait(within: .seconds(5))

@@ -62,7 +62,7 @@ extension BlackBox {
                 }
                 try await cluster.start(dead)
                 try await eventually("the dead one knows") {
-                    try await dead.cli("status").stdout.contains("removed this node for good")
+                    try await dead.cli("status").stdout.contains("removed this node permanently")
                 }
                 try await Self.run(blocks[5], on: dead)
                 try await eventually("it is alone") {
@@ -91,7 +91,7 @@ extension BlackBox {
                 let app = try await other.ask("/v1/apps/db")
                 #expect(app["status"].string == "degraded" && app["replicas"]["ready"].int == 0, "\(app)")
                 let why = try await other.cli("why", "task", lost["id"].string ?? "").checked()
-                #expect(why.stdout.contains("node `\(home)` does not answer"), "\(why)")
+                #expect(why.stdout.contains("node `\(home)` is not responding"), "\(why)")
                 try await other.cli("node", "remove", home, "--yes").checked()
                 try await eventually("it says what is missing") {
                     try await other.cli("why", "app", "db").stdout.contains("data")

@@ -146,7 +146,7 @@ extension BlackBox {
                 try await first.cli("node", "remove", "node3", "--yes").checked()
                 #expect(try await cluster.states(seenBy: first, isCurrent: true).count == 2)
                 try await eventually("it knows that it was removed") {
-                    try await last.cli("status").stdout.contains("removed this node for good")
+                    try await last.cli("status").stdout.contains("removed this node permanently")
                 }
             }
         }

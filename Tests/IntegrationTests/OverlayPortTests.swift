@@ -53,7 +53,7 @@ extension BlackBox {
                 try await daemon.cli(begin).checked()
                 try await eventually("the overlay has the port") { try await Self.port(daemon) == "4790" }
                 let back = try await daemon.cli("cluster", "set", "--overlay-port", "4789")
-                #expect(back.status == 7 && back.stderr.contains("taken by another program on"), "\(back)")
+                #expect(back.status == 7 && back.stderr.contains("used by another program on"), "\(back)")
 
                 try await daemon.stop()
                 try await daemon.node.run("ip", "link", "delete", "hm.vx").checked()

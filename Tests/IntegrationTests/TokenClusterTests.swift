@@ -80,7 +80,7 @@ extension BlackBox {
                 for command in [["app", "logs", "said"], ["logs", "said"]] {
                     let said = try await second.cli(command).checked()
                     #expect(said.stdout.contains("last words"), "\(said)")
-                    #expect(said.stderr.contains("is the copy that node"), "\(said)")
+                    #expect(said.stderr.contains("showing the copy on node"), "\(said)")
                 }
                 for _ in 0..<12 { #expect(try await first.get("http://127.0.0.1:8080/").hasPrefix("hello 1.0")) }
                 // It comes back and finds that its task was replaced.
@@ -180,7 +180,7 @@ extension BlackBox {
                     }?["uses_left"].int == 1)
                 // Nor does joining lose what the machine has, without a word.
                 try await third.cli("config", "set", "precious", "1").checked()
-                try await refused(good.text, 7, "1 configs of its own, which would be lost")
+                try await refused(good.text, 7, "1 config, which would be lost")
                 try await third.cli("config", "delete", "precious", "--yes").checked()
                 let once = try await token("--uses", "1")
                 try await first.cli("cluster", "token", "revoke", once.id).checked()
@@ -277,7 +277,7 @@ extension BlackBox {
                 #expect(try await cluster.states(seenBy: first, isCurrent: true).count == 3)
                 try await cluster.start(last)
                 try await eventually("it knows") {
-                    try await last.cli("status").stdout.contains("removed this node for good")
+                    try await last.cli("status").stdout.contains("removed this node permanently")
                 }
                 let again = try await first.joinToken()
                 let back = try await last.cli("cluster", "join", again, "--advertise", last.address)

@@ -316,7 +316,7 @@ extension Clusters {
                 }
                 try await cluster.start(node)
                 try await eventually("it knows") {
-                    try await node.cli("status").stdout.contains("removed this node for good")
+                    try await node.cli("status").stdout.contains("removed this node permanently")
                 }
                 try await node.cli("cluster", "leave", "--yes", timeout: .seconds(60)).checked()
                 try await join(node, through: another, cluster)

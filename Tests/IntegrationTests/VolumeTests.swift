@@ -110,7 +110,7 @@ extension BlackBox {
                     }
                 }
                 let three = try await daemon.cli(deploy).checked()
-                #expect(!three.stderr.contains("databases lose data"), "\(three)")
+                #expect(!three.stderr.contains("lose data"), "\(three)")
                 try await check(3)
                 let down = try await daemon.cli("app", "scale", "db", "1").checked()
                 #expect(down.stderr.contains("volumes data-2, data-3 stay"), "\(down)")
@@ -196,7 +196,7 @@ extension BlackBox {
             let huge = "\(directory)/default.data.20990102T030000Z.tar"
             try await Shell.run(["truncate", "-s", "15T", huge]).checked()
             let full = try await daemon.cli("volume", "backup", "data", "--test")
-            #expect(!full.succeeded && full.stderr.contains("no room to restore"), "\(full)")
+            #expect(!full.succeeded && full.stderr.contains("not have enough disk space for a test restore"), "\(full)")
             let kept = try await daemon.json("volume", "info", "data")["proof"]
             #expect(kept["is_compared"].bool == true, "that says nothing of a backup: \(kept)")
 

@@ -363,8 +363,8 @@ extension RealNetwork {
                     try target("bad.example", timeout: .max), try target("good.example", timeout: nil),
                 ])
                 let obstacles = try await networking.serve(table)
-                #expect(
-                    obstacles.count == 1 && obstacles.first?.message.contains("`bad.example`") == true, "\(obstacles)")
+                #expect(obstacles.map(\.domain) == ["bad.example"], "\(obstacles)")
+                #expect(obstacles.first?.reason.message.contains("`bad.example`") == true, "\(obstacles)")
                 #expect(try await ask(node, "good.example", "/").contains("503 "))
                 #expect(try await ask(node, "bad.example", "/").contains("404 "))
             }

@@ -36,6 +36,7 @@ import Testing
             let told = try #require(reconciler.next(now: later).reports.last?.status.reason)
             #expect(DeviceLoan.job(in: told) == "train-5")
             #expect(told.message == "\(reason.message); its container cannot be removed yet: \(trouble)")
+            #expect(NodeReconciler.isFailedRemoval(told) && !NodeReconciler.isFailedRemoval(reason))
             later = later + 60_000
         }
         #expect(reconciler.next(now: later).actions.contains(.clean("t", ["t.0"])))

@@ -86,4 +86,4 @@ check "Docker, asked again"
 since=$(date +%s)
 systemctl reload-or-restart nftables
 eventually 60 "traffic after the rules were flushed" works
-eventually 20 "the log tells of it" says 'removed and is there again' journalctl -u hivemind -o cat --since "@$since"
+eventually 20 "the log tells of it" says 'restored network configuration' journalctl -u hivemind -o cat --since "@$since"

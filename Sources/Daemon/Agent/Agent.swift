@@ -127,7 +127,7 @@ package final class Agent: Service {
             } else if !Task.isCancelled {
                 report(.probed(request.container, result))
             }
-            log.trace("asked", metadata: ["task": "\(task)", "outcome": "\(result.outcome)"])
+            log.trace("health check finished", metadata: ["task": "\(task)", "outcome": "\(result.outcome)"])
         case .pause(let task, let container, let isFrozen):
             await attempt(
                 isFrozen ? "pause" : "resume", task: task, failed: { .pauseFailed(container, isFrozen, $0) }
@@ -255,7 +255,8 @@ package final class Agent: Service {
                 log.warning(
                     "task failed to start",
                     metadata: [
-                        "task": "\(request.task)", "code": "\(reason.code.rawValue)", "reason": "\(reason.message)",
+                        "app": "\(request.app)", "service": "\(request.service.name)", "task": "\(request.task)",
+                        "code": "\(reason.code.rawValue)", "reason": "\(reason.message)",
                     ])
             }
             report(.startFailed(request.task, attempt: request.attempt, reason))

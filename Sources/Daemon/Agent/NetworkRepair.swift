@@ -37,7 +37,7 @@ package final class NetworkRepair: Service {
     package var missingAddress: Reason? {
         guard let address, HostAddresses.lacks(address) else { return nil }
         return Reason(
-            .networkFailed, "this machine no longer has its advertised cluster address \(address)",
+            .networkFailed, "this machine does not have the address \(address), which it advertises to the cluster",
             hint: "add the address again (`ip address add \(address)/PREFIX dev LINK`) and reserve it with a "
                 + "static lease, or have the node leave and rejoin the cluster; on a single-node cluster, "
                 + "keep the apps with `hivemind admin backup` and `hivemind admin restore --advertise "
@@ -89,10 +89,10 @@ package final class NetworkRepair: Service {
     private func take(_ care: NetworkCare) {
         for line in care.restored {
             log.warning(
-                "restored network configuration that had been removed from this node", metadata: ["what": "\(line)"])
+                "restored network configuration that had been removed from this node", metadata: ["change": "\(line)"])
         }
         for line in care.opened {
-            log.notice("configured the host firewall to allow container traffic", metadata: ["what": "\(line)"])
+            log.notice("configured the host firewall to allow container traffic", metadata: ["change": "\(line)"])
         }
         let before = found.withLock { old in
             defer { old = care.obstacles }

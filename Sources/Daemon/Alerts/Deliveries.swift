@@ -180,7 +180,7 @@ final class Deliveries: Sendable {
             try await send(message, target)
             tries.outcome = .taken
             if memory.withLock({ $0.faults.removeValue(forKey: lane) }) != nil {
-                log.notice("notification target is reachable again", metadata: ["to": "\(target.name)"])
+                log.notice("notification target is reachable again", metadata: ["target": "\(target.name)"])
             }
         } catch {
             let refusal = error as? Refusal
@@ -193,7 +193,9 @@ final class Deliveries: Sendable {
             let isNew = noteFault(why, in: lane, holdsOthers: !isAlone, now: now)
             log.log(
                 level: isNew ? .warning : .debug, "cannot send notification",
-                metadata: ["to": "\(target.name)", "about": "\(subject)", "error": "\(why)", "try": "\(tries.count)"])
+                metadata: [
+                    "target": "\(target.name)", "subject": "\(subject)", "error": "\(why)", "attempt": "\(tries.count)",
+                ])
         }
         let result = tries
         memory.withLock { memory in

@@ -106,7 +106,7 @@ extension NodeBackend {
         let life: Duration
         do { life = .milliseconds(try DurationText.milliseconds(ttl)) } catch {
             throw Problem(
-                .badRequest, "invalid ttl \(Validation.shown(ttl)): \(error.why)",
+                .badRequest, "ttl \(Validation.shown(ttl)) \(error.why)",
                 hint: "use a number and a unit, for example 30d")
         }
         guard life >= .seconds(1), life <= apiTokenLifeMax else {

@@ -34,7 +34,7 @@ extension NodeBackend {
         } catch {
             log.warning(
                 "join request rejected",
-                metadata: ["name": "\(Validation.shown(question.name))", "why": "\(error.detail)"])
+                metadata: ["name": "\(Validation.shown(question.name))", "reason": "\(error.detail)"])
             throw error
         }
         var answer = PreflightAnswer(

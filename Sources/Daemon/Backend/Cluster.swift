@@ -25,7 +25,7 @@ extension NodeBackend {
         }
         let (apps, tasks, index) = (counts.apps, counts.tasks, counts.index)
         var conditions = info.conditions
-        if !info.isReady, !conditions.contains(where: { $0.hasSuffix("does not answer") }) {
+        if !info.isReady {
             conditions.insert("the container runtime at \(info.address) is not responding", at: 0)
         }
         conditions += publisher.refusedPorts.map {
@@ -34,14 +34,12 @@ extension NodeBackend {
         let obstacles = networkRepair.obstacles
         conditions += (obstacles + webObstacles.all.map(\.reason)).map(\.message)
         if let condition = status.condition { conditions.insert(condition, at: 0) }
-        if status.consensus.leader == nil {
-            conditions.insert("no leader: changes are rejected until a majority of the voters is reachable", at: 0)
-        }
         if membership.isRemoved() {
-            conditions.removeAll { $0.hasPrefix("no leader") }
             conditions.insert(
                 "the cluster removed this node permanently: run `hivemind cluster leave --yes` to reset it so that "
                     + "it can join again", at: 0)
+        } else if status.consensus.leader == nil {
+            conditions.insert("no leader: changes are rejected until a majority of the voters is reachable", at: 0)
         }
         if let condition = core.scheduledSnapshots.condition { conditions.append(condition) }
         // A missing address is among the obstacles, with what helps.
@@ -132,8 +130,8 @@ extension NodeBackend {
         let milliseconds: Int64
         do throws(DurationText.Fault) { milliseconds = try DurationText.milliseconds(text) } catch {
             throw Problem(
-                .badRequest, "invalid `down_after` \(Validation.shown(text)): \(error.why)",
-                hint: "use a duration such as 10s or 1m")
+                .badRequest, "`down_after` \(Validation.shown(text)) \(error.why)",
+                hint: "use a duration, for example 10s or 1m")
         }
         return milliseconds
     }

@@ -196,7 +196,7 @@ extension NodeBackend {
                 if let held = try await effects.runtime.held(image: image), held.arrival == nil { return held.digest }
             } catch {
                 log.debug(
-                    "image lookup failed; trying another source", metadata: ["image": "\(image)", "why": "\(error)"])
+                    "image lookup failed; trying another source", metadata: ["image": "\(image)", "reason": "\(error)"])
             }
         }
         return try await resolve(image).digest

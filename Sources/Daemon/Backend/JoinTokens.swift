@@ -19,7 +19,7 @@ extension NodeBackend {
         if let ttl = request.ttl {
             do { life = .milliseconds(try DurationText.milliseconds(ttl)) } catch {
                 throw Problem(
-                    .badRequest, "invalid ttl `\(ttl)`: \(error.why)", hint: "use a number and a unit, for example 24h")
+                    .badRequest, "ttl `\(ttl)` \(error.why)", hint: "use a number and a unit, for example 24h")
             }
         }
         guard life >= .seconds(1), life <= Self.tokenLifeMax else {
@@ -61,7 +61,7 @@ extension NodeBackend {
                 .conflict, "the new join token was revoked immediately after it was created",
                 hint: "hivemind cluster token create")
         }
-        log.notice("join token rotated", metadata: ["token": "\(old)", "new token": "\(token.id)"])
+        log.notice("join token rotated", metadata: ["token": "\(old)", "new_token": "\(token.id)"])
         return JoinTokenView(row, token: token.text)
     }
 

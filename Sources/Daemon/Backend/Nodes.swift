@@ -62,7 +62,7 @@ extension NodeBackend {
     /// As this node's kernel tells; nil also when that cannot be asked.
     private func lastHandshake(with node: NodeID) async -> Timestamp? {
         do { return try await effects.networking.handshakes()[node] } catch {
-            log.debug("cannot read WireGuard handshake times from the kernel", metadata: ["why": "\(error)"])
+            log.debug("cannot read WireGuard handshake times from the kernel", metadata: ["reason": "\(error)"])
             return nil
         }
     }
@@ -74,7 +74,7 @@ extension NodeBackend {
             guard let row, level >= .level5, row.liveness == .ready else { return [] }
             return try await calls.ask(TaskCall.hiddenDevices, ofAny: row, deadline: .seconds(1)).obstacles ?? []
         } catch {
-            log.debug("cannot get the hidden devices of a node", metadata: ["node": "\(node)", "why": "\(error)"])
+            log.debug("cannot get the hidden devices of a node", metadata: ["node": "\(node)", "reason": "\(error)"])
             return []
         }
     }

@@ -46,7 +46,7 @@ final class PendingActs: Sendable {
                     log.error(
                         "cannot save audit record",
                         metadata: [
-                            "actor": "\(act.actor)", "what": "\(act.what) \(act.kind) \(act.namespace)/\(act.name)",
+                            "actor": "\(act.actor)", "action": "\(act.what) \(act.kind) \(act.namespace)/\(act.name)",
                             "error": "\(error)",
                         ])
                 }

@@ -84,7 +84,7 @@ struct PolicyEnds {
         _ passage: Reachability.Passage, _ rules: [String], in namespace: String, _ app: ObjectKey
     ) -> String? {
         let shown: [String] = namespace == app.namespace ? rules : ["a policy in namespace `\(namespace)`"]
-        let verb: String = shown.count == 1 ? "refuses" : "refuse"
+        let verb: String = shown.count == 1 ? "denies" : "deny"
         let subject: String = shown.joined(separator: ", ")
         switch passage {
         case .open: return nil

@@ -40,7 +40,7 @@ extension NodeBackend {
             throw Problem(.notFound, "the node of task `\(id)` of app `\(task.app.name)` was removed from the cluster")
         }
         guard meta.level >= .level5 else { throw LevelPlan.gap(to: .level5, meta, nodes).problem }
-        return try await remote(SessionCall.openSession(spec), on: node, of: "task `\(id)`")
+        return try await remote(SessionCall.openSession(spec), on: node, of: "task `\(id)` of app `\(task.app.name)`")
     }
 
     private func remote<Call: NodeCall>(_ opening: Call, on node: NodeRow, of subject: String) async throws

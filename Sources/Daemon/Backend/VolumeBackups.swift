@@ -159,7 +159,7 @@ extension NodeBackend {
         do { try await write(change) } catch {
             log.warning(
                 "cannot record the result of a backup",
-                metadata: ["volume": "\(key)", "why": "\(failureText(error))"])
+                metadata: ["volume": "\(key)", "reason": "\(failureText(error))"])
         }
     }
 

@@ -56,7 +56,7 @@ extension NodeBackend {
         do { _ = try await deleteVolume(key) } catch {
             log.warning(
                 "cannot delete the empty volume of a failed clone",
-                metadata: ["volume": "\(key)", "why": "\(failureText(error))"])
+                metadata: ["volume": "\(key)", "reason": "\(failureText(error))"])
         }
     }
 }

@@ -54,7 +54,8 @@ extension NodeBackend {
                         ?? []
                 } catch {
                     log.info(
-                        "cannot get volume details from a node", metadata: ["node": "\(node.name)", "why": "\(error)"])
+                        "cannot get volume details from a node",
+                        metadata: ["node": "\(node.name)", "reason": "\(error)"])
                 }
             }
             for fact in found { facts[fact.key] = fact }

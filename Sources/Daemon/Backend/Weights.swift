@@ -99,7 +99,7 @@ extension NodeBackend {
                     } catch {
                         log.info(
                             "cannot get model status from a node",
-                            metadata: ["node": "\(node.name)", "why": "\(failureText(error))"])
+                            metadata: ["node": "\(node.name)", "reason": "\(failureText(error))"])
                         return (node, nil)
                     }
                 }

@@ -127,7 +127,7 @@ package struct Autoscaler: Service {
             } catch let problem as Problem where problem.code == .conflict {
                 // Somebody was quicker; the others are scaled all the same.
                 log.notice(
-                    "autoscaling skipped a service", metadata: ["app": "\(row.app)", "why": "\(problem.detail)"])
+                    "autoscaling skipped a service", metadata: ["app": "\(row.app)", "reason": "\(problem.detail)"])
                 continue
             }
             backend.record(

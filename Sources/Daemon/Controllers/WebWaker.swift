@@ -40,7 +40,7 @@ package struct WebWaker: Service {
                         if refused.insert(service).inserted {
                             log.warning(
                                 "cannot wake an idle service for an incoming request",
-                                metadata: ["app": "\(service.app)", "why": "\(failureText(error))"])
+                                metadata: ["app": "\(service.app)", "reason": "\(failureText(error))"])
                         }
                     }
                 }

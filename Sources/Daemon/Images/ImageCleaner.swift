@@ -23,7 +23,7 @@ package struct ImageCleaner: Service {
                 do { try await Task.sleep(for: Self.interval) } catch { return }
                 guard let room = disk.room else { continue }
                 do { try await clean(room, now: Clock.now()) } catch {
-                    log.warning("cannot check for unused images", metadata: ["why": "\(reason(for: error).message)"])
+                    log.warning("cannot check for unused images", metadata: ["reason": "\(reason(for: error).message)"])
                 }
             }
         }

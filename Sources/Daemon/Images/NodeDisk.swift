@@ -86,7 +86,7 @@ package struct NodeDisk: Sendable {
             do { try await runtime.removeImage(image.name) } catch {
                 let reason = reason(for: error)
                 if reason.code == .imageNotFound { continue }
-                log.warning("cannot remove image", metadata: ["image": "\(image.name)", "why": "\(reason.message)"])
+                log.warning("cannot remove image", metadata: ["image": "\(image.name)", "reason": "\(reason.message)"])
                 leftover.refusal = reason.message
             }
             removed.append(leftover)
@@ -118,7 +118,7 @@ package struct NodeDisk: Sendable {
         do { return try await volumes.usedBytes(volume) ?? 0 } catch {
             log.info(
                 "cannot measure the size of a volume",
-                metadata: ["volume": "\(volume)", "why": "\(reason(for: error).message)"])
+                metadata: ["volume": "\(volume)", "reason": "\(reason(for: error).message)"])
             return 0
         }
     }

@@ -41,7 +41,7 @@ package final class NodeImages: Sendable {
                 case .failure(let error):
                     log.debug(
                         "cannot list the images of a node",
-                        metadata: ["node": "\(node.name)", "why": "\(error)"])
+                        metadata: ["node": "\(node.name)", "reason": "\(error)"])
                     survey.silent.append(node.name)
                 }
             }
@@ -60,7 +60,7 @@ package final class NodeImages: Sendable {
                 })
         } catch {
             // Only for debugging: the node that asks reports it if no other node has the layer either.
-            log.debug("cannot send an image layer to a node", metadata: ["member": "\(member)", "why": "\(error)"])
+            log.debug("cannot send an image layer to a node", metadata: ["member": "\(member)", "reason": "\(error)"])
             return []
         }
     }

@@ -80,7 +80,7 @@ package struct ClusterLogs: Sendable {
                 guard let node = nodes.first(where: { $0.id == id }) else {
                     return LogSource(id: "node \(id.raw)") {
                         CopiedLogs(node: id, selection: selection, calls: calls).lines { copy in
-                            let gone = "node \(id.raw) was removed from the cluster, so its logs are gone"
+                            let gone = "a node (id \(id.raw)) was removed from the cluster, and its logs with it"
                             return copy.map { "\(gone): \($0.words)" } ?? gone
                         }
                     }

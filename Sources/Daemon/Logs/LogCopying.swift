@@ -108,7 +108,7 @@ package struct LogCopying: Service {
                     for task in answer.lacking ?? [] { progress.marks[task] = nil }
                 } catch {
                     log.debug(
-                        "cannot copy logs to another node", metadata: ["to": "\(keeper.name)", "why": "\(error)"])
+                        "cannot copy logs to another node", metadata: ["to": "\(keeper.name)", "reason": "\(error)"])
                     if error is Problem { progress.restsUntil = .now + Self.rest }
                     return
                 }
@@ -120,7 +120,7 @@ package struct LogCopying: Service {
 
     private func clear() async {
         do { try await copies.clear(calls.state, own: calls.own) } catch {
-            log.debug("cannot clean up log copies", metadata: ["why": "\(error)"])
+            log.debug("cannot clean up log copies", metadata: ["reason": "\(error)"])
         }
     }
 }

@@ -190,7 +190,7 @@ package final class MetricStore: Sendable {
     }
 
     private func prepare() throws(DiskFailure) {
-        guard mkdir(directory, 0o750) == 0 || errno == EEXIST else { throw DiskFailure("make", directory) }
+        guard mkdir(directory, 0o750) == 0 || errno == EEXIST else { throw DiskFailure("create", directory) }
         guard let room = DiskRoom(at: directory) else { throw DiskFailure("check the free space of", directory) }
         guard room.freeBytes > limits.freeBytesMin else {
             throw DiskFailure(

@@ -80,7 +80,7 @@ package struct HubReader: Sendable {
             throw fault
         }
         do { try await catalogue.keep(answer) } catch {
-            log.warning("cannot cache a hub response", metadata: ["hub": "\(hub.host)", "why": "\(error)"])
+            log.warning("cannot cache a hub response", metadata: ["hub": "\(hub.host)", "reason": "\(error)"])
         }
         return answer
     }

@@ -47,9 +47,9 @@ package struct HubRenewer: Service {
             let views = try await reader.refresh(nil)
             guard let reason = views.compactMap(\.reason).first else { return }
             log.info(
-                "cannot refresh some cached hub responses", metadata: ["hub": "\(hub)", "why": "\(reason.message)"])
+                "cannot refresh some cached hub responses", metadata: ["hub": "\(hub)", "reason": "\(reason.message)"])
         } catch {
-            log.warning("cannot refresh cached hub responses", metadata: ["hub": "\(hub)", "why": "\(error)"])
+            log.warning("cannot refresh cached hub responses", metadata: ["hub": "\(hub)", "reason": "\(error)"])
         }
     }
 }

@@ -55,7 +55,7 @@ package struct WeightsKeeper: Service {
             var own = Own()
             while !Task.isCancelled {
                 do { try await look(&own) } catch {
-                    log.debug("cannot continue model downloads", metadata: ["why": "\(failureText(error))"])
+                    log.debug("cannot continue model downloads", metadata: ["reason": "\(failureText(error))"])
                 }
                 do { try await Task.sleep(for: Self.interval) } catch { break }
             }
@@ -117,7 +117,7 @@ package struct WeightsKeeper: Service {
             try await record(row, .failed, reason)
             log.warning(
                 "cannot install model files into a volume",
-                metadata: ["volume": "\(row.key)", "why": "\(reason.message)"])
+                metadata: ["volume": "\(row.key)", "reason": "\(reason.message)"])
         }
     }
 
@@ -246,7 +246,7 @@ package struct WeightsKeeper: Service {
                 guard last < Self.copiesMax, Self.mayPass(error) else { throw error }
                 log.info(
                     "model copy interrupted; will retry",
-                    metadata: ["volume": "\(row.key)", "why": "\(Self.reason(of: error).message)"])
+                    metadata: ["volume": "\(row.key)", "reason": "\(Self.reason(of: error).message)"])
                 try await Task.sleep(for: Self.copyPause)
                 desk.begin(row.key)
             }
@@ -299,7 +299,7 @@ package struct WeightsKeeper: Service {
             }
         } catch {
             let reason = Self.reason(of: error)
-            log.info("model verification stopped", metadata: ["volume": "\(row.key)", "why": "\(reason.message)"])
+            log.info("model verification stopped", metadata: ["volume": "\(row.key)", "reason": "\(reason.message)"])
             desk.end(check: row.key, reason: reason)
         }
     }

@@ -48,7 +48,7 @@ package struct ClusterSeal: Sendable {
         // A node that became a voter a moment ago gets the cluster's key here.
         if voters.contains(where: { $0.id == own }) { _ = try await calls.clusterKey() }
         do { return try here() } catch {
-            log.debug("cannot decrypt a secret on this node; trying other nodes", metadata: ["why": "\(error)"])
+            log.debug("cannot decrypt a secret on this node; trying other nodes", metadata: ["reason": "\(error)"])
         }
         var faults: [String] = []
         for node in voters where node.id != own {
@@ -72,7 +72,7 @@ package struct ClusterSeal: Sendable {
             } catch {
                 log.debug(
                     "a node could not encrypt a secret",
-                    metadata: ["node": "\(node.name)", "why": "\(Self.text(error))"])
+                    metadata: ["node": "\(node.name)", "reason": "\(Self.text(error))"])
             }
         }
         guard makesKey, isVoter else {

@@ -52,7 +52,7 @@ extension ServedSessions {
             let taken = try await write(input, traffic.session, traffic.sequence, for: member)
             return PeerReply.encode(piece: Array("\(taken)".utf8))
         } catch {
-            log.debug("session ended", metadata: ["member": "\(member)", "why": "\(error)"])
+            log.debug("session ended", metadata: ["member": "\(member)", "reason": "\(error)"])
             return PeerReply.encode(piece: nil)
         }
     }

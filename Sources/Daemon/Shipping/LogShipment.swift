@@ -217,8 +217,9 @@ struct LogShipment {
             let count = page.lostLines > 0 ? "\(page.lostLines)" : "some"
             means.log.warning(
                 "log rotation deleted lines before they were sent to a log target",
-                metadata: ["target": "\(name)", "task": "\(id)", "lines": "\(count)"])
-            let text = "[\(count) lines are missing here: they were deleted before they could be sent]"
+                metadata: ["target": "\(name)", "app": "\(task.app)", "task": "\(id)", "lines": "\(count)"])
+            let missing = page.lostLines > 0 ? plural(page.lostLines, "line is", "lines are") : "some lines are"
+            let text = "[\(missing) missing here: deleted by log rotation before forwarding]"
             let line = TaskLogLine(at: page.lines.first?.at ?? Clock.now(), stream: .stderr, text: text)
             batch.add([line], first: max(0, page.first - 1), of: source)
         }

@@ -105,7 +105,7 @@ package final class SimulatedNetworking: Networking {
     /// As given to `serve` last.
     var web: WebTable { state.withLock { $0.web } }
 
-    package func serve(_ table: WebTable) async throws -> [Reason] {
+    package func serve(_ table: WebTable) async throws -> [WebObstacle] {
         state.withLock { $0.web = table }
         return []
     }

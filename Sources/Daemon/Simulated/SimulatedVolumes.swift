@@ -31,7 +31,7 @@ package final class SimulatedVolumes: VolumeDriver {
         try state.withLock { try $0.faults.take(.ensureVolume) }
         let path = try path(key)
         try await pool.runIfActive {
-            try Self.attempt("make", key) {
+            try Self.attempt("create", key) {
                 try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
             }
         }

@@ -56,7 +56,7 @@ struct TestRestore: Sendable {
             if Task.isCancelled || error is CancellationError { throw error }
             log.warning(
                 "cannot check the free disk space; testing the backup anyway",
-                metadata: ["volume": "\(key)", "why": "\(error)"])
+                metadata: ["volume": "\(key)", "reason": "\(error)"])
             return 0
         }
     }
@@ -126,7 +126,7 @@ struct TestRestore: Sendable {
             for key in try await volumes.list() where Self.isLeftover(key) {
                 if try await state.read({ try $0.volume(key) }) == nil { await remove(key) }
             }
-        } catch { log.warning("cannot check for leftover files of test restores", metadata: ["why": "\(error)"]) }
+        } catch { log.warning("cannot check for leftover files of test restores", metadata: ["reason": "\(error)"]) }
     }
 
     static func isLeftover(_ key: ObjectKey) -> Bool {
@@ -137,7 +137,7 @@ struct TestRestore: Sendable {
         do { try await volumes.delete(scratch) } catch {
             log.warning(
                 "cannot delete the files of a test restore; will retry",
-                metadata: ["volume": "\(scratch)", "why": "\(error)"])
+                metadata: ["volume": "\(scratch)", "reason": "\(error)"])
         }
     }
 }

@@ -51,7 +51,7 @@ package struct VolumeBackupMaker: Service {
                                 running.end(row.volume)
                             }
                         }
-                    } catch { log.debug("cannot check for due backups", metadata: ["why": "\(error)"]) }
+                    } catch { log.debug("cannot check for due backups", metadata: ["reason": "\(error)"]) }
                     do { try await Task.sleep(for: Self.interval) } catch { break }
                 }
                 group.cancelAll()
@@ -88,7 +88,7 @@ package struct VolumeBackupMaker: Service {
         var end = RecordVolumeBackup.End(at: at, next: nil, files: row.files, reason: nil)
         // Only so that people see it: without a leader it is made all the same.
         do { try await propose(nil, of: row, due: due) } catch {
-            log.debug("cannot record the start of a backup", metadata: ["why": "\(failureText(error))"])
+            log.debug("cannot record the start of a backup", metadata: ["reason": "\(failureText(error))"])
         }
         do {
             guard let own = try await state.read({ try $0.node(node) }) else { return }
@@ -107,7 +107,7 @@ package struct VolumeBackupMaker: Service {
             if Task.isCancelled { return }
             end.reason = VolumeCopy.fault(error)
             log.warning(
-                "backup failed", metadata: ["volume": "\(row.volume)", "why": "\(end.reason?.message ?? "")"])
+                "backup failed", metadata: ["volume": "\(row.volume)", "reason": "\(end.reason?.message ?? "")"])
         }
         await record(end, of: row, due: due)
     }
@@ -127,7 +127,7 @@ package struct VolumeBackupMaker: Service {
                 end.schedule = row.schedule
                 return try await propose(end, of: row, due: due)
             } catch {
-                log.debug("cannot record the result of a backup yet", metadata: ["why": "\(failureText(error))"])
+                log.debug("cannot record the result of a backup yet", metadata: ["reason": "\(failureText(error))"])
             }
             try? await Task.sleep(for: Self.interval)
         }

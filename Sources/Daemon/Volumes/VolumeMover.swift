@@ -50,7 +50,7 @@ package struct VolumeMover: Service {
 
     private func repeating(_ complaint: Logger.Message, _ body: () async throws -> Void) async {
         while !Task.isCancelled {
-            do { try await body() } catch { log.debug(complaint, metadata: ["why": "\(failureText(error))"]) }
+            do { try await body() } catch { log.debug(complaint, metadata: ["reason": "\(failureText(error))"]) }
             do { try await Task.sleep(for: Self.interval) } catch { return }
         }
     }
@@ -74,7 +74,7 @@ package struct VolumeMover: Service {
             "volume move entered a new phase",
             metadata: [
                 "move": "\(step.move)", "phase": "\(step.to.rawValue)",
-                "why": "\(step.reason?.message ?? "-")",
+                "reason": "\(step.reason?.message ?? "-")",
             ])
     }
 
@@ -168,7 +168,7 @@ package struct VolumeMover: Service {
             own.pauses[move.id] = ContinuousClock.now + Self.pause
             log.warning(
                 "cannot delete the old copy of a moved volume yet",
-                metadata: ["volumes": "\(move.volumes)", "why": "\(failureText(error))"])
+                metadata: ["volumes": "\(move.volumes)", "reason": "\(failureText(error))"])
             return
         }
         try await propose(move.step(move.reason == nil ? .done : .failed))

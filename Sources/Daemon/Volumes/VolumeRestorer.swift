@@ -113,7 +113,7 @@ package final class VolumeRestorer: Service {
             } catch {
                 log.warning(
                     "cannot delete the files of a failed restore yet",
-                    metadata: ["volume": "\(key)", "why": "\(failureText(error))"])
+                    metadata: ["volume": "\(key)", "reason": "\(failureText(error))"])
             }
         }.value
         release(key)
@@ -138,7 +138,7 @@ package final class VolumeRestorer: Service {
                         hasListed = true
                     }
                 } catch {
-                    log.debug("cannot check for old copies of volumes", metadata: ["why": "\(failureText(error))"])
+                    log.debug("cannot check for old copies of volumes", metadata: ["reason": "\(failureText(error))"])
                 }
                 do { try await Task.sleep(for: Self.interval) } catch { return }
             }

@@ -49,7 +49,7 @@ package struct RequestLog: Sendable {
         if size == nil {
             let folder = "\(store.directory)/\(Self.folder.raw)"
             for folder in [store.directory, folder] where mkdir(folder, 0o700) != 0 && errno != EEXIST {
-                throw DiskFailure("make", folder)
+                throw DiskFailure("create", folder)
             }
         }
         try MetricFile.append(bytes, to: path, size: size)

@@ -9,13 +9,6 @@ internal import ServiceLifecycle
 package import Store
 internal import Synchronization
 
-/// Something in the way of web routes on a node.
-package struct WebObstacle: Hashable, Codable, Sendable {
-    /// Nil: of all.
-    package var domain: String?
-    package var reason: Reason
-}
-
 /// What is in the way of web routes on this node, as its last look found it.
 package final class WebObstacles: Sendable {
     /// Where the proxy of this node listens.
@@ -89,10 +82,7 @@ package final class WebPublisher: Service {
     private func serve(_ plan: WebPlan) async -> [WebObstacle] {
         let (table, faults) = await certificates.table(plan)
         do {
-            return try await networking.serve(table).map { reason in
-                let own = table.targets.first { reason.message.contains("`\($0.address)`") }
-                return WebObstacle(domain: own?.address.domain, reason: reason)
-            } + faults
+            return try await networking.serve(table) + faults
         } catch { return [WebObstacle(reason: reason(for: error))] + faults }
     }
 

@@ -199,9 +199,9 @@ extension MetricStore {
             case .damaged(let file, let why):
                 log.warning(
                     "moved a corrupt metrics history file aside",
-                    metadata: ["file": "\(file)", "why": "\(why)"])
+                    metadata: ["file": "\(file)", "reason": "\(why)"])
             case .stopped(let why):
-                log.warning("cannot write the metrics history", metadata: ["why": "\(why)"])
+                log.warning("cannot write the metrics history", metadata: ["reason": "\(why)"])
             case .resumed: log.notice("writing the metrics history again")
             }
         }

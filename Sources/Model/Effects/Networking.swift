@@ -68,7 +68,7 @@ public protocol Networking: Sendable {
     /// Has the node's web proxy serve exactly this, on its ports for http and https. Costs next to nothing when it does already.
     /// - Returns: what is in the way of some of it.
     /// - Throws: when nothing of it can be served.
-    func serve(_ table: WebTable) async throws -> [Reason]
+    func serve(_ table: WebTable) async throws -> [WebObstacle]
 
     /// What the web proxy has counted of each route it serves. Nothing of those of which nobody knows it now.
     func webTraffic() async -> [WebTraffic]
@@ -374,5 +374,17 @@ public struct TrafficTrial: Hashable, Codable, Sendable {
     public init(tried: [String] = [], failed: [Reason] = []) {
         self.tried = tried
         self.failed = failed
+    }
+}
+
+/// A reason why a node does not serve some or all web routes.
+public struct WebObstacle: Hashable, Codable, Sendable {
+    /// Nil if it affects every domain.
+    public var domain: String?
+    public var reason: Reason
+
+    public init(domain: String? = nil, reason: Reason) {
+        self.domain = domain
+        self.reason = reason
     }
 }

@@ -14,7 +14,7 @@ actor WebProxy {
     private let directory: String
     private let ports: WebPorts
     /// What is in force, and what could not be had.
-    private var last: (table: WebTable, obstacles: [Reason])?
+    private var last: (table: WebTable, obstacles: [WebObstacle])?
     private var lastTry: ContinuousClock.Instant?
     private var counters = ProxyCounters()
     /// The process that counts now is asked about its servers, too.
@@ -39,7 +39,7 @@ actor WebProxy {
     /// Leads to what `table` says; costs next to nothing when that is in force.
     /// - Returns: what is in the way of some of it.
     /// - Throws: when nothing of it can be served.
-    func serve(_ table: WebTable) throws(NetworkError) -> [Reason] {
+    func serve(_ table: WebTable) throws(NetworkError) -> [WebObstacle] {
         if let refusal = worker.refusal { throw refusal }
         let master = master
         if let last, last.table == table, table.isEmpty || master != nil {
@@ -84,6 +84,7 @@ actor WebProxy {
         guard configuration.httpPort != nil || configuration.httpsPort != nil else {
             throw NetworkError(.busy, obstacles.map(\.message).joined(separator: "; "), hint: obstacles.first?.hint)
         }
+        var found = obstacles.map { WebObstacle(reason: $0) }
         while master == nil || description() != configuration.identity {
             let file = "\(directory)/\(ProxyConfiguration.file)"
             // Thousands of them take seconds to read, and those that are in use are good.
@@ -93,7 +94,7 @@ actor WebProxy {
             // What runs must find a file that is good, whenever it reads it again.
             let check = try program.run(["-c", "-f", "\(file).new"])
             if check.status != 0 {
-                obstacles.append(try leaveOut(of: &configuration, check.text))
+                found.append(try leaveOut(of: &configuration, check.text))
                 continue
             }
             if hasCertificates { try Self.write(Array(configuration.text.utf8), to: "\(file).new") }
@@ -119,8 +120,8 @@ actor WebProxy {
             break
         }
         try seat(configuration.table)
-        last = (table, obstacles)
-        return obstacles
+        last = (table, found)
+        return found
     }
 
     /// Replicas come and go in the process that runs. Its file stays as it is: it is written anew before it is read again.
@@ -206,7 +207,9 @@ actor WebProxy {
     /// One route that the program does not understand must not hold up the others.
     /// - Parameter said: as `[ALERT] … parsing [/…/haproxy.cfg.new:71]: …`
     /// - Returns: what is served without.
-    private func leaveOut(of configuration: inout ProxyConfiguration, _ said: String) throws(NetworkError) -> Reason {
+    private func leaveOut(of configuration: inout ProxyConfiguration, _ said: String) throws(NetworkError)
+        -> WebObstacle
+    {
         let alert = said.split(separator: "\n").first {
             $0.contains("[ALERT]") && $0.contains("\(ProxyConfiguration.file).new:")
         }
@@ -218,9 +221,10 @@ actor WebProxy {
         }
         configuration.table.targets.removeAll { $0.address == target.address }
         let why = alert.split(separator: "]:", maxSplits: 1).last ?? alert
-        return Reason(
+        let reason = Reason(
             .networkFailed, "the route `\(target.address)` is not served:\(why.prefix(300))",
             hint: "change it: hivemind route add \(target.address) --app \(target.spec.app)")
+        return WebObstacle(domain: target.address.domain, reason: reason)
     }
 
     /// Ends it at once.

@@ -332,7 +332,6 @@ public final class ContainerdRuntime: Runtime {
         var options = CallOptions.defaults
         options.timeout = .seconds(2)
         guard let version = try? await client.unary.version.version(.init(), options: options) else {
-            info.conditions.append("containerd does not answer")
             return info
         }
         info.version = version.version
