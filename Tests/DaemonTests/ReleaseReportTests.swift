@@ -44,6 +44,15 @@ import Testing
         #expect(looping.status == .degraded && looping.reason?.code == .crashLoop && looping.replicas.ready == 0)
         let recovered = Views.app(picture, placement: nil, now: now + 51_000)
         #expect(recovered.status == .running && recovered.reason == nil && recovered.replicas.ready == 1)
+
+        // While the app is being deleted, it shows why a container cannot be removed.
+        try apply(.deleteApp(AppChange(app: key)))
+        var stuck = TaskStatus(state: .stopping, ready: false, pid: 7, restarts: 6, startedAt: now + 40_000)
+        stuck.reason = Reason(.stopped, "stopped; its container cannot be removed yet: busy")
+        try apply(.recordTasks(RecordTasks(reports: [TaskReport(task: "t1", status: stuck)])))
+        let deleted = try #require(try state.read { try AppPicture($0, key) })
+        let deleting = Views.app(deleted, placement: nil, now: now + 60_000)
+        #expect(deleting.status == .deleting && deleting.reason == stuck.reason)
     }
 
     @Test func `a rollback names the secrets, host paths and routes that it did not restore`() throws {

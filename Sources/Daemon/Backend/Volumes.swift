@@ -116,7 +116,7 @@ extension NodeBackend {
         if let loss, !loss.isNodeRemoved {
             throw Problem(
                 .timeout, "volume `\(key)` will be deleted when node `\(loss.nodeName)` is up again",
-                hint: "if the node is gone for good: hivemind node remove \(loss.nodeName)")
+                hint: "if the node is permanently gone: hivemind node remove \(loss.nodeName)")
         }
         // The name is free again once the data is gone.
         let deadline = ContinuousClock.now + .seconds(30)

@@ -238,7 +238,7 @@ extension NodeBackend {
         } else if source == "local" {
             hint =
                 "add the CA certificate from `hivemind route authority` to your browser, or use a public CA: "
-                + "hivemind route authority --email you@\(route.domain)"
+                + "`hivemind route authority --email you@\(route.domain)`"
         }
         return WebRouteCheckView.Step("certificate", passed: passed, detail, hint: hint)
     }

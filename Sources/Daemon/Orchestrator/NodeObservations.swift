@@ -174,8 +174,8 @@ extension NodeReconciler {
         return Reason(reason.code, String(reason.message[..<range.lowerBound]), hint: reason.hint)
     }
 
-    /// Whether a task's reason reports that its container cannot be removed. The reason keeps the code of the stop, and a
-    /// released node must be able to read it, so there is no field for this.
+    /// Whether a task's reason reports that its container cannot be removed. The reason keeps the code of the stop,
+    /// and released nodes store it too, so there is no field for this.
     public static func isFailedRemoval(_ reason: Reason) -> Bool { withoutTrouble(reason) != reason }
 
     private mutating func probed(_ container: ContainerID, _ result: ProbeResult, now: Timestamp) -> [Action] {

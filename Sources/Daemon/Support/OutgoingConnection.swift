@@ -46,7 +46,7 @@ package final class OutgoingConnection: Sendable {
         } catch {
             let why = Self.why(error)
             throw Problem(
-                why == Self.silence ? .timeout : .conflict, "cannot reach `\(host)` on port \(port): \(why)",
+                Self.isTimeout(error) ? .timeout : .conflict, "cannot reach `\(host)` on port \(port): \(why)",
                 hint: "check the address, and that this node can reach it")
         }
     }
@@ -138,15 +138,21 @@ package final class OutgoingConnection: Sendable {
         }
     }
 
-    private static let silence = "connection timed out"
+    private static func isTimeout(_ error: any Error) -> Bool {
+        switch error {
+        case let error as NIOConnectionError: error.connectionErrors.first.map { isTimeout($0.error) } ?? false
+        case ChannelError.connectTimeout: true
+        case let error as IOError: error.errnoCode == ETIMEDOUT
+        default: false
+        }
+    }
 
     package static func why(_ error: any Error) -> String {
         switch error {
         case let problem as Problem: problem.detail
         case let error as NIOConnectionError:
             error.connectionErrors.first.map { why($0.error) } ?? "host name not found"
-        case ChannelError.connectTimeout: silence
-        case let error as IOError where error.errnoCode == ETIMEDOUT: silence
+        case _ where isTimeout(error): "connection timed out"
         case let error as IOError: String(cString: strerror(error.errnoCode))
         default: "\(error)"
         }

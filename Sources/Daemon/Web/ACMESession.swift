@@ -123,7 +123,8 @@ struct ACMESession {
             let isRequired = fault.type == "externalAccountRequired" || directory.meta?.externalAccountRequired == true
             if isRequired, request.externalAccountBinding == nil, !fault.isTransient {
                 fault.message +=
-                    " (it requires external account binding: hivemind route authority --eab-kid ID --eab-secret SECRET)"
+                    " (the ACME server requires external account binding: "
+                    + "`hivemind route authority --eab-kid ID --eab-secret SECRET`)"
             }
             throw fault
         }
