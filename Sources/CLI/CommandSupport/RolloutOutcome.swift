@@ -16,6 +16,7 @@ package struct RolloutOutcome: Sendable {
     var isWayBack: Bool
     /// Paths of services at which what was asked for mounts something itself.
     package var namedMounts: [String: Set<String>]
+    package var steps: (any DeploySteps)?
 
     package init(
         client: Client, output: Output, app: String, verb: String, isWayBack: Bool = false,
@@ -45,25 +46,38 @@ package struct RolloutOutcome: Sendable {
             ?? answer.value.rollout.flatMap { $0.state == .running && $0.rest == nil ? $0.id : nil }
         if wait.isNotWaiting {
             try await showOperation(operation, answer)
+            _ = try await steps?.complete()
             return await showKept(answer.value)
         }
         let watch = RolloutWatch(
             client: client, app: app, terminal: terminal, timeout: try wait.deadline(), started: started)
         let isUnchanged = answer.status == 200 && operation == nil
         let rollout: RolloutView?? = try await terminal.untilInterrupted {
-            if let operation { return try await watch.operation(operation) }
+            if let operation {
+                return try await watch.operation(operation) { await announce(release: $0, remaining: $1) }
+            }
             if !isUnchanged { _ = try await watch.settled() }
             return nil
         }
         guard let ended = rollout else {
+            let again = steps?.pending.map { ", or run this command again to \($0)" } ?? ""
             throw CLIError(
-                .interrupted, "stopped waiting; the \(verb) of `\(app)` goes on",
-                hint: "watch it with `hivemind app info \(app)\(output.context)`")
+                .interrupted, "stopped waiting; the \(verb) of `\(app)` continues",
+                hint: "run `hivemind app info \(app)\(output.context)` to see its progress\(again)")
         }
-        if let ended { try await check(ended) }
+        if let ended {
+            if ended.state == .rolledBack || ended.state == .failed { await steps?.revert() }
+            try await check(ended)
+        }
         let view = try await client.call(AppAPI.get, app)
-        if isUnchanged, doubts.isEmpty { output.note("`\(app)` is as asked for already: nothing to change") }
         try output.show(json: view.body, names: [app]) { AppText.summary(view.value).rendered($0) }
+        let hasOtherChanges = try await steps?.complete() ?? false
+        if isUnchanged, doubts.isEmpty {
+            output.note(
+                hasOtherChanges
+                    ? "the services of `\(app)` are up to date, so no new release was created"
+                    : "app `\(app)` is up to date: nothing to change")
+        }
         for service in view.value.services {
             for mount in service.spec.mounts {
                 guard case .volume(let name) = mount.source,
@@ -82,6 +96,28 @@ package struct RolloutOutcome: Sendable {
         }
         if tellRest(view.value) { return }
         output.next("logs \(app) -f", "ps \(app)")
+    }
+
+    /// Prints where the app serves, so that the user need not wait while the release is watched.
+    private func announce(release: Int, remaining: Duration) async {
+        let end = terminal.elapsed() + remaining
+        var addresses = await steps?.startEarly() ?? []
+        guard !output.format.isForPrograms else { return }
+        // The summary has the addresses too, so a failed read is not reported here.
+        if let view = try? await client.call(AppAPI.get, app).value {
+            addresses += PublishedText.lines(of: view)
+            if addresses.isEmpty, view.services.count == 1 {
+                addresses = ["\(Format.name(view.name, view.namespace)) (inside the cluster)"]
+            }
+        }
+        guard !Task.isCancelled else { return }
+        output.note("app `\(app)` is ready\(addresses.isEmpty ? "" : " at:")")
+        for address in addresses { output.note("  \(address.printable)") }
+        let seconds = max(1, Int(((end - terminal.elapsed()) / .seconds(1)).rounded(.up)))
+        let advice =
+            steps?.pending.map { "keep this command running to \($0)" }
+            ?? "Ctrl-C is safe: the rollout continues in the cluster"
+        output.note("watching release \(release) for \(plural(seconds, "more second")); \(advice)")
     }
 
     /// Of a release that goes no further by itself: why, and what goes on.

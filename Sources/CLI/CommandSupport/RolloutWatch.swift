@@ -31,8 +31,12 @@ package struct RolloutWatch: Sendable {
     }
 
     /// Until the operation is not `running` any more, or rests.
+    /// - Parameter whenServing: called once, when every replica serves the release and it is only being watched.
     /// - Throws: `CLIError` with `.timeout` when the time is over.
-    package func operation(_ id: String) async throws -> RolloutView {
+    package func operation(
+        _ id: String, whenServing: ((_ release: Int, _ remaining: Duration) async -> Void)? = nil
+    ) async throws -> RolloutView {
+        var isAnnounced = false
         var progress = Progress(terminal: terminal)
         var tasks = TaskLines()
         return try await poll(&progress) { progress in
@@ -43,6 +47,11 @@ package struct RolloutWatch: Sendable {
             progress.update(
                 [("", "\(app): \(Format.progress(of: rollout))")]
                     + tasks.changes(listed.value.items, rollout: rollout) + pulls)
+            if let whenServing, !isAnnounced, let remaining = view.value.watchRemainingMs, remaining > 0 {
+                isAnnounced = true
+                progress.clear()
+                await whenServing(rollout.release, .milliseconds(remaining))
+            }
             return rollout.state == .running && rollout.rest == nil ? nil : rollout
         }
     }

@@ -30,9 +30,10 @@ struct FileSources: Sendable {
         let key = "\(kind.rawValue)s.\(source.name)"
         let own = given[kind]?[source.name]
         let name = own ?? "\(app).\(source.name)"
-        func refuse(_ message: String) {
+        func refuse(_ message: String, remedy: KeyFinding.Remedy? = nil) {
             unread.append(ProjectPlan.GivenFile(kind: kind, name: name, content: SecretBytes([])))
             findings.append(KeyFinding(.refused, nil, key, message, at: source.place))
+            findings[findings.count - 1].remedy = remedy
         }
         let content: [UInt8]
         switch source.content {
@@ -47,7 +48,7 @@ struct FileSources: Sendable {
                 return
             }
         case .variable(let name, let value):
-            guard let value else { return refuse("the variable `\(name)` is not set") }
+            guard let value else { return refuse("the variable `\(name)` is not set", remedy: .setVariable) }
             content = Array(value.utf8)
         case .text(let text): content = Array(text.utf8)
         case .driver(let driver): return refuse("there is no driver `\(driver)`")

@@ -22,6 +22,12 @@ package struct KeyFinding: Codable, Hashable, Sendable {
     package var file: String
     /// From 1.
     package var line: Int
+    /// Selects the hint of a refusal. Not part of the JSON.
+    package var remedy: Remedy?
+
+    package enum Remedy: Sendable { case setVariable, importVolume }
+
+    private enum CodingKeys: String, CodingKey { case service, key, verdict, message, file, line }
 
     package init(_ verdict: Verdict, _ service: String?, _ key: String, _ message: String, at place: Place) {
         self.service = service

@@ -50,6 +50,9 @@ struct MountMapping: Sendable {
         self.ground = ground
     }
 
+    /// Targets of the directories that must be imported into a volume first.
+    var unimported: Set<String> = []
+
     typealias Verdict = (verdict: KeyFinding.Verdict, message: String)
 
     /// - Parameters:
@@ -172,6 +175,7 @@ struct MountMapping: Sendable {
         let command = "hivemind volume import \(name) \(isPlain ? source : source.singleQuoted)"
         let deployed = ground.present.flatMap(\.mounts).contains { $0.source == .volume(name) }
         guard deployed || ground.volumes.contains(name) else {
+            unimported.insert(mount.target)
             return (
                 .refused,
                 "the directory is unreadable or too large for a release (\(Self.filesMax) files, each up to "

@@ -380,17 +380,25 @@ struct ServiceMapping: Sendable {
 
     // MARK: - Files and rights
 
+    /// Marks the refusal that was just added for the mount, if an import resolves it.
+    private mutating func noteImport(of mount: Project.Mount) {
+        guard mounts.unimported.remove(PathText.clean(mount.target)) != nil else { return }
+        findings[findings.count - 1].remedy = .importVolume
+    }
+
     private mutating func mount(_ spec: inout ServiceSpec) {
         let entries = service["volumes"]?.list ?? []
         for mount in service.mounts {
             let entry = entries.first { $0["target"]?.text == mount.target }
             let verdicts = mounts.add(mount, of: name, mode: entry?["tmpfs"]?["mode"]?.text)
             for (verdict, message) in verdicts { say(verdict, "volumes[\(mount.target)]", message, at: mount.place) }
+            noteImport(of: mount)
         }
         for (verdict, message) in borrowed.verdicts { say(verdict, "volumes_from", message) }
         for (target, entry) in borrowed.mounts.sorted(by: { $0.key < $1.key }) {
             let verdicts = mounts.add(entry.mount, of: names[entry.owner] ?? name)
             for (verdict, message) in verdicts { say(verdict, "volumes_from[\(target)]", message) }
+            noteImport(of: entry.mount)
         }
         spec.mounts = mounts.mounts
         for text in service.temporary {

@@ -16,64 +16,57 @@ internal import StorageCommands
 struct Hivemind: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "hivemind",
-        abstract: "Runs containers on one machine or many.",
-        discussion: """
-            Examples:
-              hivemind app deploy web --image nginx --replicas 3 --port 8080:80
-              hivemind ps
-              hivemind logs web -f
-
-            Ends with 0 ok, 1 general, 2 usage, 3 connection, 4 authentication, 5
-            permission, 6 not found, 7 conflict, 8 deploy rolled back, 9 deploy failed, 10
-            timeout.
-            """,
+        abstract: "Run containers on one machine or a cluster.",
+        discussion: RootHelp.discussion,
         version: "hivemind \(BuildInfo.version)",
         groupedSubcommands: [
             CommandGroup(
+                name: "Common",
+                subcommands: [
+                    ShortForm<AppDeploy>.self, UpCommand.self, DownCommand.self, PsCommand.self, LogsCommand.self,
+                    ExecCommand.self, RunCommand.self, WhyCommand.self, ShortForm<AppRestart>.self,
+                    ShortForm<AppRollback>.self, ShortForm<AppStop>.self, ShortForm<AppStart>.self,
+                    ShortForm<AppDelete>.self, AppCommand.self, UICommand.self,
+                ]),
+            CommandGroup(
                 name: "Apps",
                 subcommands: [
-                    AppCommand.self, UpCommand.self, DownCommand.self, ImportCommand.self, ServiceCommand.self,
-                    PsCommand.self,
-                    LogsCommand.self, InspectCommand.self,
+                    ServiceCommand.self, RolloutCommand.self, ShortForm<AppRename>.self, InspectCommand.self,
+                    ImportCommand.self, ModelCommand.self,
                 ]),
-            CommandGroup(name: "Work that ends", subcommands: [JobCommand.self, CronCommand.self]),
-            CommandGroup(
-                name: "Apps, in short",
-                subcommands: [
-                    ShortForm<AppDeploy>.self, ShortForm<AppStop>.self, ShortForm<AppStart>.self,
-                    ShortForm<AppRestart>.self, ShortForm<AppRollback>.self, ShortForm<AppRename>.self,
-                    ShortForm<AppDelete>.self,
-                ]),
+            CommandGroup(name: "Jobs", subcommands: [JobCommand.self, CronCommand.self]),
             CommandGroup(
                 name: "Containers",
                 subcommands: [
-                    RunCommand.self, ExecCommand.self, ShellCommand.self, AttachCommand.self, CopyCommand.self,
-                    PortCommand.self, PortForwardCommand.self,
-                    StatsCommand.self, MetricsCommand.self, TopCommand.self, WaitCommand.self, KillCommand.self,
-                    PauseCommand.self, UnpauseCommand.self,
+                    ShellCommand.self, AttachCommand.self, CopyCommand.self, PortCommand.self, PortForwardCommand.self,
+                    TopCommand.self, WaitCommand.self, KillCommand.self, PauseCommand.self, UnpauseCommand.self,
                 ]),
             CommandGroup(
                 name: "Data and images",
                 subcommands: [
-                    VolumeCommand.self, ImageCommand.self, BuildCommand.self, ConfigCommand.self, SecretCommand.self,
-                    ModelCommand.self,
+                    VolumeCommand.self, ConfigCommand.self, SecretCommand.self, ImageCommand.self, BuildCommand.self,
                 ]),
+            CommandGroup(name: "Networking", subcommands: [RouteCommand.self, NetworkCommand.self]),
             CommandGroup(
-                name: "Node and cluster",
+                name: "Monitoring",
                 subcommands: [
-                    UICommand.self, NodeCommand.self, StatusCommand.self, DoctorCommand.self, WhyCommand.self,
-                    ClusterCommand.self, AlertCommand.self, NotifyCommand.self,
-                    LogTargetCommand.self,
-                    EventsCommand.self, TimelineCommand.self, AuditCommand.self,
-                    QueryCommand.self, SecurityCommand.self, NetworkCommand.self, RouteCommand.self,
-                    RolloutCommand.self, QuotaCommand.self,
-                    SystemCommand.self, DaemonCommand.self, AdminCommand.self, DevCommand.self,
+                    StatusCommand.self, DoctorCommand.self, StatsCommand.self, MetricsCommand.self, EventsCommand.self,
+                    TimelineCommand.self, AlertCommand.self, NotifyCommand.self, LogTargetCommand.self,
+                    QueryCommand.self,
                 ]),
             CommandGroup(
-                name: "Use from elsewhere", subcommands: [LoginCommand.self, ContextCommand.self, AuthCommand.self]),
+                name: "Cluster",
+                subcommands: [
+                    NodeCommand.self, ClusterCommand.self, QuotaCommand.self, SystemCommand.self, DaemonCommand.self,
+                    AdminCommand.self, DevCommand.self,
+                ]),
             CommandGroup(
-                name: "This program",
-                subcommands: [VersionCommand.self, CompletionCommand.self, UninstallCommand.self]),
+                name: "Access control",
+                subcommands: [
+                    LoginCommand.self, ContextCommand.self, AuthCommand.self, SecurityCommand.self, AuditCommand.self,
+                ]),
+            CommandGroup(
+                name: "Other", subcommands: [VersionCommand.self, CompletionCommand.self, UninstallCommand.self]),
         ]
     )
 
@@ -94,6 +87,10 @@ struct Hivemind: AsyncParsableCommand {
     /// Runs one command line and gives its exit code.
     static func execute(_ typed: [String]) async -> Int32 {
         let leading = LeadingOptions(typed)
+        if RootHelp.asksForFullList(leading.rest) {
+            Pager.print(helpMessage(), on: Terminal.current)
+            return CLIExitStatus.ok.rawValue
+        }
         let given = DockerImport.translated(leading.rest) ?? leading.rest
         let isKnown = UsageError.isKnown(given, root: tree(for: given))
         let command = isKnown ? given : inOwnWords(given)
@@ -172,7 +169,8 @@ struct Hivemind: AsyncParsableCommand {
         _ error: any Error, _ arguments: [String], _ terminal: Terminal, otherwise: CLIExitStatus
     ) -> Int32 {
         if exitCode(for: error).isSuccess {
-            Pager.print(ShortFormHelp.mended(fullMessage(for: error)), on: terminal)
+            let text = ShortFormHelp.mended(fullMessage(for: error))
+            Pager.print(RootHelp.isFullList(text) ? RootHelp.overview : text, on: terminal)
             return CLIExitStatus.ok.rawValue
         }
         if otherwise == .usage {

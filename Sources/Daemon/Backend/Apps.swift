@@ -268,13 +268,19 @@ extension NodeBackend {
     }
 
     package func operation(_ id: String) async throws -> OperationView {
+        let minHealthy = Int64(minHealthy / .milliseconds(1))
         let found = try await state.read { state -> OperationView? in
-            guard let rollout = try state.rollout(id: id), let picture = try AppPicture(state, rollout.app) else {
+            guard let rollout = try state.rollout(id: id), var picture = try AppPicture(state, rollout.app) else {
                 return nil
             }
-            return OperationView(
+            var view = OperationView(
                 id: id, kind: "deploy", app: rollout.app.name, namespace: rollout.app.namespace,
                 rollout: Views.rollout(rollout, picture))
+            if rollout.id == picture.rollout?.id {
+                picture.minHealthyMilliseconds = minHealthy
+                view.watchRemainingMs = Rollout.remainingWatch(picture, now: Clock.now())
+            }
+            return view
         }
         guard let found else {
             throw Problem(

@@ -54,6 +54,8 @@ package final class NodeBackend: Sendable {
     package let log: Logger
     /// For reads of a few rows.
     let reader: StateReader
+    /// How long the tasks of a new release must stay healthy, as configured on this node.
+    let minHealthy: Duration
     let startedAt = ContinuousClock.now
 
     /// A write that is not agreed by then is answered with "in doubt".
@@ -65,8 +67,9 @@ package final class NodeBackend: Sendable {
         webObstacles: WebObstacles, calls: NodeCalls, logs: LocalLogs, jobProgress: LocalJobProgress,
         volumes: NodeVolumes,
         seal: ClusterSeal, acts: ActRecorder, notifier: Notifier, logTargetDesk: LogTargetDesk, history: MetricStore,
-        pageListener: PageListener, readers: FileReaders, log: Logger
+        pageListener: PageListener, readers: FileReaders, minHealthy: Duration, log: Logger
     ) {
+        self.minHealthy = minHealthy
         self.state = state
         reader = StateReader(state)
         self.core = core

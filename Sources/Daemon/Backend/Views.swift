@@ -107,7 +107,8 @@ enum Views {
                 desired: row.replicas,
                 running: tasks.filter {
                     $0.status.state == .running && $0.status.pid != nil && picture.silent[$0.node] == nil
-                }.count, ready: ready.count),
+                }.count, ready: ready.count,
+                completed: min(tasks.count(where: \.isCompleted), row.replicas - ready.count)),
             vip: row.spec.endpointMode == .vip && row.spec.isInCluster ? row.vip : nil,
             endpointMode: row.spec.endpointMode,
             endpoints: serving.map(\.address).sorted(),

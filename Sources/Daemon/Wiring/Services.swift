@@ -136,7 +136,7 @@ struct Services {
             webObstacles: webObstacles, calls: calls, logs: logs, jobProgress: jobProgress, volumes: volumes,
             seal: seal, acts: acts, notifier: notifier,
             logTargetDesk: logTargetDesk, history: history,
-            pageListener: pageListener, readers: readers, log: log)
+            pageListener: pageListener, readers: readers, minHealthy: configuration.minHealthy, log: log)
         let routes = RouteTable.all(backend, version: Self.version)
         pageListener.serve(routes, node: backend)
         let disk = NodeDisk(

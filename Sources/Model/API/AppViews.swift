@@ -123,17 +123,29 @@ public struct ReplicaCounts: Hashable, Codable, Sendable {
     public var desired: Int
     public var running: Int
     public var ready: Int
+    /// Desired replicas that ran to completion, such as a migration. They are not missing. Nil if there are none.
+    public var completed: Int?
 
-    public init(desired: Int, running: Int, ready: Int) {
+    public init(desired: Int, running: Int, ready: Int, completed: Int = 0) {
         self.desired = desired
         self.running = running
         self.ready = ready
+        self.completed = completed > 0 ? completed : nil
+    }
+
+    /// The replicas that should be running now.
+    public var expected: Int { desired - (completed ?? 0) }
+
+    /// `2 of 3 ready`, `6 of 6 ready, 1 completed`, `1 completed`.
+    public var summary: String {
+        guard let completed else { return "\(ready) of \(desired) ready" }
+        return expected > 0 ? "\(ready) of \(expected) ready, \(completed) completed" : "\(completed) completed"
     }
 
     public static func + (left: Self, right: Self) -> Self {
         Self(
             desired: left.desired + right.desired, running: left.running + right.running,
-            ready: left.ready + right.ready)
+            ready: left.ready + right.ready, completed: (left.completed ?? 0) + (right.completed ?? 0))
     }
 }
 
@@ -244,6 +256,8 @@ public struct OperationView: Hashable, Codable, Sendable {
     public var app: String
     public var namespace: String
     public var rollout: RolloutView
+    /// Set once every replica serves the new release: how much longer they must stay healthy for the rollout to succeed.
+    public var watchRemainingMs: Int64?
 
     public init(id: String, kind: String, app: String, namespace: String, rollout: RolloutView) {
         self.id = id

@@ -115,10 +115,10 @@ package struct AppDeploy: AsyncParsableCommand {
         } catch let error as CLIError {
             throw await ImageProblem.deployError(error, app: name, client: client)
         }
-        let outcome = RolloutOutcome(client: client, output: output, app: name, verb: "deploy")
+        var outcome = RolloutOutcome(client: client, output: output, app: name, verb: "deploy")
+        outcome.steps = RouteSteps(routes, client, output)
         if canary != nil, domain.isEmpty { await outcome.tellUnjudgedCanary(answer.value) }
         try await outcome.finish(answer, wait: wait, started: started)
-        try await routes.ensure(client, output)
     }
 
     /// Does what `hivemind up` does with the same flags.

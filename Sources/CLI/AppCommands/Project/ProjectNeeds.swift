@@ -15,8 +15,8 @@ extension ProjectPlan {
     func refuse(_ outcome: String = "nothing was deployed") throws(CLIError) {
         guard !refused.isEmpty else { return }
         let lines = refused.prefix(20).map { String(UpCommand.text($0).dropFirst("note: ".count)) }
-        let isUnset = refused.allSatisfy { $0.message.hasSuffix("is not set") }
-        let needsImport = refused.allSatisfy { $0.message.contains("then deploy again") }
+        let isUnset = refused.allSatisfy { $0.remedy == .setVariable }
+        let needsImport = refused.allSatisfy { $0.remedy == .importVolume }
         let other =
             needsImport
             ? "run the import; the Compose file can stay as it is"

@@ -133,6 +133,9 @@ package struct UpCommand: AsyncParsableCommand {
             throw await ImageProblem.deployError(error, app: made.app, client: client)
         }
         var outcome = RolloutOutcome(client: client, output: output, app: made.app, verb: "deploy")
+        outcome.steps = RouteSteps(
+            DeployedRoutes(made), client, output, changesFiles: checked?.changedFiles?.isEmpty == false,
+            restartsServices: !same.isEmpty)
         outcome.namedMounts = Dictionary(
             services.map { ($0.name, Set($0.mounts.map(\.target))) }, uniquingKeysWith: { $1 })
         do { try await outcome.finish(answer, wait: wait, started: started) } catch let error as CLIError {
@@ -141,7 +144,6 @@ package struct UpCommand: AsyncParsableCommand {
             }
             throw error
         }
-        try await DeployedRoutes(made).ensure(client, output)
         guard !same.isEmpty else { return }
         let life = ServiceLife(client: client, output: output, action: .restart)
         try await life.run(same.map { ServiceLife.Part(app: made.app, service: $0) }, wait: wait, started: started)

@@ -40,6 +40,7 @@ package struct DeployPlan: Sendable {
         } catch let error as CLIError {
             // Daemons up to version 0.2.0 send no cause.
             let isUnknownPath = error.cause == .unknownPath || error.message.hasPrefix("there is nothing at ")
+            // Released wording: only a daemon without the route for plans answers like this.
             if id == nil, error.exit == .notFound, isUnknownPath { return nil }
             throw await ImageProblem.deployError(error, app: app, client: client)
         }

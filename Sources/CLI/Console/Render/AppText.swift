@@ -15,22 +15,45 @@ package enum AppText {
         let release: String = isAbandoned ? "the one before \(app.release)" : "\(app.release)"
         block.add("release", release)
         // One of several services has not the image of the others.
-        let images = app.services.map(\.spec.image)
-        if images.count < 2 { block.add("image", app.image) }
-        for (index, image) in images.enumerated() where images.count > 1 && !images[..<index].contains(image) {
-            block.add("image", image)
+        if app.services.count < 2 {
+            block.add("image", app.image)
+        } else {
+            for image in images(of: app) {
+                let users = app.services.filter { $0.spec.image == image }.map(\.name)
+                block.add("image", "\(image) (\(users.joined(separator: ", ")))")
+            }
         }
-        // What runs once beside services that go on is done when it has ended.
-        let finished =
-            app.status != .running
-            ? 0
-            : app.services.filter { $0.spec.restart == .no }.map { $0.replicas.desired - $0.replicas.running }.reduce(
-                0, +)
-        block.add(
-            "replicas",
-            "\(app.replicas.ready) of \(app.replicas.desired) ready" + (finished > 0 ? ", \(finished) finished" : ""))
+        block.add("replicas", replicas(of: app).summary)
         addAddresses(of: app, to: &block)
         return block
+    }
+
+    /// Each once, in the order of the services.
+    private static func images(of app: AppView) -> [String] {
+        var seen: Set<String> = []
+        return app.services.map(\.spec.image).filter { seen.insert($0).inserted }
+    }
+
+    /// `nginx:1.27`, `nginx:1.27 (+4 more)`
+    private static func imageCell(of app: AppView) -> Cell {
+        let others = images(of: app).count - 1
+        return Cell(others > 0 ? "\(app.image) (+\(others) more)" : app.image)
+    }
+
+    private static func replicas(of app: AppView) -> ReplicaCounts {
+        let completed = app.services.reduce(0) { $0 + (replicas(of: $1).completed ?? 0) }
+        let all = app.replicas
+        return ReplicaCounts(
+            desired: all.desired, running: all.running, ready: all.ready, completed: all.completed ?? completed)
+    }
+
+    /// Daemons up to 0.2.0 do not count completed replicas, but give the service a reason.
+    private static func replicas(of service: ServiceView) -> ReplicaCounts {
+        let counts = service.replicas
+        guard counts.completed == nil, service.reason?.code == .completed else { return counts }
+        return ReplicaCounts(
+            desired: counts.desired, running: counts.running, ready: counts.ready,
+            completed: counts.desired - counts.running)
     }
 
     /// Names, virtual address and published ports.
@@ -45,17 +68,7 @@ package enum AppText {
             }
         }
         block.add("address", app.vip?.description)
-        for port in app.ports {
-            guard let host = port.hostPort else { continue }
-            if port.mode == .host {
-                let name = "port \(host)\(port.hostAddress.map { " at \($0)" } ?? "") of each of its nodes"
-                block.add("published", "\(name) -> \(port.containerPort)/\(port.protocol.rawValue)")
-                continue
-            }
-            let endpoint = "\(port.hostAddress?.host ?? "127.0.0.1"):\(host)"
-            let address = port.protocol == .tcp ? "http://\(endpoint)" : "udp \(endpoint)"
-            block.add("published", "\(address) -> \(port.containerPort)/\(port.protocol.rawValue)")
-        }
+        for line in PublishedText.lines(of: app) { block.add("published", line) }
     }
 
     package static func apps(_ apps: [AppView], now: Timestamp) -> Table {
@@ -66,8 +79,8 @@ package enum AppText {
         table.columns[1].isWide = !spansNamespaces(apps.map(\.namespace))
         table.rows = apps.map { app in
             [
-                Cell(app.name), Cell(app.namespace), .state(app.status.rawValue), Format.replicas(app.replicas),
-                Cell(app.release), Cell(app.image), Cell(app.vip?.description), Cell(Format.ports(app.ports)),
+                Cell(app.name), Cell(app.namespace), .state(app.status.rawValue), Format.replicas(replicas(of: app)),
+                Cell(app.release), imageCell(of: app), Cell(app.vip?.description), Cell(Format.ports(app.ports)),
                 Cell(Format.age(app.createdAt, now: now)), Cell(Format.reason(app.reason)),
             ]
         }
@@ -129,7 +142,7 @@ package enum AppText {
         table.columns[1].isWide = !spansNamespaces(services.map(\.namespace))
         table.rows = services.map { service in
             [
-                Cell(service.name), Cell(service.namespace), Cell(service.app), Format.replicas(service.replicas),
+                Cell(service.name), Cell(service.namespace), Cell(service.app), Format.replicas(replicas(of: service)),
                 Cell(service.image), Cell(service.endpointMode.rawValue), Cell(service.vip?.description),
                 Cell(Format.ports(service.ports)),
                 Cell(service.endpoints.map(\.description).joined(separator: ", ")),
@@ -165,7 +178,7 @@ package enum AppText {
         block.add("reason", Format.reason(service.reason), .bad)
         block.add("image", service.image)
         block.add("digest", service.imageDigest)
-        block.add("replicas", "\(service.replicas.ready) of \(service.replicas.desired) ready")
+        block.add("replicas", replicas(of: service).summary)
         block.add("name", Format.name(service.name, service.app, service.namespace))
         block.add("mode", service.endpointMode.rawValue)
         block.add("balancing", service.spec.balance?.rawValue)

@@ -64,9 +64,11 @@ package enum Format {
         return "\(millis / 1000).\(digits)"
     }
 
+    /// `2/3`, `6/6 (1 completed)`
     package static func replicas(_ counts: ReplicaCounts) -> Cell {
-        let paint: Paint = counts.ready >= counts.desired ? .plain : .busy
-        return Cell("\(counts.ready)/\(counts.desired)", paint)
+        let paint: Paint = counts.ready >= counts.expected ? .plain : .busy
+        let completed = counts.completed.map { " (\($0) completed)" } ?? ""
+        return Cell("\(counts.ready)/\(counts.expected)\(completed)", paint)
     }
 
     /// `8080->80/tcp, 53/udp, host:443->443/tcp`

@@ -7,7 +7,7 @@ package import Model
 package import Projects
 
 /// Domains that a deploy names for its app, by flags or in a Compose file.
-package struct DeployedRoutes {
+package struct DeployedRoutes: Sendable {
     package let routes: [ProjectRoute]
     package let app: String
     /// A route that is there becomes what is said here; else it stays as it is.
@@ -137,7 +137,9 @@ package struct DeployedRoutes {
     }
 
     /// Makes those that are missing, or are not as the file says.
-    package func ensure(_ client: Client, _ output: Output) async throws {
+    /// - Returns: whether a route was created or changed.
+    @discardableResult
+    package func ensure(_ client: Client, _ output: Output) async throws -> Bool {
         let changed: [ProjectRoute] = try await due(client).map { $0.route }
         for route in changed {
             let answer: Answer<WebRouteView>
@@ -157,6 +159,7 @@ package struct DeployedRoutes {
             }
         }
         if isDeclared, !routes.isEmpty { try await nameOthers(client, output) }
+        return !changed.isEmpty
     }
 
     /// One that was taken out of the file may also have been made by hand: it stays until somebody says so.
