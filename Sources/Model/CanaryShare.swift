@@ -12,17 +12,18 @@ public enum CanaryShare: Hashable, Codable, Sendable, CustomStringConvertible {
         let isPercent = text.hasSuffix("%")
         guard text.utf8.count <= 10, let number = Int(isPercent ? text.dropLast() : text[...]), number >= 0 else {
             throw Problem(
-                .badRequest, "canary \(Validation.shown(text)) is neither a share nor a number of replicas",
-                hint: "write it as 10% or 2")
+                .badRequest, "invalid canary \(Validation.shown(text)): expected a percentage or a number of replicas",
+                hint: "use a value such as 10% or 2")
         }
         if number == 0 {
             throw Problem(
-                .badRequest, "a canary of \(text) gives nobody the new release",
-                hint: "name at least one replica, or 1%")
+                .badRequest, "a canary of \(text) includes no replicas",
+                hint: "specify at least 1 replica or 1%")
         }
         if isPercent, number >= 100 {
             throw Problem(
-                .badRequest, "a canary of \(text) is all replicas", hint: "leave the canary out, or name less than 100%"
+                .badRequest, "a canary of \(text) includes all replicas",
+                hint: "omit the canary, or specify less than 100%"
             )
         }
         self = isPercent ? .percent(number) : .replicas(number)

@@ -19,7 +19,9 @@ extension Validation {
     static func checkIdentity(of spec: ServiceSpec, _ field: String, _ faults: inout SpecFaults) {
         guard let role = spec.identity else { return }
         if role == .admin {
-            faults.add(field, "an admin is bound to no namespace, as containers are", hint: "use viewer or operator")
+            faults.add(
+                field, "a container cannot be an admin, because admins are not limited to a namespace",
+                hint: "use viewer or operator")
         }
         let targets = spec.mounts.map(\.target) + (spec[.secret] + spec[.config]).compactMap(\.target)
         for target in targets {
@@ -27,7 +29,9 @@ extension Validation {
                 target == ContainerIdentity.tokenPath || target == ContainerIdentity.directory
                 || target.hasPrefix("\(ContainerIdentity.directory)/")
             guard isTaken else { continue }
-            faults.add(field, "\(shown(target)) is where it finds the API", hint: "mount something else elsewhere")
+            faults.add(
+                field, "\(shown(target)) is reserved for the container's access to the API",
+                hint: "mount at another path")
         }
     }
 }

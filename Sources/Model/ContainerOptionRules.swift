@@ -17,26 +17,28 @@ extension Validation {
         for name in (options.sysctls ?? [:]).keys.sorted()
         where name != "kernel.sem" && !sysctls.contains(where: { name.hasPrefix($0) }) {
             faults.add(
-                "\(field).sysctls", "\(shown(name)) is the node's, not a container's own",
+                "\(field).sysctls", "\(shown(name)) applies to the whole node and cannot be set for one container",
                 hint: "set it on the nodes: sysctl -w \(name)=…")
         }
         for (name, limit) in (options.ulimits ?? [:]).sorted(by: { $0.key < $1.key }) {
             if !limits.contains(name) {
                 faults.add(
-                    "\(field).ulimits", "\(shown(name)) is not a limit", hint: limits.sorted().joined(separator: ", "))
+                    "\(field).ulimits", "unknown ulimit \(shown(name))", hint: limits.sorted().joined(separator: ", "))
             }
             let hard = limit.hard < 0 ? Int64.max : limit.hard, soft = limit.soft < 0 ? Int64.max : limit.soft
             if limit.hard < -1 || limit.soft < -1 || soft > hard {
                 faults.add(
-                    "\(field).ulimits", "\(shown(name)): \(limit.soft) of \(limit.hard) is not a limit",
-                    hint: "the first is at most the second; -1 is unlimited")
+                    "\(field).ulimits", "\(shown(name)) has invalid limits: soft \(limit.soft), hard \(limit.hard)",
+                    hint: "keep the soft limit at or below the hard limit; -1 means unlimited")
             }
         }
         if let size = options.shmSize, !(4096...(1 << 50)).contains(size) {
-            faults.add("\(field).shm_size", "\(size) is not in 4096...\(1 << 50)")
+            faults.add("\(field).shm_size", "\(size) is not between 4096 and \(1 << 50)")
         }
         if let size = options.logSize, !LogSize.range.contains(size) {
-            faults.add("\(field).log_size", "\(size) bytes are not between 64 KiB and 10 GiB", hint: "write one as 50m")
+            faults.add(
+                "\(field).log_size", "\(plural(size, "byte")) is not between 64 KiB and 10 GiB",
+                hint: "use a size such as 50m")
         }
         checkResolver(&options, field, &faults)
         checkHostNames(&options, field, &faults)
@@ -49,7 +51,7 @@ extension Validation {
         where !(1...256).contains(name.utf8.count)
             || name.unicodeScalars.contains(where: { $0 == "=" || isControl($0) })
         {
-            faults.add("\(field).expand", "\(shown(name)) is not a variable")
+            faults.add("\(field).expand", "\(shown(name)) is not a valid environment variable name")
         }
         for host in options.extraHosts ?? [] {
             let isAddress =
@@ -57,19 +59,19 @@ extension Validation {
                 || host.address.contains(":") && host.address.allSatisfy { $0.isHexDigit || ":.".contains($0) }
             if !isAddress {
                 faults.add(
-                    "\(field).extra_hosts", "\(shown(host.address)) is not an address",
-                    hint: "write NAME:ADDRESS; \(ExtraHost.gateway) stands for the node")
+                    "\(field).extra_hosts", "\(shown(host.address)) is not an IP address",
+                    hint: "use NAME:ADDRESS; the address \(ExtraHost.gateway) means the node")
             }
             if host.name.isEmpty || host.name.utf8.count > 253
                 || host.name.unicodeScalars.contains(where: { $0.properties.isWhitespace || isControl($0) || $0 == "#" }
                 )
             {
-                faults.add("\(field).extra_hosts", "\(shown(host.name)) is not a name")
+                faults.add("\(field).extra_hosts", "\(shown(host.name)) is not a valid host name")
             }
         }
         for group in options.groupAdd ?? []
         where group.isEmpty || group.unicodeScalars.contains(where: { $0.properties.isWhitespace || $0 == ":" }) {
-            faults.add("\(field).group_add", "\(shown(group)) is not a group")
+            faults.add("\(field).group_add", "\(shown(group)) is not a valid group")
         }
         options.devices = options.devices?.map { device in
             var device = device
@@ -80,13 +82,13 @@ extension Validation {
             device.source = absolute(device.source, "\(field).devices", &faults)
             device.target = absolute(device.target, "\(field).devices", &faults)
             if device.permissions.isEmpty || !device.permissions.allSatisfy({ "rwm".contains($0) }) {
-                faults.add("\(field).devices", "\(shown(device.permissions)) is not of r, w and m")
+                faults.add("\(field).devices", "permissions \(shown(device.permissions)) must consist of r, w and m")
             }
             return device
         }
         for name in (options.facts ?? [:]).keys.sorted()
         where name.isEmpty || name.contains("=") || name.unicodeScalars.contains(where: isControl) {
-            faults.add("\(field).facts", "\(shown(name)) is not a variable")
+            faults.add("\(field).facts", "\(shown(name)) is not an environment variable")
         }
         let counts = [
             options.facts?.count, options.sysctls?.count, options.extraHosts?.count, options.groupAdd?.count,
@@ -112,25 +114,31 @@ extension Validation {
         if let host = spec.options?.networkOf {
             if !spec.ports.isEmpty {
                 faults.add(
-                    field, "ports are published, and the container has the network of \(shown(host))",
-                    hint: "publish them there: whoever comes to a port of one may be answered by the other")
+                    field, "cannot publish ports, because the container shares the network of \(shown(host))",
+                    hint: "publish the ports on that service: both containers can listen on them")
             }
             if spec.hasReplicaVolumes || spec.beforeRelease != nil {
                 faults.add(
                     field,
-                    "a service with the network of another has neither volumes for each replica nor a command "
-                        + "before a release", hint: "leave them out, or give it a network of its own")
+                    "a service that shares the network of another cannot have per-replica volumes or a "
+                        + "before-release command", hint: "remove them, or give the service its own network")
             }
         }
         guard let mode = spec.options?.network else { return }
         if !spec.ports.isEmpty {
             faults.add(
-                field, "ports are published, and the container has no address of its own (network \(mode.rawValue))",
-                hint: mode == .host ? "leave them out: it listens on the node itself" : "leave them out, or the network"
+                field,
+                "cannot publish ports, because the container has no IP address of its own (network "
+                    + "\(mode.rawValue))",
+                hint: mode == .host
+                    ? "remove the ports: the container listens directly on the node"
+                    : "remove the ports or the network setting"
             )
         }
         if mode == .host, let name = spec.options?.sysctls?.keys.sorted().first(where: { $0.hasPrefix("net.") }) {
-            faults.add(field, "\(shown(name)) is the node's, whose network it has", hint: "set it on the node")
+            faults.add(
+                field, "cannot set \(shown(name)), because the container uses the host network",
+                hint: "set it on the node")
         }
     }
 
@@ -148,7 +156,8 @@ extension Validation {
             }
             if !isName || name.utf8.count > 200 {
                 faults.add(
-                    field, "\(shown(name)) is not a name", hint: "use a-z, 0-9, `-`, `_` and points between them")
+                    field, "\(shown(name)) is not a valid name",
+                    hint: "use a-z, 0-9, `-` and `_`, with dots between the parts")
             }
         }
         return Set(names.map { $0.lowercased() }).sorted()
@@ -160,8 +169,10 @@ extension Validation {
         if !spec.isInCluster {
             let mode = spec.options?.network?.rawValue ?? "of \(shown(spec.options?.networkOf ?? ""))"
             faults.add(
-                field, "are named, and the container has no address of its own in the cluster (network \(mode))",
-                hint: "leave one of the two out")
+                field,
+                "cannot be set, because the container has no IP address of its own in the cluster (network "
+                    + "\(mode))",
+                hint: "remove this field or the network setting")
         }
         if names.count > 50 { faults.add(field, "has \(names.count) entries, more than 50") }
         for name in names {
@@ -172,8 +183,9 @@ extension Validation {
             }
             if name.isEmpty || !isName || name.utf8.count > 200 {
                 faults.add(
-                    field, "\(shown(name)) is not a name",
-                    hint: "use a letter or digit, and then also `_`, `.` and `-`, at most 200 of them")
+                    field, "\(shown(name)) is not a valid name",
+                    hint: "start with a letter or digit, then use letters, digits, `_`, `.` and `-`, at most 200 "
+                        + "characters")
             }
         }
         return Set(names).sorted()
@@ -185,23 +197,25 @@ extension Validation {
             guard let name = service.options?.networkOf else { continue }
             let field = "services.\(service.name).options.network_of"
             guard let host = services.first(where: { $0.name == name }), host.name != service.name else {
-                faults.add(field, "there is no other service \(shown(name)) in this app")
+                faults.add(field, "this app has no other service \(shown(name))")
                 continue
             }
             if service.options?.network != nil {
-                faults.add(field, "it has a network already", hint: "leave one of the two out")
+                faults.add(field, "cannot be combined with `network`", hint: "remove this field or the network setting")
             }
             if !host.isInCluster {
-                faults.add(field, "\(shown(name)) has no network of its own", hint: "name the service that has it")
+                faults.add(
+                    field, "\(shown(name)) has no network of its own", hint: "specify the service that owns the network"
+                )
             }
             if host.update?.mode == .blueGreen {
                 faults.add(
                     field,
-                    "releases of \(shown(name)) run beside each other before requests go over, and one container "
-                        + "cannot have both networks", hint: "leave the mode `blue_green` out there")
+                    "cannot share the network of \(shown(name)), because its blue-green rollouts run two releases "
+                        + "with separate networks", hint: "remove the update mode `blue_green` from that service")
             }
             if service.isGlobal, !host.isGlobal {
-                faults.add(field, "the service runs on every node, and \(shown(name)) does not")
+                faults.add(field, "this service runs on every node, but \(shown(name)) does not")
             }
         }
     }
@@ -212,7 +226,7 @@ extension Validation {
         for service in services {
             for other in service.dependsOn ?? [] where !names.contains(other.service) {
                 faults.add(
-                    "services.\(service.name).depends_on", "there is no service \(shown(other.service)) in this app")
+                    "services.\(service.name).depends_on", "this app has no service \(shown(other.service))")
             }
         }
         // Whoever waits for nobody that is left goes first; where nobody does, they wait for one another.
@@ -224,8 +238,8 @@ extension Validation {
         }
         if !rest.isEmpty {
             faults.add(
-                "services", "\(rest.map { shown($0.name) }.joined(separator: ", ")) wait for one another",
-                hint: "take one of their depends_on away")
+                "services", "\(rest.map { shown($0.name) }.joined(separator: ", ")) have a dependency cycle",
+                hint: "remove one of their depends_on entries")
         }
     }
 }

@@ -105,30 +105,33 @@ extension Validation {
             let reservation = reservations[index]
             if !DeviceReservation.isKind(reservation.kind) {
                 faults.add(
-                    field, "\(shown(reservation.kind)) is not a kind of devices",
-                    hint: "write it as CDI does, VENDOR/CLASS: \(DeviceReservation.gpuKind)")
+                    field, "\(shown(reservation.kind)) is not a valid device kind",
+                    hint: "use the CDI form VENDOR/CLASS, such as \(DeviceReservation.gpuKind)")
             }
             if let count = reservation.count, !(1...reservedDevicesMax).contains(count) {
                 faults.add(
-                    field, "\(count) devices: not in 1...\(reservedDevicesMax)", hint: "leave the entry out for none")
+                    field, "device count \(count) is not between 1 and \(reservedDevicesMax)",
+                    hint: "omit the entry to reserve no devices")
             }
             guard let names = reservation.names else { continue }
             if reservation.count != nil {
-                faults.add(field, "names devices of \(shown(reservation.kind)) and counts them", hint: "do one of both")
+                faults.add(
+                    field, "\(shown(reservation.kind)) has both device names and a count",
+                    hint: "specify either names or a count")
             }
             if names.isEmpty || names.count > reservedDevicesMax {
-                faults.add(field, "names \(names.count) devices, not 1...\(reservedDevicesMax)")
+                faults.add(field, "lists \(plural(names.count, "device")), but must list 1 to \(reservedDevicesMax)")
             }
             for name in names where !DeviceReservation.isName(name) {
                 faults.add(
-                    field, "\(shown(name)) is not the name of a device",
-                    hint: "`hivemind node info` shows them: of nvidia.com/gpu=0 it is 0")
+                    field, "\(shown(name)) is not a valid device name",
+                    hint: "run `hivemind node info` to list the devices; the name of nvidia.com/gpu=0 is 0")
             }
             reservations[index].names = Set(names).sorted()
         }
         let kinds = reservations.map(\.kind)
         if Set(kinds).count < kinds.count {
-            faults.add(field, "names a kind of devices twice", hint: "put them into one entry")
+            faults.add(field, "lists a device kind twice", hint: "merge the two entries")
         }
         return reservations.sorted { $0.kind < $1.kind }
     }

@@ -37,7 +37,9 @@ public enum DurationText {
                 throw refuse("is not a duration")
             }
             guard !unit.isEmpty else { throw refuse("has no unit") }
-            guard let scale = units.first(where: { $0.0 == unit })?.1 else { throw refuse("`\(unit)` is not a unit") }
+            guard let scale = units.first(where: { $0.0 == unit })?.1 else {
+                throw refuse("has the unknown unit `\(unit)`")
+            }
             total += number * scale
         }
         guard total <= 3650 * 86_400_000 else { throw refuse("is longer than ten years") }

@@ -30,7 +30,7 @@ extension Validation {
         guard let signal = SignalName.normalised(text), signal != "SIGKILL", signal != "SIGSTOP" else {
             faults.add(
                 field, "\(shown(text)) is not a signal that a program can handle",
-                hint: "use the one at which it reads its files again, as SIGHUP or SIGUSR1")
+                hint: "use the signal that makes the program reload its files, such as SIGHUP or SIGUSR1")
             return text
         }
         return signal

@@ -20,7 +20,7 @@ extension Validation {
         guard data.bytes.count > secretBytesMax else { return }
         throw Problem(
             .payloadTooLarge, "the secret has \(data.bytes.count) bytes, more than \(secretBytesMax)",
-            hint: "keep large data in a volume, encrypted with a key that is a secret")
+            hint: "keep large data in a volume, encrypted with a key that is stored as a secret")
     }
 
     private static func secretNameFault(_ text: String) -> String? {
@@ -58,7 +58,8 @@ extension Validation {
             if let variable = file.variable {
                 check(variable, file, kind, spec, field, &faults)
             } else if kind == .config, file.target == nil {
-                faults.add(field, "\(shown(file.name)) has no target", hint: "say where the file is to be")
+                faults.add(
+                    field, "\(shown(file.name)) has no target", hint: "specify the path of the file in the container")
             } else {
                 let target = file.target ?? file.name
                 file.target = absolute(
@@ -75,8 +76,8 @@ extension Validation {
         guard file.variable == nil, (3...4).contains(text.utf8.count), let bits = UInt16(text, radix: 8), bits < 0o1000
         else {
             faults.add(
-                field, "mode \(shown(text)) of \(shown(file.name)) is not one of a file",
-                hint: "write the permission bits in octal, as 755")
+                field, "mode \(shown(text)) of \(shown(file.name)) is not a valid file mode",
+                hint: "write the permission bits in octal, such as 755")
             return text
         }
         return FileSpec.mode(bits)
@@ -86,19 +87,23 @@ extension Validation {
         _ variable: String, _ file: FileSpec, _ kind: FileKind, _ spec: ServiceSpec, _ field: String,
         _ faults: inout SpecFaults
     ) {
-        if kind == .config { faults.add(field, "\(shown(file.name)): a config is a file, not a variable") }
+        if kind == .config {
+            faults.add(field, "config \(shown(file.name)) must be a file, not an environment variable")
+        }
         if file.target != nil {
-            faults.add(field, "\(shown(file.name)) has a target and a variable", hint: "name it twice to have both")
+            faults.add(
+                field, "\(shown(file.name)) has both a target and an environment variable",
+                hint: "list it twice to get both")
         }
         if variable.isEmpty || variable.utf8.count > 256
             || variable.unicodeScalars.contains(where: { $0 == "=" || $0.properties.isWhitespace || isControl($0) })
         {
-            faults.add(field, "\(shown(variable)) is not a variable name")
+            faults.add(field, "\(shown(variable)) is not a valid environment variable name")
         }
         if spec.environment[variable] != nil {
             faults.add(
-                field, "the variable \(shown(variable)) is set in the environment as well",
-                hint: "leave one of them out")
+                field, "environment variable \(shown(variable)) is also set in `environment`",
+                hint: "remove one of the two")
         }
     }
 
@@ -112,15 +117,17 @@ extension Validation {
             if ["/", "/proc", "/sys", "/dev"].contains(where: {
                 target == $0 || $0 != "/" && target.hasPrefix("\($0)/")
             }) {
-                faults.add(field, "no file can be put at \(shown(target))")
+                faults.add(field, "cannot put a file at \(shown(target))")
             }
-            if !taken.insert(target).inserted { faults.add(field, "two things have the target \(shown(target))") }
+            if !taken.insert(target).inserted {
+                faults.add(field, "two files or mounts have the target \(shown(target))")
+            }
             if let other = targets.first(where: { target.hasPrefix("\($0)/") }) {
                 faults.add(field, "\(shown(target)) is below \(shown(other)), which is a file")
             }
         }
         for variable in files.compactMap(\.variable) where !variables.insert(variable).inserted {
-            faults.add(field, "two secrets have the variable \(shown(variable))")
+            faults.add(field, "two secrets set the environment variable \(shown(variable))")
         }
     }
 }

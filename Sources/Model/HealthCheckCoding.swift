@@ -59,7 +59,8 @@ extension HealthCheck.Probe {
             throw DecodingError.dataCorrupted(
                 .init(
                     codingPath: container.codingPath,
-                    debugDescription: "a health check has one of `command`, `http`, `tcp`, `grpc` and `disabled`"))
+                    debugDescription:
+                        "a health check needs exactly one of `command`, `http`, `tcp`, `grpc` and `disabled`"))
         }
         switch kind {
         case .http:
@@ -100,7 +101,7 @@ extension KeyedDecodingContainer where Key == HealthCheck.CodingKeys {
         guard let text = try decodeIfPresent(String.self, forKey: key) else { return nil }
         do { return try DurationText.milliseconds(text) } catch {
             throw DecodingError.dataCorruptedError(
-                forKey: key, in: self, debugDescription: "`\(text)` \(error.why): write it as 10s or 1m30s")
+                forKey: key, in: self, debugDescription: "`\(text)` \(error.why): use a duration such as 10s or 1m30s")
         }
     }
 }

@@ -16,7 +16,7 @@ extension Validation {
         guard var separate = check.separate else { return check }
         checkTime(separate.initialDelayMilliseconds, least: 0, "\(field).initial_delay", &faults)
         if !(1...1000).contains(separate.successes) {
-            faults.add("\(field).successes", "\(separate.successes) is not in 1...1000")
+            faults.add("\(field).successes", "\(separate.successes) is not between 1 and 1000")
         }
         separate.liveness = restartProbe(separate.liveness, first, "\(field).liveness", &faults)
         separate.startup = restartProbe(separate.startup, first, "\(field).startup", &faults)
@@ -47,16 +47,17 @@ extension Validation {
             if !path.hasPrefix("/") || path.utf8.count > 2000
                 || path.unicodeScalars.contains(where: { $0.properties.isWhitespace || isControl($0) })
             {
-                faults.add("\(field).http.path", "\(shown(path)) is not a path", hint: "write it as /healthz")
+                faults.add(
+                    "\(field).http.path", "\(shown(path)) is not a valid path", hint: "use a path such as /healthz")
             }
-            if port == 0 { faults.add("\(field).http.port", "is not in 1...65535") }
+            if port == 0 { faults.add("\(field).http.port", "is not between 1 and 65535") }
             checkHeaders(headers, "\(field).http.headers", &faults)
             return .http(path: path, port: port ?? first, https: https, headers: headers)
         case .tcp(let port):
-            if port == 0 { faults.add("\(field).tcp.port", "is not in 1...65535") }
+            if port == 0 { faults.add("\(field).tcp.port", "is not between 1 and 65535") }
             return .tcp(port: port ?? first)
         case .grpc(let port, let service):
-            if port == 0 { faults.add("\(field).grpc.port", "is not in 1...65535") }
+            if port == 0 { faults.add("\(field).grpc.port", "is not between 1 and 65535") }
             if service.utf8.count > 1000 { faults.add("\(field).grpc.service", "has more than 1000 bytes") }
             return probe
         }
@@ -67,7 +68,7 @@ extension Validation {
         for header in headers {
             let isName = header.name.utf8.allSatisfy { (33...126).contains($0) && $0 != UInt8(ascii: ":") }
             if !isName || !(1...200).contains(header.name.utf8.count) {
-                faults.add(field, "\(shown(header.name)) is not a header name")
+                faults.add(field, "\(shown(header.name)) is not a valid header name")
             }
             if header.value.utf8.count > 8192 || header.value.unicodeScalars.contains(where: isControl) {
                 faults.add(field, "the value of \(shown(header.name)) has a control character or more than 8192 bytes")
@@ -80,11 +81,11 @@ extension Validation {
     ) {
         checkTime(interval, least: 100, "\(field).interval", &faults)
         checkTime(timeout, least: 10, "\(field).timeout", &faults)
-        if !(1...1000).contains(retries) { faults.add("\(field).retries", "\(retries) is not in 1...1000") }
+        if !(1...1000).contains(retries) { faults.add("\(field).retries", "\(retries) is not between 1 and 1000") }
     }
 
     private static func checkTime(_ value: Int64, least: Int64, _ field: String, _ faults: inout SpecFaults) {
         guard !(least...86_400_000).contains(value) else { return }
-        faults.add(field, "\(DurationText.text(milliseconds: value)) is not within \(least) ms to a day")
+        faults.add(field, "\(DurationText.text(milliseconds: value)) is not between \(least) ms and 1 day")
     }
 }

@@ -51,20 +51,22 @@ public struct JoinToken: Hashable, Sendable, CustomStringConvertible, CustomRefl
         let hint = "copy the whole line that `hivemind cluster token create` printed"
         let given = text.utf8.count > Self.textBytesMax ? "" : text.lowercased()
         guard given.hasPrefix(Self.prefix) else {
-            let what = given.hasPrefix("hm_") ? "an API token" : "not a join token: those begin with `\(Self.prefix)`"
+            let what =
+                given.hasPrefix("hm_")
+                ? "an API token, not a join token" : "not a join token: join tokens start with `\(Self.prefix)`"
             throw Problem(.badRequest, "this is \(what)", hint: hint)
         }
         guard let bytes = Base32.bytes(given.dropFirst(Self.prefix.count)), bytes.count > Self.bytesMin else {
-            throw Problem(.badRequest, "the join token is mistyped or cut off", hint: hint)
+            throw Problem(.badRequest, "the join token is mistyped or truncated", hint: hint)
         }
         let body = bytes.dropLast(Self.checksumBytes)
         guard Self.checksum(body) == Array(bytes.suffix(Self.checksumBytes)) else {
-            throw Problem(.badRequest, "the join token is mistyped: its checksum does not fit", hint: hint)
+            throw Problem(.badRequest, "the join token is mistyped: its checksum does not match", hint: hint)
         }
         guard body.first == Self.format else {
             throw Problem(
-                .badRequest, "the join token has format \(body.first ?? 0), this build reads \(Self.format)",
-                hint: "install the version the cluster runs")
+                .badRequest, "the join token has format \(body.first ?? 0), but this build reads format \(Self.format)",
+                hint: "install the version that the cluster runs")
         }
         var rest = body.dropFirst()
         func take(_ count: Int) -> [UInt8] {

@@ -55,9 +55,10 @@ public struct LogTargetAddress: Hashable, Sendable {
         let scheme = text.text.firstRange(of: "://").map { text.text[..<$0.lowerBound].lowercased() } ?? ""
         guard let kind = LogProtocol(rawValue: scheme) else {
             throw Problem(
-                .badRequest, "\(Validation.shown(scheme)) is nothing that logs are sent by",
+                .badRequest, "unknown log protocol \(Validation.shown(scheme))",
                 hint:
-                    "begin the address with one of \(LogProtocol.allCases.map { "\($0.rawValue)://" }.joined(separator: ", "))"
+                    "start the address with one of "
+                    + "\(LogProtocol.allCases.map { "\($0.rawValue)://" }.joined(separator: ", "))"
             )
         }
         let isPlain = text.text.utf8.allSatisfy { $0 > 32 && $0 < 127 }
@@ -65,8 +66,8 @@ public struct LogTargetAddress: Hashable, Sendable {
             url.port.map({ (1...65_535).contains($0) }) ?? true, url.query() == nil, url.fragment() == nil
         else {
             throw Problem(
-                .badRequest, "that is no address of a \(scheme) target",
-                hint: "write it like \(scheme)://logs.example.com")
+                .badRequest, "invalid address for a \(scheme) target",
+                hint: "use an address such as \(scheme)://logs.example.com")
         }
         self.kind = kind
         self.host = host.hasPrefix("[") ? String(host.dropFirst().dropLast()) : host
@@ -74,8 +75,8 @@ public struct LogTargetAddress: Hashable, Sendable {
         guard let end = kind.path else {
             guard url.user() == nil, ["", "/"].contains(url.path()) else {
                 throw Problem(
-                    .badRequest, "an address of a \(scheme) target has neither a user nor a path",
-                    hint: "write it like \(scheme)://\(host):\(port)")
+                    .badRequest, "the address of a \(scheme) target must not have a user or a path",
+                    hint: "use \(scheme)://\(host):\(port)")
             }
             return
         }

@@ -46,9 +46,9 @@ public struct NFSExport: Hashable, Sendable, CustomStringConvertible {
             !text.isEmpty && text.utf8.count <= 253
                 && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || signs.contains($0)) }
         }
-        guard !server.isEmpty else { return "the NFS server is not named" }
+        guard !server.isEmpty else { return "the NFS server is missing" }
         guard IPAddress(server) != nil || isMade(server, of: ".-_") else {
-            return "the NFS server \(Validation.shown(server)) is neither a name nor an address"
+            return "the NFS server \(Validation.shown(server)) is not a host name or an IP address"
         }
         guard path.hasPrefix("/"), path.utf8.count <= 1024, !path.utf8.contains(where: { $0 < 32 }) else {
             return "the NFS export \(Validation.shown(path)) is not an absolute path of at most 1024 bytes"
@@ -56,9 +56,12 @@ public struct NFSExport: Hashable, Sendable, CustomStringConvertible {
         // The kernel takes one page of them.
         guard options.joined(separator: ",").utf8.count <= 2000 else { return "the NFS options are too long" }
         for option in options {
-            guard isMade(option, of: "=.-_:/@") else { return "\(Validation.shown(option)) is not one NFS option" }
+            guard isMade(option, of: "=.-_:/@") else {
+                return "\(Validation.shown(option)) is not a single valid NFS option"
+            }
             if option == "ro" || option == "rw" || option.hasPrefix("addr=") {
-                return "the NFS option \(Validation.shown(option)) is said by `source` and `read_only`"
+                return "the NFS option \(Validation.shown(option)) is not allowed: use `source` and `read_only` "
+                    + "instead"
             }
         }
         return nil

@@ -23,6 +23,6 @@ extension Validation {
         for taint in taints.prefix(nodeTaintsMax) {
             if let fault = nodeWordFault(taint) { faults.add("taints", "\(shown(taint)) \(fault)") }
         }
-        try faults.throwIfAny(of: "the change of the node")
+        try faults.throwIfAny(of: "the node update")
     }
 }

@@ -145,9 +145,9 @@ extension Validation {
                 constraints.insert(constraint.description)
             } else {
                 faults.add(
-                    "\(field).constraints", "\(shown(text)) is not a constraint",
-                    hint: "write `node.labels.zone == eu`, or !=; "
-                        + "besides labels there are node.id, node.hostname, node.role and node.platform.arch")
+                    "\(field).constraints", "\(shown(text)) is not a valid constraint",
+                    hint: "use == or !=, as in `node.labels.zone == eu`; other attributes are node.id, "
+                        + "node.hostname, node.role and node.platform.arch")
             }
         }
         if placement.spread.count > spreadMax {
@@ -157,13 +157,13 @@ extension Validation {
             if let fault = nodeWordFault(text) { faults.add("\(field).spread", "\(shown(text)) \(fault)") }
         }
         if Set(placement.spread).count < placement.spread.count {
-            faults.add("\(field).spread", "names a label twice")
+            faults.add("\(field).spread", "lists a label twice")
         }
         for text in placement.tolerations.prefix(tolerationsMax) {
             if let fault = nodeWordFault(text) { faults.add("\(field).tolerations", "\(shown(text)) \(fault)") }
         }
         if let limit = placement.maxReplicasPerNode, !(1...replicasMax).contains(limit) {
-            faults.add("\(field).max_replicas_per_node", "\(limit) is not in 1...\(replicasMax)")
+            faults.add("\(field).max_replicas_per_node", "\(limit) is not between 1 and \(replicasMax)")
         }
         placement.constraints = constraints.sorted()
         placement.tolerations = Set(placement.tolerations).sorted()

@@ -23,8 +23,8 @@ public enum RegistryName {
         let host = host(of: text)
         guard isValid(host) else {
             throw Problem(
-                .invalidName, "\(Validation.shown(text)) is not a registry",
-                hint: "write its host, with the port if it has one: registry.example:5000")
+                .invalidName, "invalid registry name \(Validation.shown(text))",
+                hint: "use the host and an optional port, such as registry.example:5000")
         }
         return canonical(host)
     }

@@ -63,18 +63,19 @@ extension Validation {
     ) -> ReleaseCommand? {
         guard let command else { return nil }
         if command.command.isEmpty {
-            faults.add("\(field).command", "is empty", hint: "write it as a list of words, or leave \(field) out")
+            faults.add(
+                "\(field).command", "is empty", hint: "specify the command as a list of arguments, or omit \(field)")
         }
         checkArguments(command.command, "\(field).command", &faults)
         if let time = command.timeoutMilliseconds, !(1000...updateMillisecondsMax).contains(time) {
             faults.add(
                 "\(field).timeout_milliseconds",
-                "\(DurationText.text(milliseconds: time)) is not within 1 s to a day")
+                "\(DurationText.text(milliseconds: time)) is not between 1 second and 1 day")
         }
         if spec.hasReplicaVolumes {
             faults.add(
-                field, "runs once, and each replica of the service has a volume of its own",
-                hint: "have the replicas themselves do it when they start")
+                field, "runs only once, so it cannot be used with per-replica volumes",
+                hint: "run the command in each replica when it starts")
         }
         return command
     }

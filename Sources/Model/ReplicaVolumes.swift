@@ -39,11 +39,11 @@ public enum ReplicaVolumes {
         guard hasBraces(name) else { return Validation.labelFault(name, max: 40) }
         let parts = name.split(separator: placeholder, omittingEmptySubsequences: false)
         guard parts.count == 2, !parts.contains(where: { hasBraces($0) }) else {
-            return "has braces: only `\(placeholder)` stands for something, once"
+            return "has invalid braces: only one `\(placeholder)` is allowed"
         }
         // `a1{replica}` and `a{replica}` would both have an `a11`.
         guard parts[0].last.map(isDigit) != true, parts[1].first.map(isDigit) != true else {
-            return "has a digit beside `\(placeholder)`"
+            return "has a digit next to `\(placeholder)`"
         }
         return Validation.labelFault(Self.name(name, of: Validation.replicasMax), max: 40)
     }

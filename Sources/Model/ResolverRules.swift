@@ -29,16 +29,16 @@ extension Validation {
             let address = IPAddress(text)
             if address?.isOneHost != true {
                 faults.add(
-                    "\(field).dns", "\(shown(text)) is not the address of a name server",
-                    hint: "write one as 192.0.2.53 or 2001:db8::53, without a port")
+                    "\(field).dns", "\(shown(text)) is not a valid DNS server address",
+                    hint: "use an IP address without a port, such as 192.0.2.53 or 2001:db8::53")
             }
             servers.append(address?.description ?? text)
         }
         options.dns = distinct(servers, most: 8, "\(field).dns", &faults)
         if options.dns != nil, let host = options.networkOf {
             faults.add(
-                "\(field).dns", "servers are named, and the container has the network of \(shown(host))",
-                hint: "name them there: both ask the same")
+                "\(field).dns", "cannot set DNS servers, because the container shares the network of \(shown(host))",
+                hint: "set them on that service: both containers use the same DNS servers")
         }
 
         var domains: [String] = []
@@ -53,8 +53,8 @@ extension Validation {
             let isWord = text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_:".contains($0)) }
             if !isWord || !(1...40).contains(text.utf8.count) {
                 faults.add(
-                    "\(field).dns_options", "\(shown(text)) is not an option of a resolver",
-                    hint: "write one as ndots:2, timeout:1 or use-vc")
+                    "\(field).dns_options", "\(shown(text)) is not a valid resolver option",
+                    hint: "use an option such as ndots:2, timeout:1 or use-vc")
             }
         }
         options.dnsOptions = distinct(options.dnsOptions ?? [], most: 16, "\(field).dns_options", &faults)

@@ -22,7 +22,7 @@ extension SecretBytes: Codable {
     public init(from decoder: any Decoder) throws {
         let container = try decoder.singleValueContainer()
         guard let value = SecretBytes(base64: try container.decode(Secret.self)) else {
-            throw DecodingError.dataCorruptedError(in: container, debugDescription: "no Base64")
+            throw DecodingError.dataCorruptedError(in: container, debugDescription: "not valid Base64")
         }
         self = value
     }

@@ -75,7 +75,9 @@ extension Validation {
         }
         var targets: [HostPort: UInt16] = [:]
         for port in ports {
-            if port.port == 0 || port.containerPort == 0 { faults.add("\(field).ports", "0 is not in 1...65535") }
+            if port.port == 0 || port.containerPort == 0 {
+                faults.add("\(field).ports", "0 is not between 1 and 65535")
+            }
             if let name = port.name, let fault = labelFault(name, max: 63) {
                 faults.add("\(field).ports", "\(shown(name)) \(fault)")
             }
@@ -90,7 +92,7 @@ extension Validation {
     static func checkHostNames(_ options: inout ContainerOptions, _ field: String, _ faults: inout SpecFaults) {
         if let ordinals = options.ordinals {
             if !(0...Ordinals.startMax).contains(ordinals.start ?? 0) {
-                faults.add("\(field).ordinals.start", "is not in 0...\(Ordinals.startMax)")
+                faults.add("\(field).ordinals.start", "is not between 0 and \(Ordinals.startMax)")
             } else if let fault = labelFault(ordinals.hostname(of: replicasMax), max: 63) {
                 faults.add("\(field).ordinals.prefix", "\(shown(ordinals.prefix)) with its ordinal \(fault)")
             }

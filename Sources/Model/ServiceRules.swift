@@ -23,18 +23,20 @@ extension Validation {
             faults.add(field("image_digest"), "\(shown(digest)) is not `sha256:` and 64 hex digits")
         }
         if !(0...replicasMax).contains(spec.replicas) {
-            faults.add(field("replicas"), "\(spec.replicas) is not in 0...\(replicasMax)")
+            faults.add(field("replicas"), "\(spec.replicas) is not between 0 and \(replicasMax)")
         }
         if spec.isGlobal {
             if spec.replicas != 1 {
                 faults.add(
-                    field("replicas"), "\(spec.replicas) for a global service, which has one task on every node",
-                    hint: "leave replicas out, or the mode")
+                    field("replicas"),
+                    "cannot be \(spec.replicas) for a global service, which has one task on every node",
+                    hint: "omit either replicas or the mode")
             }
             for case .volume(let name) in spec.mounts.map(\.source) {
                 faults.add(
-                    field("mounts"), "volume \(shown(name)) lies on one node, a global service runs on every one",
-                    hint: "mount a path of the nodes, or leave the mode out")
+                    field("mounts"),
+                    "volume \(shown(name)) is stored on one node, but a global service runs on every node",
+                    hint: "mount a host path, or omit the mode")
             }
         }
         if spec.mode == .replicated { spec.mode = nil }
@@ -68,12 +70,12 @@ extension Validation {
         if !(0...stopTimeoutMillisecondsMax).contains(spec.stopTimeoutMilliseconds) {
             faults.add(
                 field("stop_timeout_milliseconds"),
-                "\(spec.stopTimeoutMilliseconds) is not in 0...\(stopTimeoutMillisecondsMax)")
+                "\(spec.stopTimeoutMilliseconds) is not between 0 and \(stopTimeoutMillisecondsMax)")
         }
         if let mode = spec.attach, mode != .console, spec.replicas > 1 || spec.isGlobal || spec.restart != .no {
             faults.add(
-                field("attach"), "`\(mode.rawValue)` goes with one replica and restart `no` only",
-                hint: "leave it out, or take `console`: its output is logged")
+                field("attach"), "`\(mode.rawValue)` requires one replica and restart policy `no`",
+                hint: "omit it, or use `console`, whose output is logged")
         }
         spec[.secret] = files(.secret, of: spec, field("secrets"), &faults)
         spec[.config] = files(.config, of: spec, field("configs"), &faults)
@@ -104,7 +106,7 @@ extension Validation {
         if image.isEmpty { return "is empty" }
         if image.utf8.count > 512 { return "has \(image.utf8.count) characters, more than 512" }
         if image.unicodeScalars.contains(where: { $0.properties.isWhitespace || isControl($0) }) {
-            return "\(shown(image)) contains white space"
+            return "\(shown(image)) contains whitespace"
         }
         return image.hasPrefix("-") ? "\(shown(image)) starts with `-`" : nil
     }
@@ -124,7 +126,7 @@ extension Validation {
         let bytes = arguments.reduce(0) { $0 + $1.utf8.count + 1 }
         // So no single one is longer than Linux takes.
         if bytes > 128 << 10 { faults.add(field, "has \(bytes) bytes, more than \(128 << 10)") }
-        if let first = arguments.first, first.isEmpty { faults.add(field, "starts with an empty word") }
+        if let first = arguments.first, first.isEmpty { faults.add(field, "starts with an empty argument") }
     }
 
     private static func checkPairs(
@@ -137,7 +139,7 @@ extension Validation {
             } else if key.utf8.count > 256 {
                 faults.add(field, "key \(shown(key)) has \(key.utf8.count) characters, more than 256")
             } else if key.unicodeScalars.contains(where: { $0 == "=" || $0.properties.isWhitespace || isControl($0) }) {
-                faults.add(field, "key \(shown(key)) contains `=`, white space or a control character")
+                faults.add(field, "key \(shown(key)) contains `=`, whitespace or a control character")
             }
             if value.unicodeScalars.contains("\0") {
                 faults.add(field, "the value of \(shown(key)) contains a NUL character")
@@ -156,7 +158,7 @@ extension Validation {
             return "\(shown(user)) is not USER, UID, USER:GROUP or UID:GID"
         }
         if let part = parts.first(where: { Int64($0) != nil && UInt32($0) == nil }) {
-            return "\(shown(String(part))) is not a user or group number"
+            return "\(shown(String(part))) is not a valid user or group ID"
         }
         return nil
     }
@@ -197,7 +199,7 @@ extension Validation {
             var mount = mount
             mount.target = absolute(mount.target, field, &faults)
             if mount.target == "/" || mount.target == "/proc" || mount.target.hasPrefix("/proc/") {
-                faults.add(field, "nothing can be mounted at \(shown(mount.target))")
+                faults.add(field, "cannot mount at \(shown(mount.target))")
             }
             if !targets.insert(mount.target).inserted {
                 faults.add(field, "two mounts have the target \(shown(mount.target))")
@@ -205,7 +207,8 @@ extension Validation {
             if let mode = mount.mode {
                 if case .tmpfs = mount.source {
                 } else {
-                    faults.add(field, "mode \(shown(mode)) at \(shown(mount.target)), which is not in memory")
+                    faults.add(
+                        field, "cannot set mode \(shown(mode)) at \(shown(mount.target)): only a tmpfs has a mode")
                 }
                 if !(3...4).contains(mode.utf8.count) || UInt16(mode, radix: 8) == nil {
                     faults.add(field, "mode \(shown(mode)) at \(shown(mount.target)) is not an octal number like 1777")
@@ -220,26 +223,26 @@ extension Validation {
                     faults.add(
                         field, "volume name \(shown(name)) \(fault)",
                         hint: name.contains("{")
-                            ? "of data-{replica} replica 2 has the volume data-2"
-                            : "name a volume with a-z, 0-9 and -, or give an absolute path of the node")
+                            ? "use a name such as data-{replica}, which gives replica 2 the volume data-2"
+                            : "use a volume name of a-z, 0-9 and -, or an absolute host path")
                 } else {
                     volumes.insert(name)
                 }
             case .bind(let source):
                 mount.source = .bind(absolute(source, field, &faults))
             case .nfs(let export):
-                if let fault = export.fault { faults.add(field, fault, hint: "its source is SERVER:/export") }
+                if let fault = export.fault { faults.add(field, fault, hint: "specify the source as SERVER:/export") }
             case .tmpfs(let size):
                 if let size, !(4096...(1 << 50)).contains(size) {
-                    faults.add(field, "tmpfs size \(size) at \(shown(mount.target)) is not in 4096...\(1 << 50)")
+                    faults.add(field, "tmpfs size \(size) at \(shown(mount.target)) is not between 4096 and \(1 << 50)")
                 }
             }
             result.append(mount)
         }
         if let volume = ReplicaVolumes.shared(among: volumes) {
             faults.add(
-                field, "two replicas would have the volume \(shown(volume))",
-                hint: "give the volumes names that differ in more than numbers")
+                field, "two replicas would share the volume \(shown(volume))",
+                hint: "use volume names that differ in more than digits")
         }
         return result
     }
@@ -249,15 +252,15 @@ extension Validation {
         var published: Set<String> = []
         for port in ports.prefix(200) {
             if port.containerPort == 0 || port.hostPort == 0 {
-                faults.add(field, "`\(port)` has a port that is not in 1...65535")
+                faults.add(field, "`\(port)` has a port that is not between 1 and 65535")
             }
             if port.mode == .host, port.hostPort == nil {
-                faults.add(field, "`\(port)` in mode host names no port of the node")
+                faults.add(field, "`\(port)` needs a host port in host mode")
             }
             if let address = port.hostAddress, !canPublish(on: address) {
                 faults.add(
-                    field, "`\(port)`: \(address) is not an address a port can have",
-                    hint: "leave the address out for every one of the node")
+                    field, "`\(port)`: cannot publish a port on address \(address)",
+                    hint: "omit the address to publish on all addresses of the node")
             }
             let hostPort = port.hostPort.map(String.init) ?? "any:\(port.containerPort)"
             if !published.insert("\(hostPort)/\(port.protocol.rawValue)").inserted {
@@ -286,25 +289,29 @@ extension Validation {
         if resources.reservedMemoryBytes == 0 { resources.reservedMemoryBytes = nil }
         if let cpu = resources.reservedCpuMillis {
             let most = resources.cpuMillis ?? 1_024_000
-            if cpu < 0 || cpu > most { faults.add("\(field).reserved_cpu_millis", "\(cpu) is not in 0...\(most)") }
+            if cpu < 0 || cpu > most {
+                faults.add("\(field).reserved_cpu_millis", "\(cpu) is not between 0 and \(most)")
+            }
         }
         if let memory = resources.reservedMemoryBytes {
             let most = resources.memoryBytes ?? 1 << 50
             if memory < 0 || memory > most {
-                faults.add("\(field).reserved_memory_bytes", "\(memory) is not in 0...\(most)")
+                faults.add("\(field).reserved_memory_bytes", "\(memory) is not between 0 and \(most)")
             }
         }
         resources.reservedDevices = devices(resources.reservedDevices, "\(field).reserved_devices", &faults)
         if let cpu = resources.cpuMillis, !(10...1_024_000).contains(cpu) {
-            faults.add("\(field).cpu_millis", "\(cpu) is not in 10...1024000", hint: "0.5 of a core is 500")
+            faults.add(
+                "\(field).cpu_millis", "\(cpu) is not between 10 and 1024000",
+                hint: "use thousandths of a core: 500 is half a core")
         }
         if let memory = resources.memoryBytes, !(memoryBytesMin...(1 << 50)).contains(memory) {
             faults.add(
-                "\(field).memory_bytes", "\(memory) is not in \(memoryBytesMin)...\(Int64(1) << 50)",
-                hint: "no program starts with less than 4 MiB")
+                "\(field).memory_bytes", "\(memory) is not between \(memoryBytesMin) and \(Int64(1) << 50)",
+                hint: "allow at least 4 MiB")
         }
         if !(1...4_194_304).contains(resources.pidsMax) {
-            faults.add("\(field).pids_max", "\(resources.pidsMax) is not in 1...4194304")
+            faults.add("\(field).pids_max", "\(resources.pidsMax) is not between 1 and 4194304")
         }
         return resources
     }
@@ -320,7 +327,7 @@ extension Validation {
             } else if CapabilityName.all.contains(bare) {
                 result.insert("CAP_\(bare)")
             } else {
-                faults.add(field, "\(shown(name)) is not a capability", hint: "names are like NET_ADMIN; ALL means all")
+                faults.add(field, "\(shown(name)) is not a capability", hint: "use a name such as NET_ADMIN, or ALL")
             }
         }
         return result.sorted()

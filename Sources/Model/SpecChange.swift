@@ -60,7 +60,7 @@ public struct SpecChange: Hashable, Codable, Sendable {
         if before.image != after.image {
             phrases.append("image \(before.image) -> \(after.image)")
         } else if before.imageDigest != after.imageDigest {
-            phrases.append("image \(after.image) again, which is another one by now")
+            phrases.append("image \(after.image) (new digest)")
         }
         if before.replicas != after.replicas { phrases.append("replicas \(before.replicas) -> \(after.replicas)") }
         let keys = changes.filter(\.isOfEnvironment).map { String($0.field.dropFirst(SpecFields.environment.count)) }

@@ -20,15 +20,19 @@ extension Validation {
             count(length)
             guard length > startWordBytesMax else { continue }
             faults.add(
-                field, "\(shown(name)) has \(length) bytes with its name, more than the \(startWordBytesMax) of Linux",
-                hint: "give it as a file: `hivemind config set`, then --config NAME:/path")
+                field,
+                "\(shown(name)) has \(length) bytes including its name, more than the Linux limit of "
+                    + "\(startWordBytesMax)",
+                hint: "pass the value as a file: run `hivemind config set`, then use --config NAME:/path")
         }
         for word in (spec.entrypoint ?? []) + (spec.command ?? []) { count(word.utf8.count) }
         let most = startBytesMax(stack: spec.options?.ulimits?["stack"])
         guard bytes > most else { return }
         faults.add(
-            field, "all variables and the command take \(bytes) bytes, more than the \(most) of Linux",
-            hint: "give the longest as files: `hivemind config set`, then --config NAME:/path")
+            field,
+            "the environment variables and the command total \(bytes) bytes, more than the Linux limit of "
+                + "\(most)",
+            hint: "pass the longest values as files: run `hivemind config set`, then use --config NAME:/path")
     }
 
     /// A quarter of the stack, but 128 KiB at least and 6 MiB at most.

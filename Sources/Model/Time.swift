@@ -100,7 +100,7 @@ public struct Timestamp: Hashable, Comparable, Codable, Sendable, CustomStringCo
         let container = try decoder.singleValueContainer()
         let text = try container.decode(String.self)
         guard let value = Timestamp(text) else {
-            throw DecodingError.dataCorruptedError(in: container, debugDescription: "`\(text)` is not RFC 3339")
+            throw DecodingError.dataCorruptedError(in: container, debugDescription: "`\(text)` is not an RFC 3339 time")
         }
         self = value
     }

@@ -78,12 +78,23 @@ extension ServiceSpec {
     /// Why a release of it cannot run whole beside the one before, with the requests of the other; nil when it can.
     public var obstacleBeside: String? {
         if hasReplicaVolumes || hasWritableVolume {
-            return "it writes a volume or path, which two releases must not do"
+            return worded(
+                "it has a writable volume or host path, which two releases cannot share",
+                was: "it writes a volume or path, which two releases must not do")
         }
-        if let port = hostPorts.first { return "port \(port.hostPort) of a node is for one task alone" }
-        if isGlobal { return "it has one task on every node" }
-        if !isInCluster { return "it has no address of its own that requests could be kept from" }
-        return update?.order == .stopFirst ? "old tasks are to end first" : nil
+        if let port = hostPorts.first {
+            return worded(
+                "only one task per node can use host port \(port.hostPort)",
+                was: "port \(port.hostPort) of a node is for one task alone")
+        }
+        if isGlobal { return worded("it is a global service", was: "it has one task on every node") }
+        if !isInCluster {
+            return worded(
+                "it has no IP address of its own, so its traffic cannot be switched",
+                was: "it has no address of its own that requests could be kept from")
+        }
+        return update?.order == .stopFirst
+            ? worded("its update order is stop-first", was: "old tasks are to end first") : nil
     }
 }
 
@@ -97,41 +108,50 @@ extension Validation {
         guard var rules, !rules.isEmpty else { return nil }
         if rules.mode == .blueGreen {
             if isWayBack {
-                faults.add("\(field).mode", "an app goes back replica by replica", hint: "leave it out")
+                faults.add("\(field).mode", "a rollback is always a rolling update", hint: "omit the mode")
             } else if let obstacle = spec.obstacleBeside {
-                faults.add("\(field).mode", "`blue-green` cannot be: \(obstacle)", hint: "leave it out, or use rolling")
+                faults.add(
+                    "\(field).mode", "cannot use `blue-green` for this service: \(obstacle)",
+                    hint: "omit the mode, or use rolling")
             }
         } else {
             rules.mode = nil
             if rules.keepOldMilliseconds != nil {
                 faults.add(
-                    "\(field).keep_old_milliseconds", "old tasks are kept in the mode blue-green alone",
+                    "\(field).keep_old_milliseconds", "applies only to blue-green mode",
                     hint: "add --update-mode blue-green")
             }
             if rules.isEmpty { return nil }
         }
         if let count = rules.parallelism, !(0...replicasMax).contains(count) {
-            faults.add("\(field).parallelism", "\(count) is not in 0...\(replicasMax)", hint: "0 is all at once")
+            faults.add(
+                "\(field).parallelism", "\(count) is not between 0 and \(replicasMax)",
+                hint: "use 0 to update all replicas at the same time")
         }
         let times = [
             ("delay_milliseconds", rules.delayMilliseconds), ("monitor_milliseconds", rules.monitorMilliseconds),
             ("keep_old_milliseconds", rules.keepOldMilliseconds),
         ]
         for case (let name, let time?) in times where !(0...updateMillisecondsMax).contains(time) {
-            faults.add("\(field).\(name)", "\(time) is not in 0...\(updateMillisecondsMax)", hint: "a day is the most")
+            faults.add(
+                "\(field).\(name)", "\(time) is not between 0 and \(updateMillisecondsMax)", hint: "use at most 1 day")
         }
         if let share = rules.maxFailurePermille, !(0...1000).contains(share) {
-            faults.add("\(field).max_failure_permille", "\(share) is not in 0...1000", hint: "100 is a tenth")
+            faults.add(
+                "\(field).max_failure_permille", "\(share) is not between 0 and 1000",
+                hint: "use thousandths: 100 means 10%")
         }
         if rules.order == .startFirst, spec.mustStopFirst {
             faults.add(
                 "\(field).order",
-                "`start-first` would have two tasks write one volume, or want one port of a node, at the same time",
-                hint: "use stop-first, or leave it out")
+                "with `start-first`, two tasks would write to the same volume or use the same host port at the same "
+                    + "time",
+                hint: "use stop-first, or omit the order")
         }
         if isWayBack, rules.failureAction != nil || rules.maxFailurePermille != nil {
             faults.add(
-                field, "says what happens when going back fails", hint: "leave it out: the app stays as it is then")
+                field, "cannot set a failure action or a failure ratio",
+                hint: "remove the setting: if a rollback fails, the app stays as it is")
         }
         return rules
     }

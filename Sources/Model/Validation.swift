@@ -62,7 +62,7 @@ public enum Validation {
     /// 0...1000.
     public static func replicas(_ count: Int) throws(Problem) {
         guard !(0...replicasMax).contains(count) else { return }
-        throw Problem(.invalidSpec, "replicas: \(count) is not in 0...\(replicasMax)")
+        throw Problem(.invalidSpec, "replicas: \(count) is not between 0 and \(replicasMax)")
     }
 
     /// The spec with its spellings made one (capabilities `CAP_…`, signals `SIG…`, no trailing slashes), services
@@ -73,13 +73,14 @@ public enum Validation {
         try key(spec.key, kind: "app")
         var faults = SpecFaults()
         if !(1...servicesMax).contains(spec.services.count) {
-            faults.add("services", "has \(spec.services.count) entries, not 1...\(servicesMax)")
+            faults.add(
+                "services", "has \(plural(spec.services.count, "entry", "entries")), but must have 1 to \(servicesMax)")
         }
         var names: Set<String> = []
         var hostPorts: [String: String] = [:]
         for service in spec.services {
             if !names.insert(service.name).inserted {
-                faults.add("services", "has two named \(shown(service.name))")
+                faults.add("services", "two services are named \(shown(service.name))")
             }
             for port in service.ports {
                 guard let hostPort = port.hostPort else { continue }

@@ -59,15 +59,15 @@ package final class APIMetrics: Sendable {
     /// Prometheus text.
     package var text: String {
         let counts = counts.withLock { $0 }
-        var text = "# HELP hivemind_api_requests_total Answers of the API by their status.\n"
+        var text = "# HELP hivemind_api_requests_total Number of API responses by status class.\n"
         text += "# TYPE hivemind_api_requests_total counter\n"
         for (hundred, count) in counts.answers.enumerated() where count > 0 {
             text += "hivemind_api_requests_total{status=\"\(hundred)xx\"} \(count)\n"
         }
-        text += "# HELP hivemind_api_request_seconds_total Time that answers took together.\n"
+        text += "# HELP hivemind_api_request_seconds_total Total time spent handling API requests.\n"
         text += "# TYPE hivemind_api_request_seconds_total counter\n"
         text += "hivemind_api_request_seconds_total \(Double(counts.microseconds) / 1e6)\n"
-        text += "# HELP hivemind_api_streams Streams of events and logs that are open.\n"
+        text += "# HELP hivemind_api_streams Number of open event and log streams.\n"
         text += "# TYPE hivemind_api_streams gauge\nhivemind_api_streams \(counts.streams)\n"
         return text
     }

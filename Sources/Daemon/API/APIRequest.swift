@@ -94,8 +94,8 @@ extension APIRequest {
         guard !route.takesCondition else { return }
         for name in [HTTPField.Name.ifMatch, .ifNoneMatch] where headers[name] != nil {
             throw Problem(
-                .badRequest, "\(name.canonicalName) is not possible on this write: nothing was changed",
-                hint: "apps and configs can be changed under a condition; leave it out here")
+                .badRequest, "this request does not support \(name.canonicalName): nothing was changed",
+                hint: "remove the header: only apps and configs support conditional writes")
         }
     }
 }
@@ -133,7 +133,7 @@ extension APIRequest {
         case "true", "1", "": return true
         case let text?:
             throw Problem(
-                .badRequest, "\(name) \(Validation.shown(text)) is not a truth value", hint: "use true or false")
+                .badRequest, "\(name) \(Validation.shown(text)) is not a boolean", hint: "use true or false")
         }
     }
 
@@ -152,7 +152,7 @@ extension APIRequest {
         case (nil, let text?):
             guard text == "*" else {
                 throw Problem(
-                    .badRequest, "If-None-Match \(Validation.shown(text)) is not possible on writes",
+                    .badRequest, "If-None-Match \(Validation.shown(text)) is not supported on writes",
                     hint: "use `If-None-Match: *` to create only")
             }
             return .absent
@@ -160,13 +160,13 @@ extension APIRequest {
             if text.hasPrefix("W/") {
                 throw Problem(
                     .badRequest, "If-Match \(Validation.shown(text)) is a weak tag, which never matches",
-                    hint: "send the ETag of the object as it was answered")
+                    hint: "send the object's ETag exactly as you received it")
             }
             guard text.count > 2, text.hasPrefix("\""), text.hasSuffix("\""),
                 let version = UInt64(text.dropFirst().dropLast())
             else {
                 throw Problem(
-                    .badRequest, "If-Match \(Validation.shown(text)) is not one version in quotes",
+                    .badRequest, "If-Match \(Validation.shown(text)) is not a single version in quotes",
                     hint: "send the ETag of the object, like \"17\"")
             }
             return .version(version)
@@ -206,7 +206,7 @@ extension APIRequest {
             "the body is not valid JSON\(context.underlyingError.map { ": \($0)" } ?? "")"
         case .dataCorrupted(let context):
             "\(field(context.codingPath)): \(context.debugDescription)"
-        @unknown default: "the body does not have the right form"
+        @unknown default: "the body has an unexpected format"
         }
     }
 

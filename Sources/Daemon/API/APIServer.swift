@@ -72,7 +72,7 @@ package struct APIServer: Service {
                     channel.close(promise: nil)
                     return
                 }
-                logger.info("api listens", metadata: ["socket": "\(socketPath)"])
+                logger.info("api listening", metadata: ["socket": "\(socketPath)"])
                 await onListening()
             },
             eventLoopGroup: eventLoopGroup, logger: serverLogger)

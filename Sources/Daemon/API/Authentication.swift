@@ -35,7 +35,7 @@ package enum Authentication: Sendable {
                 .unauthenticated, "the request has no token", hint: "send `Authorization: Bearer hm_…`; \(Self.advice)")
         case .browser:
             if let caller = try await Self.shown(headers, node) { return caller }
-            throw Problem(.unauthenticated, "nobody is logged in", hint: "open the page with: hivemind ui")
+            throw Problem(.unauthenticated, "not logged in", hint: "open the web UI with: hivemind ui")
         case .container(let identities, _):
             return try await identities.caller(headers[.authorization], now: Clock.now(), isOpen: false)
         }
@@ -51,7 +51,7 @@ package enum Authentication: Sendable {
         {
             return renewed
         }
-        throw Problem(.unauthenticated, "the login has ended", hint: "log in again: hivemind ui")
+        throw Problem(.unauthenticated, "the login has expired or was revoked", hint: "log in again: hivemind ui")
     }
 
     /// What whoever logged in to the page may do by now; nil where the token was revoked, or the node removed.
@@ -80,7 +80,7 @@ package enum Authentication: Sendable {
         return { _ = try await caller(headers, node, channel) }
     }
 
-    private static let advice = "an admin makes one on a node: hivemind auth token create"
+    private static let advice = "ask an admin to create a token on a node: hivemind auth token create"
 
     // MARK: - Tokens
 
@@ -90,8 +90,8 @@ package enum Authentication: Sendable {
             let token = APIToken(String(text.dropFirst(header.count)))
         else {
             throw Problem(
-                .unauthenticated, "the token is malformed: mistyped, cut off, or no API token",
-                hint: "it begins with `hm_` and is one word, as `hivemind auth token create` printed it")
+                .unauthenticated, "the token is malformed: it is mistyped, truncated or not an API token",
+                hint: "copy the token as `hivemind auth token create` printed it: one word that starts with `hm_`")
         }
         let row = try await node.apiToken(token.id)
         // The same work whether there is such a token or not: an answer's time tells nothing.
@@ -99,7 +99,7 @@ package enum Authentication: Sendable {
             digest(of: token), row.flatMap { Hexadecimal.bytes($0.hash) } ?? [UInt8](repeating: 0, count: 32))
         guard isRight, let row else {
             throw Problem(
-                .unauthenticated, "the token is not known here: revoked, expired long ago, or of another cluster",
+                .unauthenticated, "unknown token: it was revoked, expired long ago or belongs to another cluster",
                 hint: advice)
         }
         guard row.expiresAt > Clock.now() else {
@@ -120,7 +120,9 @@ package enum Authentication: Sendable {
         let names = try PeerCertificates.names(of: certificate)
         guard let name = try await node.node(named: names) else {
             throw Problem(
-                .unauthenticated, "the certificate names no node of this cluster: removed, or of another use",
+                .unauthenticated,
+                "the certificate does not identify a node of this cluster: the node was removed, or the "
+                    + "certificate has another purpose",
                 hint: "use a token instead; \(advice)")
         }
         return Caller(kind: .certificate, name: name, role: .admin)
@@ -138,7 +140,7 @@ package enum Authentication: Sendable {
         guard problem.code == .unauthenticated || problem.code == .forbidden else { return }
         let from = channel.remoteAddress?.ipAddress ?? "unknown"
         rateLimitedLog.log(
-            .warning, "a request was refused", key: "\(from) \(problem.code.rawValue)",
+            .warning, "request denied", key: "\(from) \(problem.code.rawValue)",
             metadata: [
                 "from": "\(from)", "method": "\(request.method.rawValue)",
                 "path": "\(Validation.shown(request.uri.path))", "error": "\(problem.detail)",

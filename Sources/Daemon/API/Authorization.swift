@@ -59,8 +59,8 @@ package enum Authorization {
     package static func require(_ right: APIRight, of caller: Caller, to action: String) throws(Problem) {
         guard caller.without.contains(right) else { return }
         throw Problem(
-            .forbidden, "\(caller) was made without the right `\(right.rawValue)` and may not \(action)",
-            hint: "ask an admin for a token that has it")
+            .forbidden, "\(caller) lacks the permission `\(right.rawValue)` and may not \(action)",
+            hint: "ask an admin for a token with this permission")
     }
 
     /// Whether the caller may read the audit log, also where it is part of another answer.
@@ -71,10 +71,10 @@ package enum Authorization {
         guard caller.role >= need.role else {
             throw Problem(
                 .forbidden,
-                "\(caller) is \(caller.role.phrase) and may not \(verb.rawValue) \(kind.plural): that takes "
+                "\(caller) is \(caller.role.phrase) and may not \(verb.rawValue) \(kind.plural): this requires "
                     + (need.role == .admin ? need.role.phrase : "\(need.role.phrase) or an admin"),
                 hint: caller.kind == .task && need.role == .operator
-                    ? "deploy it with --identity operator"
+                    ? "deploy the app with --identity operator"
                     : "ask an admin for another token: hivemind auth token create --role \(need.role.rawValue)")
         }
         if let right = kind.right { try require(right, of: caller, to: right.phrase) }
@@ -85,14 +85,15 @@ package enum Authorization {
             guard namespace == own else {
                 throw Problem(
                     .forbidden,
-                    "\(caller) is bound to namespace `\(own)` and may not \(verb.rawValue) \(kind.plural) of "
+                    "\(caller) is limited to namespace `\(own)` and may not \(verb.rawValue) \(kind.plural) in "
                         + (namespace.map { Validation.shown($0) } ?? "all namespaces"),
-                    hint: "use --namespace \(own), or ask an admin for a token of another namespace")
+                    hint: "use --namespace \(own), or ask an admin for a token for another namespace")
             }
         case .cluster:
             throw Problem(
                 .forbidden,
-                "\(caller) is bound to namespace `\(own)` and may not \(verb.rawValue) \(kind.plural), which are in none",
+                "\(caller) is limited to namespace `\(own)` and may not \(verb.rawValue) \(kind.plural): this "
+                    + "requires cluster-wide access",
                 hint: "ask an admin for a token without --namespace")
         }
     }
@@ -103,17 +104,18 @@ extension Authorization {
     /// its neighbours: who shows no certificate that the world believes may be one of them.
     package static func judge(_ caller: Caller, backupsIn place: String, _ bucket: BucketAccess?) throws(Problem) {
         guard let own = caller.namespace else { return }
-        let hint = "ask an operator who is not bound to a namespace"
+        let hint = "ask an operator who is not limited to a namespace"
         guard place.hasPrefix(BucketPlace.scheme) else {
             throw Problem(
                 .forbidden,
-                "\(caller) is bound to namespace `\(own)` and may not use \(Validation.shown(place)) of the node",
+                "\(caller) is limited to namespace `\(own)` and may not use \(Validation.shown(place)) on the node",
                 hint: hint)
         }
         guard let endpoint = bucket?.endpoint, try !BucketHost(endpoint).isSecure else { return }
         throw Problem(
             .forbidden,
-            "\(caller) is bound to namespace `\(own)` and may not have the node call \(Validation.shown(endpoint))",
+            "\(caller) is limited to namespace `\(own)` and may not make the node connect to "
+                + "\(Validation.shown(endpoint))",
             hint: "use https, or \(hint)")
     }
 }
@@ -126,8 +128,8 @@ extension APIRight {
     fileprivate var phrase: String {
         switch self {
         case .exec: "run programs or copy files in containers"
-        case .secret: "see or change secrets"
-        case .forward: "connect to ports of containers"
+        case .secret: "read or change secrets"
+        case .forward: "connect to container ports"
         }
     }
 }
@@ -149,18 +151,18 @@ extension Authorization.Kind {
             .snapshot, .token, .job, .cron, .alert, .route, .quota:
             rawValue + "s"
         case .query: "queries"
-        case .disk: "the disks of nodes"
+        case .disk: "node disks"
         case .policy: "network policies"
         case .exec: "into containers"
         case .forward: "to ports of containers"
-        case .membership: "what the cluster consists of"
+        case .membership: "the cluster membership"
         case .security: "certificates"
-        case .why: "reasons"
-        case .timeline: "what happened"
+        case .why: "diagnostics"
+        case .timeline: "the event history"
         case .identity: "its own identity"
-        case .status, .cluster: "the state of the cluster"
+        case .status, .cluster: "the cluster state"
         case .metrics: rawValue
-        case .other: "what this path is about"
+        case .other: "this resource"
         }
     }
 }
@@ -193,7 +195,7 @@ extension Authorization {
         let known = Kind.allCases.filter { $0 != .other }
         guard let kind = known.first(where: { text == $0.rawValue || text == $0.rawValue + "s" }) else {
             throw Problem(
-                .badRequest, "unknown kind of object \(Validation.shown(text))",
+                .badRequest, "unknown object kind \(Validation.shown(text))",
                 hint: "use one of \(known.map(\.rawValue).joined(separator: ", "))")
         }
         return kind

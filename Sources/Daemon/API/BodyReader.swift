@@ -41,10 +41,12 @@ struct BodyReader {
         }
         isEnded = true
         if NIODeadline.now() >= deadline {
-            throw Problem(.timeout, "the body did not arrive in time", hint: "send it faster, or from this machine")
+            throw Problem(
+                .timeout, "timed out reading the request body",
+                hint: "use a faster connection, or send the request from the node itself")
         }
         if let declared, bytes < declared {
-            throw Problem(.badRequest, "the body ended after \(bytes) of \(declared) bytes")
+            throw Problem(.badRequest, "the request body ended after \(bytes) of \(declared) bytes")
         }
         return nil
     }
@@ -73,6 +75,6 @@ struct BodyReader {
     }
 
     static func tooLarge(_ bytesMax: Int64) -> Problem {
-        Problem(.payloadTooLarge, "the body is larger than \(bytesMax) bytes", hint: "send less")
+        Problem(.payloadTooLarge, "the request body is larger than \(bytesMax) bytes", hint: "send a smaller body")
     }
 }

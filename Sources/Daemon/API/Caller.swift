@@ -48,8 +48,8 @@ extension Caller: CustomStringConvertible {
     /// For refusals and logs.
     package var description: String {
         switch kind {
-        case .socket: "whoever opened the socket"
-        case .anybody: "anybody"
+        case .socket: "the local socket user"
+        case .anybody: "an anonymous caller"
         case .certificate: "node `\(name)`"
         case .task: "a container of `\(name)`"
         case .token: name.isEmpty ? "token \(token ?? "")" : "token \(token ?? "") (`\(name)`)"

@@ -43,11 +43,11 @@ package final class CallerPool: Sendable {
                 .busy,
                 "\(caller) has reached its share of this node's \(noun): \(held) of \(capacity)"
                     + (caller.namespace.map { ", shared with namespace `\($0)`" } ?? ""),
-                hint: "end some of them, try again later, or use another node")
+                hint: "close some of them, try again later, or use another node")
         case .full?:
             throw Problem(
                 .busy, "this node has reached its limit of \(capacity) \(noun)",
-                hint: "end some of them, try again later, or use another node")
+                hint: "close some of them, try again later, or use another node")
         }
     }
 

@@ -83,8 +83,8 @@ func withDeadline<Value: Sendable>(
     let timer = eventLoop.scheduleTask(deadline: deadline) {
         end(
             Problem(
-                .timeout, "the request was not answered in time",
-                hint: "the change may still happen: look at the object before you repeat it"))
+                .timeout, "the request timed out",
+                hint: "check the object before you retry: the change may still be applied"))
     }
     defer { timer.cancel() }
     return try await withTaskCancellationHandler {
@@ -99,4 +99,4 @@ func withDeadline<Value: Sendable>(
 }
 
 let stoppingProblem = Problem(
-    .runtimeUnavailable, "the daemon is stopping", hint: "repeat the request when it runs again")
+    .runtimeUnavailable, "the daemon is stopping", hint: "retry when the daemon is running again")

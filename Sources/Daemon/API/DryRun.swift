@@ -20,7 +20,7 @@ package struct DryRun: Sendable {
         case rejected(hint: String)
 
         static let unsupported = rejected(
-            hint: "this does more than one change of the cluster's state; leave it out to make the change")
+            hint: "omit dry_run to apply the change; a request with several steps cannot be simulated")
     }
 
     @TaskLocal package static var current: DryRun?
@@ -37,10 +37,12 @@ package struct DryRun: Sendable {
     package static func asked(by request: APIRequest, of route: Route) throws(Problem) -> DryRun? {
         guard route.method != .get, route.reads == nil, try request.flag("dry_run") else { return nil }
         if case .rejected(let hint) = route.dryRun {
-            throw Problem(.badRequest, "dry_run is not possible here: nothing was changed", hint: hint)
+            throw Problem(.badRequest, "this request does not support dry_run: nothing was changed", hint: hint)
         }
         let names = (request.query["without"] ?? "").split(separator: ",").map { String($0) }
-        guard names.count <= goneMax else { throw Problem(.badRequest, "without names more than \(goneMax) apps") }
+        guard names.count <= goneMax else {
+            throw Problem(.badRequest, "parameter `without` lists more than \(goneMax) apps")
+        }
         if !names.isEmpty { try request.permit(.write, .app) }
         for name in names { try Validation.name(name, kind: "app") }
         let namespace = try request.namespaceFilter() ?? ObjectKey.defaultNamespace

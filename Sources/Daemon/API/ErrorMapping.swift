@@ -17,7 +17,7 @@ extension Problem {
         default:
             logger.error("request failed unexpectedly", metadata: ["error": "\(error)"])
             return Problem(
-                .internal, "unexpected error: \(error)", hint: "the daemon's log has more under the request id")
+                .internal, "unexpected error: \(error)", hint: "search the daemon's log for the request ID")
         }
     }
 }

@@ -23,7 +23,7 @@ extension Problem {
         return problem
     }
 
-    /// Below feature level 6 the state names the owner only in the text, in the words of version 0.2.0.
+    /// Released wording: below feature level 6 the state names the owner only in this text.
     private var withOwnerFromReleasedText: Problem {
         if code == .portConflict, let mark = detail.firstRange(of: " is published by app `") {
             let port = String(detail[..<mark.lowerBound].trimmingPrefix("port "))

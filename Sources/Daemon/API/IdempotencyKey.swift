@@ -15,7 +15,7 @@ enum IdempotencyKey {
         guard request.method == .post, let header, let key = request.headers[header] else { return nil }
         guard (1...128).contains(key.utf8.count), key.utf8.allSatisfy({ (33...126).contains($0) }) else {
             throw Problem(
-                .badRequest, "Idempotency-Key must be 1 to 128 visible ASCII characters", hint: "a random UUID is good")
+                .badRequest, "Idempotency-Key must be 1 to 128 visible ASCII characters", hint: "use a random UUID")
         }
         // The same key on another resource is another request.
         return "\(request.uri.path) \(namespace ?? ObjectKey.defaultNamespace) \(key)"

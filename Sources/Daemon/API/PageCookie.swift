@@ -9,8 +9,8 @@ package enum PageCookie {
     package static let proof = "X-Hivemind-Page"
 
     package static let stranger = Problem(
-        .forbidden, "the request does not come from the page of this node",
-        hint: "open the page, or send a token in the place of the cookie")
+        .forbidden, "the request does not come from this node's web UI",
+        hint: "open the web UI, or send a token instead of the cookie")
 
     package static func text(_ value: String, until: Timestamp, _ request: APIRequest, _ sessions: PageSessions)
         -> String

@@ -41,7 +41,7 @@ package final class PageListener: Service {
             if let port = listening.withLock({ $0 }) { return port }
             try await Task.sleep(for: .milliseconds(5))
         }
-        throw Problem(.timeout, "the page is not served yet", hint: "try again; the daemon's log says more")
+        throw Problem(.timeout, "the web UI is not available yet", hint: "try again, or check the daemon's log")
     }
 
     package func run() async throws {
@@ -52,7 +52,7 @@ package final class PageListener: Service {
                     try await listen(on: port, routes, node)
                     break
                 } catch {
-                    log.info("the page cannot be served", metadata: ["port": "\(port)", "error": "\(error)"])
+                    log.info("cannot serve the web UI", metadata: ["port": "\(port)", "error": "\(error)"])
                 }
             }
             listening.withLock { $0 = nil }
@@ -75,7 +75,7 @@ package final class PageListener: Service {
             onServerRunning: { [self] channel in
                 let port = channel.localAddress?.port ?? port
                 listening.withLock { $0 = port }
-                log.info("the page is served", metadata: ["address": "127.0.0.1:\(port)"])
+                log.info("web UI listening", metadata: ["address": "127.0.0.1:\(port)"])
             },
             eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: quiet)
         try await server.run()

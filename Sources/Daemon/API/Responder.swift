@@ -80,7 +80,7 @@ struct Responder: Sendable {
             request.method.rawValue, routes.pattern(request.method, path: request.uri.path),
             status: reply.status.code, microseconds: micros, parent: request.headers[.traceParent])
         logger.debug(
-            "request answered",
+            "request handled",
             metadata: [
                 "request": "\(id)", "method": "\(request.method.rawValue)", "path": "\(request.uri.path)",
                 "status": "\(reply.status.code)", "microseconds": "\(micros)",

@@ -73,7 +73,7 @@ package struct RouteTable: Sendable {
         let methods = allowed.sorted().joined(separator: ", ")
         throw RouteFault(
             Problem(
-                .methodNotAllowed, "\(method.rawValue) is not possible at \(Validation.shown(path))",
+                .methodNotAllowed, "method \(method.rawValue) is not allowed for \(Validation.shown(path))",
                 hint: "use \(methods)"),
             allow: methods)
     }

@@ -29,13 +29,13 @@ package struct SocketLock: ~Copyable {
         guard path.hasPrefix("/") else {
             throw APIServerError(
                 code: .socketPath, message: "socket path `\(path)` is not absolute",
-                hint: "start --socket with `/`")
+                hint: "pass an absolute path to --socket")
         }
         guard path.utf8.count <= pathBytesMax else {
             throw APIServerError(
                 code: .socketPath,
                 message: "socket path `\(path)` has \(path.utf8.count) bytes, more than \(pathBytesMax)",
-                hint: "choose a shorter --socket; the kernel allows no more")
+                hint: "choose a shorter --socket path; this limit comes from the kernel")
         }
         for path in [path, lockPath] {
             guard let slash = path.lastIndex(of: "/"), slash != path.startIndex else { continue }
@@ -45,7 +45,7 @@ package struct SocketLock: ~Copyable {
         do { lock = try FileLock(lockPath, followsLink: false) } catch {
             guard error.isTaken else { throw .system("lock", lockPath, error.errno) }
             throw APIServerError(
-                code: .socketInUse, message: "another daemon serves `\(path)`",
+                code: .socketInUse, message: "another daemon is using socket `\(path)`",
                 hint: "stop it, or start this one with another --socket and --data-dir", errno: error.errno)
         }
         try refuseForeignFile(path)
@@ -58,6 +58,6 @@ package struct SocketLock: ~Copyable {
         guard lstat(path, &status) == 0, status.st_mode & S_IFMT != S_IFSOCK else { return }
         throw APIServerError(
             code: .socketPath, message: "`\(path)` exists and is not a socket",
-            hint: "move it away or choose another --socket")
+            hint: "move the file, or choose another --socket")
     }
 }

@@ -81,7 +81,8 @@ struct Spool: Sendable {
                 if unlink(path) != 0, errno != ENOENT { throw APIServerError.system("delete", path, errno) }
             }
         } catch {
-            logger.warning("uploaded archive stays until the next start", metadata: ["error": "\(error)"])
+            logger.warning(
+                "cannot delete the uploaded archive; it is removed at the next start", metadata: ["error": "\(error)"])
         }
     }
 
@@ -111,7 +112,7 @@ struct Spool: Sendable {
 
     private func noRoom(_ room: Int64) -> Problem {
         Problem(
-            .noSpace, "the archive does not fit: \(room) bytes are free for it below `\(directory)`",
-            hint: "make room there; \(limits.reserveBytes) bytes are kept for the daemon")
+            .noSpace, "not enough disk space for the archive: \(room) bytes are available in `\(directory)`",
+            hint: "free up disk space there; \(limits.reserveBytes) bytes are reserved for the daemon")
     }
 }

@@ -44,7 +44,9 @@ package struct TLSListener: Service {
         let host: String = address.host
         if HostAddresses.lacks(host) {
             // The rest of the node runs meanwhile.
-            logger.warning("the API over TLS waits for this machine's address", metadata: ["address": "\(host)"])
+            logger.warning(
+                "the TLS API is waiting for its address to be assigned to this machine",
+                metadata: ["address": "\(host)"])
             let hasCome: Bool = await cancelWhenGracefulShutdown { await HostAddresses.wait(for: host) }
             guard hasCome else { return }
         }
@@ -60,14 +62,15 @@ package struct TLSListener: Service {
                 address: .hostname(address.host, port: address.port),
                 availableConnectionsDelegate: .maximum(limits.connectionsMax, logger: logger)),
             onServerRunning: { channel in
-                logger.info("api listens", metadata: ["address": "\(address)"])
+                logger.info("api listening", metadata: ["address": "\(address)"])
                 await onListening(channel.localAddress?.port ?? address.port)
             },
             eventLoopGroup: eventLoopGroup, logger: quiet)
         do { try await server.run() } catch let error as NIOCore.IOError {
             throw DaemonError(
                 "the API cannot listen on \(address): \(error)",
-                hint: "this machine must have the address, and nobody else the port: ss -tlnp sport = \(address.port)")
+                hint: "check that this machine has the address and that the port is free: ss -tlnp sport = "
+                    + "\(address.port)")
         }
     }
 }

@@ -9,7 +9,8 @@ extension Authorization {
             guard let number = port.hostPort, number == web.http || number == web.https else { continue }
             throw Problem(
                 .forbidden,
-                "\(caller) is bound to namespace `\(own)` and may not publish port \(number), which is reserved for routes",
+                "\(caller) is limited to namespace `\(own)` and may not publish port \(number), which is reserved "
+                    + "for routes",
                 hint: "serve the app on a domain with --domain NAME or `hivemind route add`, or publish another port")
         }
     }

@@ -13,8 +13,8 @@ extension Authorization {
         for service in spec.services.flatMap(\.containers) {
             guard let action = excess(of: service) else { continue }
             throw Problem(
-                .forbidden, "\(caller) is bound to namespace `\(own)` and may not \(action)",
-                hint: "lower the limit, or ask an operator who is not bound to a namespace to deploy it")
+                .forbidden, "\(caller) is limited to namespace `\(own)` and may not \(action)",
+                hint: "lower the limit, or ask an operator who is not limited to a namespace to deploy it")
         }
     }
 
@@ -27,7 +27,8 @@ extension Authorization {
     ) throws(Problem) {
         do { try judge(caller, privilegesOf: services) } catch {
             throw Problem(
-                .forbidden, "cannot \(action), because \(workload) has rights that the caller lacks: \(error.detail)",
+                .forbidden,
+                "cannot \(action), because \(workload) has privileges that the caller lacks: \(error.detail)",
                 hint: "ask an operator who could deploy \(workload)")
         }
     }
@@ -36,14 +37,14 @@ extension Authorization {
     private static func judge(_ caller: Caller, privilegesOf services: [ServiceSpec]) throws(Problem) {
         if let role = services.compactMap(\.identity).max(), role > caller.role {
             throw Problem(
-                .forbidden, "\(caller) is \(caller.role.phrase) and may not make a container \(role.phrase)",
-                hint: "give it no more than --identity \(caller.role.rawValue)")
+                .forbidden, "\(caller) is \(caller.role.phrase) and may not give a container the role \(role.rawValue)",
+                hint: "use --identity \(caller.role.rawValue) or a lower role")
         }
         if let right = caller.without.first, services.contains(where: { $0.identity == .operator }) {
             throw Problem(
                 .forbidden,
-                "\(caller) was made without the right `\(right.rawValue)` and may not make a container an operator",
-                hint: "give it no more than --identity viewer")
+                "\(caller) lacks the permission `\(right.rawValue)` and may not give a container the role operator",
+                hint: "use --identity viewer, or no identity")
         }
         // Whatever runs there could print them.
         if let service = services.first(where: { !$0[.secret].isEmpty }) {
@@ -53,8 +54,8 @@ extension Authorization {
             let access = nodeAccess(of: service)
             if let own = caller.namespace, let action = access ?? reservation(of: service) {
                 throw Problem(
-                    .forbidden, "\(caller) is bound to namespace `\(own)` and may not \(action)",
-                    hint: "ask an operator who is not bound to a namespace to deploy it")
+                    .forbidden, "\(caller) is limited to namespace `\(own)` and may not \(action)",
+                    hint: "ask an operator who is not limited to a namespace to deploy it")
             }
             if let access { try require(.secret, of: caller, to: access) }
         }
@@ -69,21 +70,21 @@ extension Authorization {
     private static func nodeAccess(of service: ServiceSpec) -> String? {
         for mount in service.mounts {
             if let export = mount.export { return "mount NFS \(Validation.shown(export.source))" }
-            if case .bind(let path) = mount.source { return "mount \(Validation.shown(path)) of the node" }
+            if case .bind(let path) = mount.source { return "mount the host path \(Validation.shown(path))" }
         }
         let options = service.options
-        if options?.network == .host { return "use the network of the node" }
+        if options?.network == .host { return "use the host network" }
         if let lifted = options?.unconfined?.first { return "run with \(lifted.option)" }
-        if options?.hostProcesses == true { return "see the processes of the node" }
+        if options?.hostProcesses == true { return "use the host PID namespace" }
         if options?.privileged == true { return "run a privileged container" }
         if let device = options?.devices?.first?.source {
-            return "use \(Validation.shown(device)) of the node"
+            return "use the device \(Validation.shown(device))"
         }
-        return service.capabilitiesAdd.first.map { "add \($0)" }
+        return service.capabilitiesAdd.first.map { "add the capability \($0)" }
     }
 
     private static func reservation(of service: ServiceSpec) -> String? {
-        service.resources.reservedDevices?.first.map { "use \(Validation.shown($0.kind)) of the node" }
+        service.resources.reservedDevices?.first.map { "reserve \(Validation.shown($0.kind)) devices" }
     }
 
     /// A limit that would let a container starve the others on its node.

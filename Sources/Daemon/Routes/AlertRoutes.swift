@@ -20,14 +20,14 @@ package enum AlertRoutes {
                 let answer = try request.json(for: AlertAPI.answer)
                 request.audit(name: answer.id)
                 if let time = answer.silenceMilliseconds, !(1000...2_592_000_000).contains(time) {
-                    throw Problem(.badRequest, "silence_milliseconds: \(time) is not within 1 s to 30 days")
+                    throw Problem(.badRequest, "silence_milliseconds: \(time) is not between 1 second and 30 days")
                 }
                 if let own = request.caller.namespace {
                     let known = try await backend.alerts(all: true).items
                     guard known.contains(where: { $0.id == answer.id && $0.namespace == own }) else {
                         throw Problem(
                             .notFound, "no alert \(Validation.shown(answer.id)) in namespace `\(own)`",
-                            hint: "`hivemind alert ls` shows what there is")
+                            hint: "run `hivemind alert ls` to list the alerts")
                     }
                 }
                 return try .json(try await backend.answerAlert(answer, by: request.caller.label))
@@ -39,8 +39,8 @@ package enum AlertRoutes {
             Route(AlertAPI.putRule, dryRun: .supported) { request in
                 guard let rule = AlertRule(rawValue: request.name) else {
                     throw Problem(
-                        .notFound, "no rule \(Validation.shown(request.name))",
-                        hint: "`hivemind alert rule ls` shows them")
+                        .notFound, "no alert rule \(Validation.shown(request.name))",
+                        hint: "run `hivemind alert rule ls` to list the rules")
                 }
                 let isOn = try request.json(for: AlertAPI.putRule).enabled
                 let index = try await backend.switchAlertRule(rule, isOn: isOn)

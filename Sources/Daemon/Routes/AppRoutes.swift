@@ -19,7 +19,10 @@ package enum AppRoutes {
                 let app = try await backend.app(key)
                 return try .json(app, index: index, version: app.version)
             },
-            Route(AppAPI.put, takesCondition: true, dryRun: .rejected(hint: "POST the same to /v1/apps/{name}/plan")) {
+            Route(
+                AppAPI.put, takesCondition: true,
+                dryRun: .rejected(hint: "send the same body to POST /v1/apps/{name}/plan")
+            ) {
                 request in
                 let condition = try request.condition()
                 let body = try request.json(for: AppAPI.put)
@@ -32,8 +35,8 @@ package enum AppRoutes {
                 if let plan = request.query["plan"] {
                     guard canary == nil else {
                         throw Problem(
-                            .invalidSpec, "a plan is of a release for all replicas",
-                            hint: "leave out `canary` or `plan`")
+                            .invalidSpec, "a plan cannot be combined with a canary",
+                            hint: "omit `canary` or `plan`")
                     }
                     written = try await backend.putApp(
                         spec, condition, plan: plan, given: body.given ?? [:], pull: body.pull ?? [:], files: files)

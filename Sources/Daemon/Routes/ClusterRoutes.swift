@@ -21,7 +21,7 @@ package enum ClusterRoutes {
                 // A body is not needed: without one the leader chooses.
                 let target = request.body.readableBytes > 0 ? try request.json(for: ClusterAPI.transferLeader).to : nil
                 if target?.isEmpty == true {
-                    throw Problem(.badRequest, "`to` is empty", hint: "name a member, or leave `to` out")
+                    throw Problem(.badRequest, "`to` is empty", hint: "specify a member, or omit `to`")
                 }
                 let view = try await backend.transferLeader(to: target)
                 return try .json(view, index: await backend.appliedIndex())

@@ -46,7 +46,8 @@ package enum DomainRoutes {
             Route(RouteAPI.logs, reads: .local) { request in
                 var selection = try request.logSelection()
                 guard selection.targets.isEmpty, !selection.isPrevious else {
-                    throw Problem(.badRequest, "requests are chosen by their route", hint: "?route=shop.example.com")
+                    throw Problem(
+                        .badRequest, "request logs can be selected only by route", hint: "?route=shop.example.com")
                 }
                 selection.requests = LogSelection.Requests(
                     address: try request.query["route"].map { text throws(Problem) in try WebAddress(text) })

@@ -17,8 +17,8 @@ package enum EventRoutes {
             Route(MonitorAPI.webSocket, reads: .local) { request in
                 guard request.headers[.upgrade] != nil else {
                     throw Problem(
-                        .badRequest, "this path speaks WebSocket alone",
-                        hint: "open it as a WebSocket, or read GET /v1/events")
+                        .badRequest, "this endpoint accepts only WebSocket connections",
+                        hint: "open it as a WebSocket, or use GET /v1/events")
                 }
                 return try await follow(request, backend, news)
             },
@@ -56,8 +56,8 @@ extension APIRequest {
         guard let (name, text) = given, !text.isEmpty else { return nil }
         guard let position = EventPosition(text) else {
             throw Problem(
-                .badRequest, "\(name) \(Validation.shown(text)) is not the id of an event",
-                hint: "give the id of the last event seen, like 57 or 57.2")
+                .badRequest, "\(name) \(Validation.shown(text)) is not an event ID",
+                hint: "specify the ID of the last event received, such as 57 or 57.2")
         }
         return position
     }
@@ -69,8 +69,8 @@ extension APIRequest {
         let kinds = text.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
         if let unknown = kinds.first(where: { !EventView.kinds.contains($0) }) {
             throw Problem(
-                .badRequest, "unknown kind \(Validation.shown(unknown))",
-                hint: "use some of \(EventView.kinds.joined(separator: ","))")
+                .badRequest, "unknown event kind \(Validation.shown(unknown))",
+                hint: "use one or more of \(EventView.kinds.joined(separator: ","))")
         }
         filter.kinds = Set(kinds)
         return filter

@@ -84,7 +84,7 @@ package enum ImageRoutes {
             },
             Route(ImageAPI.delete) { request in
                 guard let reference = request.query["name"] else {
-                    throw Problem(.badRequest, "which image is not said", hint: "add ?name=REFERENCE")
+                    throw Problem(.badRequest, "no image is specified", hint: "add ?name=REFERENCE")
                 }
                 try await backend.removeImage(try await ImageScope(request, backend).changed(reference))
                 return APIReply(.noContent, index: await backend.appliedIndex())
@@ -100,7 +100,7 @@ package enum ImageRoutes {
             return
         }
         var problem = Problem(
-            .registryDenied, "namespace `\(owner)` needs a login of its own to push to \(registry)",
+            .registryDenied, "namespace `\(owner)` needs its own login to push to \(registry)",
             hint: "hivemind image login \(registry) -u USER --namespace \(owner)")
         problem.registry = registry
         throw problem
@@ -113,8 +113,8 @@ package enum ImageRoutes {
         let names = (request.query["name"] ?? "").split(separator: ",").map(String.init)
         guard !names.isEmpty, names.count <= namesMax else {
             throw Problem(
-                .badRequest, names.isEmpty ? "which image is not said" : "\(names.count) images are too many at once",
-                hint: "add ?name=REFERENCE, at most \(namesMax) of them parted by commas")
+                .badRequest, names.isEmpty ? "no image is specified" : "too many images in one request: \(names.count)",
+                hint: "add ?name=REFERENCE, with at most \(namesMax) references separated by commas")
         }
         for name in names { try Validation.image(name) }
         return names
@@ -128,8 +128,8 @@ package enum ImageRoutes {
         }
         guard areRight, !digests.isEmpty, digests.count <= namesMax else {
             throw Problem(
-                .badRequest, "which blobs is not said, or not by digests",
-                hint: "add ?digest=sha256:…, at most \(namesMax) of them parted by commas")
+                .badRequest, "parameter `digest` is missing or invalid",
+                hint: "add ?digest=sha256:…, with at most \(namesMax) digests separated by commas")
         }
         return digests
     }

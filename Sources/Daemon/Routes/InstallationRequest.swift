@@ -34,8 +34,9 @@ struct InstallationRequest {
         } catch let problem as Problem where problem.code == .notFound {
             throw Problem(
                 .notFound,
-                "no job `\(InstallationJob.id(of: key.name))`: an installation is gone once it is cancelled or its model is removed",
-                hint: "begin it: hivemind model install OWNER/NAME --name \(key.name)")
+                "no job `\(InstallationJob.id(of: key.name))`: an installation is deleted when it is cancelled or "
+                    + "its model is removed",
+                hint: "start the installation: hivemind model install OWNER/NAME --name \(key.name)")
         }
     }
 
@@ -46,17 +47,18 @@ struct InstallationRequest {
         let index = try await backend.removeWeights(key, unfinished: true)
         var job = JobView(installing: model, index: index)
         (job.state, job.progress, job.progressText) = (.cancelled, nil, nil)
-        job.reason = Reason(.stopped, "it was cancelled")
+        job.reason = Reason(.stopped, "the installation was cancelled")
         return (job, model, index)
     }
 
     /// What is there of it stays.
     func retry(_ key: ObjectKey) async throws -> Written<WeightsView> {
         if request.dryRun != nil {
-            throw Problem(.badRequest, "dry_run is not possible for an installation: nothing was changed")
+            throw Problem(.badRequest, "an installation does not support dry_run: nothing was changed")
         }
         if request.hasBody, try request.json(JobParameters.self).parameters?.isEmpty == false {
-            throw Problem(.badRequest, "an installation takes no parameters", hint: "hivemind model install --help")
+            throw Problem(
+                .badRequest, "an installation does not accept parameters", hint: "hivemind model install --help")
         }
         let again = ManagerInstallRequest.again(try await self.model(key))
         try WeightsRoutes.judge(request.caller, hub: again.endpoint)

@@ -19,13 +19,13 @@ package enum JobRoutes {
                 let state = try request.query["state"].map { text throws(Problem) in
                     guard let state = JobState(rawValue: text) else {
                         let all = JobState.allCases.map(\.rawValue).joined(separator: ", ")
-                        throw Problem(.badRequest, "state \(Validation.shown(text)) is none of \(all)")
+                        throw Problem(.badRequest, "unknown state \(Validation.shown(text)): expected one of \(all)")
                     }
                     return state
                 }
                 let limit = try request.query["limit"].map { text throws(Problem) in
                     guard let limit = Int(text), (1...limitMax).contains(limit) else {
-                        throw Problem(.badRequest, "limit \(Validation.shown(text)) is not in 1...\(limitMax)")
+                        throw Problem(.badRequest, "limit \(Validation.shown(text)) is not between 1 and \(limitMax)")
                     }
                     return limit
                 }
@@ -65,7 +65,7 @@ package enum JobRoutes {
             Route(JobAPI.results, reads: .linearizable) { request in
                 if let model = try InstallationRequest(request, backend).named() {
                     throw Problem(
-                        .notFound, "an installation has no results but its files",
+                        .notFound, "an installation has no results other than the model's files",
                         hint: "hivemind model info \(model.name)"
                     )
                 }
@@ -75,7 +75,7 @@ package enum JobRoutes {
             Route(JobAPI.delete, dryRun: .supported) { request in
                 if let model = try InstallationRequest(request, backend).named() {
                     throw Problem(
-                        .conflict, "an installation is listed as long as its model is there",
+                        .conflict, "cannot delete an installation while its model exists",
                         hint: "hivemind model rm \(model.name)")
                 }
                 return APIReply(.noContent, index: try await backend.removeJob(try request.key("job")))
@@ -116,7 +116,7 @@ package enum JobRoutes {
                 try Validation.jobName(key.name, kind: "schedule")
                 body.spec = try Validation.job(body.spec, named: key.name)
                 if let window = body.windowMilliseconds, !(1000...31_536_000_000).contains(window) {
-                    throw Problem(.badRequest, "window_milliseconds: \(window) is not within 1 s to a year")
+                    throw Problem(.badRequest, "window_milliseconds: \(window) is not between 1 second and 1 year")
                 }
                 try Authorization.judge(request.caller, body.spec, in: key.namespace)
                 let written = try await backend.putCron(key, body)

@@ -11,7 +11,7 @@ extension APIRequest {
         if let service = filter.service { try Validation.name(service, kind: "service") }
         if let text = query["tail"] {
             guard let tail = Int(text), (0...1_000_000).contains(tail) else {
-                throw Problem(.badRequest, "tail \(Validation.shown(text)) is not a number of 0...1000000")
+                throw Problem(.badRequest, "tail \(Validation.shown(text)) is not a number between 0 and 1000000")
             }
             filter.tail = tail
         }
@@ -24,7 +24,7 @@ extension APIRequest {
         guard let time = Timestamp(text) else {
             throw Problem(
                 .badRequest, "\(name) \(Validation.shown(text)) is not an RFC 3339 time",
-                hint: "write it like 2026-03-01T12:30:05Z, a + as %2B")
+                hint: "use a time such as 2026-03-01T12:30:05Z, and encode + as %2B")
         }
         return time
     }
@@ -40,14 +40,15 @@ extension APIRequest {
         for text in list("target") { selection.targets.append(try .init(text)) }
         for text in list("task") {
             guard !text.isEmpty else {
-                throw Problem(.badRequest, "task names none", hint: "give an id, or leave it out")
+                throw Problem(
+                    .badRequest, "parameter `task` is empty", hint: "specify a task ID, or omit the parameter")
             }
             selection.targets.append(LogSelection.Target(task: String(text)))
         }
         guard selection.targets.count <= LogSelection.targetsMax else {
             throw Problem(
-                .badRequest, "\(selection.targets.count) targets are more than \(LogSelection.targetsMax)",
-                hint: "leave them out for all apps")
+                .badRequest, "too many targets: \(selection.targets.count), the maximum is \(LogSelection.targetsMax)",
+                hint: "omit the targets to read the logs of all apps")
         }
         (selection.tail, selection.since, selection.follow) = (filter.tail, filter.since, filter.follow)
         selection.until = try time("until")
@@ -59,7 +60,8 @@ extension APIRequest {
         }
         guard !selection.follow || (selection.until == nil && !selection.isPrevious) else {
             throw Problem(
-                .badRequest, "what has an end cannot be followed", hint: "leave out follow, or until and previous")
+                .badRequest, "`follow` cannot be combined with `until` or `previous`",
+                hint: "omit `follow`, or omit `until` and `previous`")
         }
         return selection
     }

@@ -109,7 +109,9 @@ struct ManagerCatalogModel: Decodable, Sendable {
 
     /// - Parameter weights: with its files, where they are known.
     private static func remark(on weights: WeightsView) -> ServedModelReport.Item {
-        guard weights.isReady else { return .init("weights", .warn, "model `\(weights.name)` is not all there yet") }
+        guard weights.isReady else {
+            return .init("weights", .warn, "model `\(weights.name)` is not fully downloaded yet")
+        }
         let paths: [String] = (weights.files ?? []).map(\.path)
         let hasWeights: Bool = WeightsFile.endings.contains { (ending: String) -> Bool in
             paths.contains { (path: String) -> Bool in path.hasSuffix(ending) }
@@ -117,27 +119,28 @@ struct ManagerCatalogModel: Decodable, Sendable {
         guard hasWeights || paths.isEmpty else {
             let endings: String = WeightsFile.endings.joined(separator: ", ")
             return .init(
-                "weights", .fail, "model `\(weights.name)` has no weights that its runtime reads",
+                "weights", .fail, "model `\(weights.name)` has no weights that its runtime can read",
                 hint: "install files that end in one of \(endings)")
         }
-        return .init("weights", .pass, "they are installed as `\(weights.name)`")
+        return .init("weights", .pass, "the weights are installed as `\(weights.name)`")
     }
 
     func remarks(installed: [WeightsView]) -> [ServedModelReport.Item] {
         var remarks: [ServedModelReport.Item] = []
-        if name != id { remarks.append(.init("name", .warn, "it would be called `\(name)` here")) }
+        if name != id { remarks.append(.init("name", .warn, "the model would be named `\(name)` in this cluster")) }
         if let weights = own(among: installed) {
             remarks.append(Self.remark(on: weights))
         } else if hfModelId != nil {
             remarks.append(
-                .init("weights", .warn, "they are not installed: the runtime fetches them whenever it starts"))
+                .init("weights", .warn, "the weights are not installed: the runtime downloads them each time it starts")
+            )
         }
         let foreign: [(String, Anything?)] = [
             ("nodeSelector", nodeSelector), ("tolerations", tolerations), ("volumes", volumes),
             ("volumeMounts", volumeMounts),
         ]
         for (key, value) in foreign where value != nil {
-            remarks.append(.init("file", .warn, "`\(key)` means nothing here"))
+            remarks.append(.init("file", .warn, "`\(key)` is not supported and is ignored"))
         }
         return remarks
     }

@@ -121,7 +121,7 @@ private struct ManagerJobFilter {
             state = JobState.allCases.first { $0.rawValue == text || ManagerJob.status(of: $0) == text }
             guard state != nil else {
                 let all = JobState.allCases.map(\.rawValue).joined(separator: ", ")
-                throw Problem(.badRequest, "state \(Validation.shown(text)) is none of \(all)")
+                throw Problem(.badRequest, "unknown state \(Validation.shown(text)): expected one of \(all)")
             }
         }
         let given = try ManagerRoutes.limit(request) ?? Self.limitMax

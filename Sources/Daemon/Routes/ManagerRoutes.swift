@@ -45,7 +45,9 @@ package enum ManagerRoutes {
             // A question without a body: a token has no place in an address.
             Route(ManagerAPI.searchHub) { request in
                 guard let query = request.query["q"] ?? request.query["query"] else {
-                    throw Problem(.badRequest, "nothing is searched for", hint: "write /huggingface/search?q=qwen3")
+                    throw Problem(
+                        .badRequest, "the search query is missing",
+                        hint: "add a query, as in /huggingface/search?q=qwen3")
                 }
                 let endpoint = request.query["endpoint"]
                 try WeightsRoutes.judge(request.caller, hub: endpoint)
@@ -65,7 +67,8 @@ package enum ManagerRoutes {
     static func limit(_ request: APIRequest) throws(Problem) -> Int? {
         guard let text = request.query["limit"] else { return nil }
         guard let limit = Int(text) else {
-            throw Problem(.badRequest, "limit \(Validation.shown(text)) is no number", hint: "write limit=20")
+            throw Problem(
+                .badRequest, "limit \(Validation.shown(text)) is not a number", hint: "use a number, as in limit=20")
         }
         return limit
     }

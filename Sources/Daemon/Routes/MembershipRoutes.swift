@@ -82,11 +82,13 @@ package enum MembershipRoutes {
 /// These endpoints are not in the catalogue of `Model`, because only the daemon knows their types.
 enum JoinAPI {
     static let join = Endpoint<JoinApplication, JoinWelcome>(
-        .post, "/v1/join", access: .public, group: .nodes, summary: "Ask to be let in")
+        .post, "/v1/join", access: .public, group: .nodes, summary: "Request to join the cluster")
     static let check = Endpoint<PreflightQuestion, PreflightAnswer>(
-        .post, "/v1/join/check", access: .public, group: .nodes, summary: "Ask what is in the way of joining")
+        .post, "/v1/join/check", access: .public, group: .nodes,
+        summary: "Run the preflight checks for joining the cluster")
     static let renew = Endpoint<IdentityProof, JoinWelcome>(
-        .post, "/v1/renew", access: .public, group: .nodes, summary: "Renew a certificate that ended")
+        .post, "/v1/renew", access: .public, group: .nodes, summary: "Renew an expired node certificate")
     static let succession = Endpoint<NoBody, SuccessionView>(
-        .get, "/v1/succession/{cluster}/{node}", access: .public, group: .nodes, summary: "Find one's new place")
+        .get, "/v1/succession/{cluster}/{node}", access: .public, group: .nodes,
+        summary: "Get the data that a node needs to move to a recovered cluster")
 }

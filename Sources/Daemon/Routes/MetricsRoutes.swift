@@ -35,14 +35,15 @@ package enum MetricsRoutes {
         let showsNodes = request.caller.namespace == nil
         if let own = request.caller.namespace, expression.metrics.allSatisfy(\.isOfNodes) {
             throw Problem(
-                .forbidden, "\(request.caller) is bound to namespace `\(own)` and may not read what nodes use",
-                hint: "ask for what tasks use, as hivemind_task_cpu_percent")
+                .forbidden, "\(request.caller) is limited to namespace `\(own)` and may not read node metrics",
+                hint: "query a task metric, such as hivemind_task_cpu_percent")
         }
         var step: Int64?
         if let text = request.query["step"] {
             guard let seconds = Int64(text) else {
                 throw Problem(
-                    .badRequest, "step \(Validation.shown(text)) is not a number", hint: "give seconds, as step=60")
+                    .badRequest, "step \(Validation.shown(text)) is not a number",
+                    hint: "specify seconds, as in step=60")
             }
             step = seconds
         }
@@ -60,8 +61,8 @@ package enum MetricsRoutes {
         if let seconds = Int64(text) { return seconds }
         guard let time = Timestamp(text) else {
             throw Problem(
-                .badRequest, "\(name) \(Validation.shown(text)) is not a time",
-                hint: "write it as 2026-03-01T12:30:05Z, or in seconds since 1970")
+                .badRequest, "\(name) \(Validation.shown(text)) is not a valid time",
+                hint: "use a time such as 2026-03-01T12:30:05Z, or seconds since 1970")
         }
         return time.milliseconds / 1000
     }
@@ -69,5 +70,5 @@ package enum MetricsRoutes {
 
 extension MetricsAPI {
     static let targets = Endpoint<NoBody, [ScrapeTarget]>(
-        .get, "/v1/metrics/targets", access: .read(.task), group: .apps, summary: "List what Prometheus may scrape")
+        .get, "/v1/metrics/targets", access: .read(.task), group: .apps, summary: "List Prometheus scrape targets")
 }

@@ -52,8 +52,9 @@ package enum ModelRoutes {
         let file = try request.json(ServedModelCheckRequest.self)
         guard file.text.utf8.count <= definitionBytesMax else {
             throw Problem(
-                .payloadTooLarge, "text has \(file.text.utf8.count) bytes, more than \(definitionBytesMax)",
-                hint: "write one model a file")
+                .payloadTooLarge,
+                "the model definition has \(file.text.utf8.count) bytes, more than \(definitionBytesMax)",
+                hint: "put each model in its own file")
         }
         return try .json(try await backend.checkModel(file, for: request.caller))
     }

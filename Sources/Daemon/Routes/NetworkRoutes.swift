@@ -19,7 +19,7 @@ package enum NetworkRoutes {
                 guard let network = list.items.first(where: { $0.name == name }) else {
                     throw Problem(
                         .notFound, "no network \(Validation.shown(name))",
-                        hint: "there are \(list.items.map(\.name).joined(separator: " and "))")
+                        hint: "use \(list.items.map(\.name).joined(separator: " or "))")
                 }
                 return try .json(network, index: list.index)
             },

@@ -61,8 +61,10 @@ package enum NodeRoutes {
     private static func permitAllNamespaces(_ request: APIRequest) throws(Problem) {
         guard let own = request.caller.namespace else { return }
         throw Problem(
-            .forbidden, "this speaks of the tasks of all namespaces, and \(request.caller) is bound to `\(own)`",
-            hint: "ask with a token without --namespace")
+            .forbidden,
+            "\(request.caller) is limited to namespace `\(own)`, but this request covers the tasks of all "
+                + "namespaces",
+            hint: "use a token that was created without --namespace")
     }
 
     private static func rebalance(_ request: APIRequest, _ backend: NodeBackend, begins: Bool) async throws

@@ -39,11 +39,12 @@ final class OpenAICalls: Sendable {
             case .cancelled: throw CancellationError()
             case .timeout:
                 throw Problem(
-                    .timeout, "model `\(model)` did not answer in time", hint: "ask for a stream, or for fewer tokens")
+                    .timeout, "model `\(model)` did not respond in time",
+                    hint: "request a streamed response, or fewer tokens")
             default:
                 throw Problem(
-                    .runtimeUnavailable, "model `\(model)` broke off: \(error.message)",
-                    hint: "try again; `hivemind model status \(model.name)` says how it is")
+                    .runtimeUnavailable, "the connection to model `\(model)` failed: \(error.message)",
+                    hint: "try again, or check the model with `hivemind model status \(model.name)`")
             }
         }
     }
@@ -68,7 +69,7 @@ struct OpenAIAnswer: BodySource {
         } catch let error as HTTPError where isEndless && error.code != .cancelled {
             // Clients show an event of this form as the model's error, and a connection that breaks as the node's.
             let details = OpenAIFailure.Details(
-                message: "the model broke off its answer: \(error.message)", type: "server_error", param: nil,
+                message: "the model's response was interrupted: \(error.message)", type: "server_error", param: nil,
                 code: Problem.Code.runtimeUnavailable.rawValue)
             var event = ByteBuffer(string: "\n\ndata: ")
             event.writeBytes(try JSON.encode(OpenAIFailure(error: details)))

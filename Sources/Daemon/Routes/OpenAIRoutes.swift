@@ -74,9 +74,9 @@ package enum OpenAIRoutes {
         let more = names.count > namesMax ? " and \(names.count - namesMax) more" : ""
         return .openAI(
             Problem(
-                .notFound, "there is no model \(Validation.shown(name))",
+                .notFound, "no model \(Validation.shown(name))",
                 hint: names.isEmpty
-                    ? "none is active" : "active are \(names.prefix(namesMax).joined(separator: ", "))\(more)"),
+                    ? "no model is active" : "active models: \(names.prefix(namesMax).joined(separator: ", "))\(more)"),
             param: "model", code: "model_not_found")
     }
 
@@ -90,13 +90,13 @@ package enum OpenAIRoutes {
             app.status == .stopped
             ? Problem(
                 .runtimeUnavailable, "model `\(model.key)` is not active",
-                hint: "run it: hivemind model activate \(model.key.name)")
+                hint: "activate it: hivemind model activate \(model.key.name)")
             : Problem(
                 .runtimeUnavailable, "model `\(model.key)` is not ready" + (reason.map { ": \($0.message)" } ?? ""),
                 hint: reason?.hint
                     ?? (app.status == .failed
                         ? "see why: hivemind model status \(model.key.name)"
-                        : "it may still load: hivemind model status \(model.key.name)"))
+                        : "it may still be loading: hivemind model status \(model.key.name)"))
         return .openAI(problem, param: "model", code: "model_not_ready")
     }
 }
@@ -104,7 +104,7 @@ package enum OpenAIRoutes {
 /// These endpoints are not in the catalogue of `Model`, because only the daemon knows their types.
 extension OpenAIAPI {
     static let listModels = Endpoint<NoBody, OpenAIModelList>(
-        .get, "/openai/v1/models", access: .read(.app), group: .models, summary: "List models that answer")
+        .get, "/openai/v1/models", access: .read(.app), group: .models, summary: "List active models")
     static let getModel = Endpoint<NoBody, OpenAIModel>(
-        .get, "/openai/v1/models/{name...}", access: .read(.app), group: .models, summary: "Show a model that answers")
+        .get, "/openai/v1/models/{name...}", access: .read(.app), group: .models, summary: "Show an active model")
 }

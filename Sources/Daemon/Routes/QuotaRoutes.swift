@@ -37,8 +37,10 @@ extension APIRequest {
         try Validation.name(name, kind: "namespace")
         guard isVisible(name) else {
             throw Problem(
-                .forbidden, "\(caller) is bound to another namespace than \(Validation.shown(name))",
-                hint: "ask for the quota of your own")
+                .forbidden,
+                "\(caller) is limited to another namespace and may not access the quota of "
+                    + "\(Validation.shown(name))",
+                hint: "request the quota of your own namespace")
         }
         return name
     }

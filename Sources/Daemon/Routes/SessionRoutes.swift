@@ -30,7 +30,7 @@ package enum SessionRoutes {
                 try await backend.permit(request.caller, toEnter: task.id, for: wanted.purpose)
                 let isSingleRun = try request.flag("remove")
                 guard !isSingleRun || wanted.purpose == .attach else {
-                    throw Problem(.badRequest, "`remove` goes with `attach` alone", hint: "leave it out")
+                    throw Problem(.badRequest, "`remove` can be used only with `attach`", hint: "omit `remove`")
                 }
                 var session = try await backend.openSession(
                     wanted.purpose, in: TaskID(wanted.task).memberIndex.map(task.id.member) ?? task.id,
@@ -56,7 +56,8 @@ package enum SessionRoutes {
                 try await backend.permit(request.caller, toUseContentOf: key)
                 guard let purpose = FilePurpose(rawValue: request.query["to"] ?? ""), [.read, .write].contains(purpose)
                 else {
-                    throw Problem(.badRequest, "`to` says neither read nor write", hint: "add ?to=read or ?to=write")
+                    throw Problem(
+                        .badRequest, "parameter `to` must be `read` or `write`", hint: "add ?to=read or ?to=write")
                 }
                 let (session, node) = try await backend.openVolume(key, purpose)
                 let id = try await backend.sessions.add(session, of: request.caller)
@@ -107,17 +108,20 @@ package enum SessionRoutes {
         switch purpose {
         case .run(let program):
             guard let first = program.command.first, !first.isEmpty else {
-                throw Problem(.badRequest, "there is no command to run", hint: "name one, as in [\"ls\", \"-l\"]")
+                throw Problem(.badRequest, "the command is empty", hint: "specify a command, such as [\"ls\", \"-l\"]")
             }
             guard !program.command.contains(where: { $0.utf8.contains(0) }),
                 program.environment.allSatisfy({ name, value in
                     !name.isEmpty && !name.contains("=") && !name.utf8.contains(0) && !value.utf8.contains(0)
                 })
-            else { throw Problem(.badRequest, "a word or variable of the command has a character no program can have") }
+            else {
+                throw Problem(
+                    .badRequest, "an argument or environment variable of the command contains an invalid character")
+            }
             if let directory = program.workingDirectory { try absolute(directory) }
         case .readFiles(let path): try absolute(path)
         case .writeFiles(let target): try absolute(target.path)
-        case .port(0): throw Problem(.badRequest, "there is no port 0", hint: "name one of 1...65535")
+        case .port(0): throw Problem(.badRequest, "0 is not a valid port", hint: "use a port between 1 and 65535")
         case .port, .attach, .join: break
         }
     }
@@ -125,8 +129,8 @@ package enum SessionRoutes {
     private static func absolute(_ path: String) throws(Problem) {
         guard path.hasPrefix("/"), path.utf8.count < 4_096, !path.utf8.contains(0) else {
             throw Problem(
-                .badRequest, "\(Validation.shown(path)) is not a path from the container's root",
-                hint: "begin it with /")
+                .badRequest, "\(Validation.shown(path)) is not an absolute path in the container",
+                hint: "start the path with /")
         }
     }
 }

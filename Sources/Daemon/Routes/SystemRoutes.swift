@@ -40,7 +40,7 @@ package enum SystemRoutes {
             Route(SystemAPI.ready) { _ in
                 guard await backend.isReady() else {
                     throw Problem(
-                        .runtimeUnavailable, "this node is not ready yet", hint: "GET /v1/status says what is missing")
+                        .runtimeUnavailable, "this node is not ready yet", hint: "see GET /v1/status for the reason")
                 }
                 return try .json(["status": "ready"], index: await backend.appliedIndex())
             },

@@ -30,7 +30,7 @@ package enum TimelineRoutes {
         filter.includesAudit = Authorization.mayAudit(request.caller)
         if let text = request.query["limit"] {
             guard let limit = Int(text), (1...limitMax).contains(limit) else {
-                throw Problem(.badRequest, "limit \(Validation.shown(text)) is not in 1...\(limitMax)")
+                throw Problem(.badRequest, "limit \(Validation.shown(text)) is not between 1 and \(limitMax)")
             }
             filter.limit = limit
         }
@@ -41,7 +41,8 @@ package enum TimelineRoutes {
         guard let text = request.query[name] else { return nil }
         guard let time = Timestamp(text) else {
             throw Problem(
-                .badRequest, "\(name) \(Validation.shown(text)) is not a time", hint: "write it as 2026-03-01T12:30:05Z"
+                .badRequest, "\(name) \(Validation.shown(text)) is not a valid time",
+                hint: "use a time such as 2026-03-01T12:30:05Z"
             )
         }
         return time

@@ -61,7 +61,8 @@ package enum VolumeRoutes {
                 let key = try request.key("volume"), path = request.query["path"] ?? "/"
                 guard path.utf8.count < 4_096, !path.utf8.contains(0) else {
                     throw Problem(
-                        .badRequest, "\(Validation.shown(path)) is no path", hint: "name it from the volume's root")
+                        .badRequest, "\(Validation.shown(path)) is not a valid path",
+                        hint: "specify the path from the root of the volume")
                 }
                 let index = await backend.appliedIndex()
                 return try .json(try await backend.volumeFiles(key, path), index: index)

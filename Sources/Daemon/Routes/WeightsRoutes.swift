@@ -61,7 +61,8 @@ package enum WeightsRoutes {
         guard let own = caller.namespace, let hub, hub != HubAddress.standard else { return }
         throw Problem(
             .forbidden,
-            "\(caller) is bound to namespace `\(own)` and may not have a node ask the hub \(Validation.shown(hub))",
-            hint: "leave it out, or ask an operator who is not bound to a namespace to install the model")
+            "\(caller) is limited to namespace `\(own)` and may not make a node connect to the hub "
+                + "\(Validation.shown(hub))",
+            hint: "omit the hub, or ask an operator who is not limited to a namespace to install the model")
     }
 }

@@ -21,19 +21,21 @@ public enum AlertRule: String, Hashable, Codable, Sendable, CaseIterable {
     /// When there is an alert.
     public var meaning: String {
         switch self {
-        case .appShort: "fewer replicas of an app answer than it is to have"
-        case .crashLoop: "an app ended three times within ten minutes"
+        case .appShort: "an app has fewer ready replicas than desired"
+        case .crashLoop: "an app exited three times within ten minutes"
         case .outOfMemory: "an app ran out of memory"
-        case .routeErrors: "a route answered at least 10 requests, and 5 % of all, with a 5xx status in two minutes"
-        case .nodeDown: "a node does not answer"
-        case .quorumAtRisk: "without one more voter nothing can be changed"
-        case .diskFilling: "a disk is full to 90 %, or will be full within twelve hours"
-        case .clockApart: "the clock of a node differs by more than a second"
-        case .certificateOld: "a certificate ends soon and was not renewed"
+        case .routeErrors:
+            "a route returned a 5xx status for at least 10 requests, and at least 5% of all requests, within two "
+                + "minutes"
+        case .nodeDown: "a node is not responding"
+        case .quorumAtRisk: "the cluster loses quorum if one more voter fails"
+        case .diskFilling: "a disk is 90% full, or will be full within twelve hours"
+        case .clockApart: "the clock of a node is off by more than a second"
+        case .certificateOld: "a certificate expires soon and has not been renewed"
         case .scheduleFailed: "the last job of a schedule failed"
-        case .scheduleHeld: "a schedule leaves times out, as a job of it is not over"
+        case .scheduleHeld: "a schedule skips runs because its previous job has not finished"
         case .backupFailed: "the last backup of a volume failed"
-        case .backupOverdue: "the backup of a volume has not begun in time, or does not end"
+        case .backupOverdue: "the backup of a volume has not started or finished on time"
         case .backupStopped: "a volume was deleted and created again, and its backup schedule is suspended"
         case .volumeLost: "the node of a volume is down or was removed"
         }

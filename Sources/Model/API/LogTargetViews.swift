@@ -36,31 +36,33 @@ public struct LogTargetRequest: Hashable, Codable, Sendable {
         if traces == true {
             guard address.tracesURL != nil else {
                 throw Problem(
-                    .badRequest, "\(address.kind.rawValue) takes no traces", hint: "use otlp+http:// or otlp+https://")
+                    .badRequest, "\(address.kind.rawValue) targets do not support traces",
+                    hint: "use otlp+http:// or otlp+https://")
             }
             guard (apps ?? []).isEmpty, (namespaces ?? []).isEmpty else {
                 throw Problem(
-                    .badRequest, "traces are those of the cluster, not of some apps",
-                    hint: "leave apps and namespaces out")
+                    .badRequest, "traces cover the whole cluster and cannot be limited to apps or namespaces",
+                    hint: "remove the apps and namespaces from the log target")
             }
         }
         for name in apps ?? [] { try Validation.name(name, kind: "app") }
         for name in namespaces ?? [] { try Validation.name(name, kind: "namespace") }
         guard (apps ?? []).count + (namespaces ?? []).count <= Self.namesMax else {
             throw Problem(
-                .badRequest, "more than \(Self.namesMax) apps and namespaces are named",
-                hint: "name fewer, or send the lines of all")
+                .badRequest, "a log target can list at most \(Self.namesMax) apps and namespaces",
+                hint: "list fewer, or list none to send the logs of all apps")
         }
         let headers = headers ?? []
         guard headers.isEmpty || address.url != nil else {
-            throw Problem(.badRequest, "syslog has no headers", hint: "leave them out")
+            throw Problem(.badRequest, "syslog targets do not support headers", hint: "remove the headers")
         }
         guard headers.count <= Self.headersMax else {
-            throw Problem(.badRequest, "\(headers.count) headers are more than \(Self.headersMax)")
+            throw Problem(.badRequest, "too many headers: \(headers.count), the maximum is \(Self.headersMax)")
         }
         for (index, header) in headers.enumerated() where Self.header(header) == nil {
             throw Problem(
-                .badRequest, "header \(index + 1) is none", hint: "write it like `X-Scope-OrgID: team`, one a line")
+                .badRequest, "header \(index + 1) is not valid",
+                hint: "write one header per line, such as `X-Scope-OrgID: team`")
         }
         return address
     }

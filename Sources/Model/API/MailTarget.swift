@@ -38,8 +38,8 @@ public struct MailTarget: Hashable, Codable, Sendable {
         {
             guard let number = Int(server[colon...].dropFirst()) else {
                 throw Problem(
-                    .badRequest, "server \(Validation.shown(server)) has no port after its colon",
-                    hint: "write it like smtp.example.com:587")
+                    .badRequest, "mail server \(Validation.shown(server)) has no valid port after the colon",
+                    hint: "use HOST:PORT, such as smtp.example.com:587")
             }
             (host, port) = (server[..<colon], number)
         }
@@ -56,25 +56,25 @@ public struct MailTarget: Hashable, Codable, Sendable {
     public func check() throws(Problem) {
         guard !host.isEmpty, host.utf8.allSatisfy({ $0 > 32 && $0 < 127 }), (1...65_535).contains(port) else {
             throw Problem(
-                .badRequest, "\(Validation.shown("\(host):\(port)")) is not the address of a mail server",
-                hint: "write it like smtp.example.com:587")
+                .badRequest, "invalid mail server address \(Validation.shown("\(host):\(port)"))",
+                hint: "use HOST:PORT, such as smtp.example.com:587")
         }
         guard (1...Self.recipientsMax).contains(to.count) else {
             throw Problem(
-                .badRequest, "a message goes to 1 to \(Self.recipientsMax) addresses, not to \(to.count)",
-                hint: "use an address that stands for a list of people")
+                .badRequest, "an email needs 1 to \(Self.recipientsMax) recipients, not \(to.count)",
+                hint: "use a mailing list to reach more people")
         }
         for address in to + [from] where !Self.isAddress(address) {
             throw Problem(
-                .badRequest, "\(Validation.shown(address)) is not an address for mail",
-                hint: "write it like ops@example.com, without a name")
+                .badRequest, "invalid email address \(Validation.shown(address))",
+                hint: "use an address without a display name, such as ops@example.com")
         }
         guard (user == nil) == (password == nil), user?.isEmpty != true, password?.text.isEmpty != true else {
-            throw Problem(.badRequest, "a user of a mail server needs a password, and a password a user")
+            throw Problem(.badRequest, "the user and the password of a mail server must be set together")
         }
         let login = (user ?? "") + (password?.text ?? "")
         guard login.unicodeScalars.allSatisfy({ $0.value != 0 && $0.value != 10 && $0.value != 13 }) else {
-            throw Problem(.badRequest, "the user or password of the mail server has a line end in it")
+            throw Problem(.badRequest, "the user or password of the mail server contains a line break")
         }
     }
 

@@ -90,15 +90,15 @@ public struct MonitorConnectivityView: Hashable, Codable, Sendable {
 
     public init(_ status: StatusView, _ nodes: [NodeView], at time: Timestamp) {
         tests = [
-            "leader": Test(error: status.leader == nil ? "no leader answers: nothing can be changed" : nil),
+            "leader": Test(error: status.leader == nil ? "the cluster has no leader and cannot accept changes" : nil),
             "container_runtime": Test(
                 error: status.runtime.isReady
-                    ? nil : "the container runtime at \(status.runtime.address) does not answer"),
+                    ? nil : "the container runtime at \(status.runtime.address) is not responding"),
             "container_network": Test(error: status.obstacles?.first?.message),
         ]
         for node in nodes where node.name != status.node {
             let isThere = node.state == "ready" || node.state == "drained"
-            tests["node/\(node.name)"] = Test(error: isThere ? nil : "it is \(node.state)")
+            tests["node/\(node.name)"] = Test(error: isThere ? nil : "the node is \(node.state)")
         }
         overallStatus = MonitorStatus(isWell: tests.values.allSatisfy(\.status))
         timestamp = time

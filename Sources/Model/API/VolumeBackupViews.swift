@@ -44,7 +44,7 @@ public struct VolumeRestoreRequest: Hashable, Codable, Sendable {
     public func validated() throws(Problem) -> Self {
         guard test != true || namesPlace || from == Self.latest else {
             throw Problem(
-                .badRequest, "`\(from)` is not a backup that can be tested", hint: "name a backup, or `latest`")
+                .badRequest, "cannot test `\(from)`: it is not a backup", hint: "specify a backup, or `latest`")
         }
         if !namesPlace {
             _ = try bucket?.validated()

@@ -82,7 +82,7 @@ public struct BackupCheck {
         guard start.prefix(mark.count) == mark[...] else {
             if total < UInt64(mark.count), start == Array(mark.prefix(start.count)) { throw Self.cut(name, total, nil) }
             throw Problem(
-                .conflict, "\(name) is not a backup of a cluster", hint: "give a file `hivemind admin backup` wrote")
+                .conflict, "\(name) is not a cluster backup", hint: "specify a file created by `hivemind admin backup`")
         }
         let rest = start[mark.count...]
         guard let end = rest.firstIndex(of: UInt8(ascii: "\n")) else {
@@ -105,7 +105,8 @@ public struct BackupCheck {
         guard format.format == BackupHead.format else {
             throw Problem(
                 .conflict,
-                "\(name) has format \(format.format), this build (\(BuildInfo.version)) reads \(BackupHead.format)",
+                "\(name) has format \(format.format), but this build (\(BuildInfo.version)) reads format "
+                    + "\(BackupHead.format)",
                 hint: "install the version that wrote it\(format.version.map { ": \($0)" } ?? "")")
         }
         guard let decoded = try? JSON.decode(BackupHead.self, from: head) else { throw Self.damaged(name) }
@@ -118,7 +119,7 @@ public struct BackupCheck {
             let schemas = "\(FeatureLevel.first.rawValue) to \(FeatureLevel.newest.rawValue)"
             throw Problem(
                 .conflict,
-                "the state in \(name) has schema \(manifest.schemaVersion), this build reads \(schemas)",
+                "the state in \(name) has schema \(manifest.schemaVersion), but this build reads schemas \(schemas)",
                 hint: "install the version that wrote it: \(decoded.version)")
         }
         guard total == offset + manifest.bytes + UInt64(BackupFile.sumBytes) else { throw Self.damaged(name) }
@@ -140,13 +141,13 @@ public struct BackupCheck {
 
     private static func cut(_ name: String, _ bytes: UInt64, _ wanted: UInt64?) -> Problem {
         Problem(
-            .conflict, "\(name) is cut off after \(bytes) bytes" + (wanted.map { " of \($0)" } ?? ""),
-            hint: "copy it again from where it was made, or take an older one")
+            .conflict, "\(name) is truncated after \(bytes) bytes" + (wanted.map { " of \($0)" } ?? ""),
+            hint: "copy the file again from its source, or use an older backup")
     }
 
     private static func damaged(_ name: String) -> Problem {
         Problem(
-            .conflict, "\(name) is damaged: its bytes are not those that were written",
-            hint: "copy it again from where it was made, or take an older one")
+            .conflict, "\(name) is damaged: its content has changed since it was written",
+            hint: "copy the file again from its source, or use an older backup")
     }
 }

@@ -26,8 +26,8 @@ public struct BucketAccess: Hashable, Codable, Sendable {
                 region.utf8.allSatisfy({ Self.isWord($0) || $0 == UInt8(ascii: "-") })
             else {
                 throw Problem(
-                    .badRequest, "\(Validation.shown(region)) is no region",
-                    hint: "write it as in eu-central-1, or leave it out")
+                    .badRequest, "invalid region \(Validation.shown(region))",
+                    hint: "use a region such as eu-central-1, or omit it")
             }
         }
         if let endpoint { _ = try BucketHost(endpoint) }
@@ -52,15 +52,16 @@ public struct BucketPlace: Hashable, Sendable, CustomStringConvertible {
         let parts = text.dropFirst(Self.scheme.count).splitBytes(at: "/")
         guard text.hasPrefix(Self.scheme), let bucket = parts.first, !text.hasPrefix(Self.scheme + "/") else {
             throw Problem(
-                .badRequest, "\(Validation.shown(text)) names no bucket", hint: "write it as in s3://backups/shop")
+                .badRequest, "\(Validation.shown(text)) has no bucket name",
+                hint: "use s3://BUCKET/PREFIX, such as s3://backups/shop")
         }
         guard bucket.utf8.count <= 255, bucket.utf8.contains(where: BucketAccess.isWord),
             bucket.utf8.allSatisfy({ BucketAccess.isWord($0) || "-._".utf8.contains($0) })
-        else { throw Problem(.badRequest, "\(Validation.shown(bucket)) cannot be the name of a bucket") }
+        else { throw Problem(.badRequest, "invalid bucket name \(Validation.shown(bucket))") }
         // Some of what lies between would take such a part for a step upwards.
         guard text.utf8.count <= 900, !parts.contains("."), !parts.contains(".."),
             !text.unicodeScalars.contains(where: Validation.isControl)
-        else { throw Problem(.badRequest, "\(Validation.shown(text)) cannot be where objects are") }
+        else { throw Problem(.badRequest, "invalid object prefix in \(Validation.shown(text))") }
         self.bucket = bucket
         prefix = parts.dropFirst().joined(separator: "/")
     }
@@ -96,8 +97,9 @@ public struct BucketHost: Hashable, Sendable {
             })
         else {
             throw Problem(
-                .badRequest, "\(Validation.shown(endpoint)) is not the address of a service",
-                hint: "write it as in https://minio.example:9000, without the bucket, or with {bucket} in the host")
+                .badRequest, "invalid endpoint URL \(Validation.shown(endpoint))",
+                hint: "use a URL such as https://minio.example:9000, without the bucket or with {bucket} in the "
+                    + "host name")
         }
         isSecure = scheme == "https://"
         var authority = parts.first ?? ""

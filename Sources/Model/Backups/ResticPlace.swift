@@ -16,9 +16,9 @@ public struct ResticPlace: Hashable, Sendable, CustomStringConvertible {
         let parts = location.splitBytes(at: "/")
         guard text.hasPrefix(Self.scheme), let kind, !parts.isEmpty, location.count > kind.count else {
             throw Problem(
-                .badRequest, "\(Validation.shown(text)) names no repository of restic",
-                hint: "write it as in restic:/mnt/restic, restic:s3:https://host/bucket, restic:rest:https://host:8000 "
-                    + "or restic:sftp:user@host:/path")
+                .badRequest, "\(Validation.shown(text)) is not a restic repository",
+                hint: "use restic:/mnt/restic, restic:s3:https://host/bucket, restic:rest:https://host:8000 or "
+                    + "restic:sftp:user@host:/path")
         }
         // A host that begins so would be an option of ssh.
         let host: String = location.dropFirst(kind.count).splitBytes(at: "/").first ?? ""
@@ -26,11 +26,12 @@ public struct ResticPlace: Hashable, Sendable, CustomStringConvertible {
         let isOption = kind == "sftp:" && words.contains { $0.hasBytePrefix("-") }
         guard text.utf8.count <= 900, !parts.contains("."), !parts.contains(".."), !isOption,
             !text.unicodeScalars.contains(where: Validation.isControl)
-        else { throw Problem(.badRequest, "\(Validation.shown(text)) cannot be where a repository is") }
+        else { throw Problem(.badRequest, "invalid repository location \(Validation.shown(text))") }
         guard ["/", "sftp:"].contains(kind) || !parts.prefix(2).contains(where: { $0.containsBytes("@") }) else {
             throw Problem(
-                .badRequest, "a repository's place is no place for a password",
-                hint: "put RESTIC_REST_USERNAME=… and RESTIC_REST_PASSWORD=… into the secret, beside RESTIC_PASSWORD=…")
+                .badRequest, "the repository URL must not contain a password",
+                hint: "add RESTIC_REST_USERNAME=… and RESTIC_REST_PASSWORD=… to the secret that has "
+                    + "RESTIC_PASSWORD=…")
         }
         var spelled = kind == "/" ? "/" + parts.joined(separator: "/") : String(location)
         while spelled.hasSuffix("/") { spelled.removeLast() }

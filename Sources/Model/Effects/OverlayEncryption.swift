@@ -27,7 +27,7 @@ public struct TrafficKey: Hashable, Comparable, Codable, Sendable, CustomStringC
         let container = try decoder.singleValueContainer()
         guard let key = TrafficKey(try container.decode(String.self)) else {
             throw DecodingError.dataCorruptedError(
-                in: container, debugDescription: "no key of \(Self.byteCount) bytes in Base64")
+                in: container, debugDescription: "expected a key of \(Self.byteCount) bytes in Base64")
         }
         self = key
     }

@@ -290,9 +290,9 @@ public struct ExitStatus: Hashable, Codable, Sendable {
     public var reason: Reason {
         if outOfMemory {
             return Reason(
-                .outOfMemory, "killed: it used more memory than its limit", hint: "raise --memory or find the leak")
+                .outOfMemory, "killed for exceeding its memory limit", hint: "raise --memory or find the leak")
         }
-        if let signal { return Reason(.killed, "ended by signal \(signal)") }
+        if let signal { return Reason(.killed, "killed by signal \(signal)") }
         return code == 0 ? Reason(.completed, "finished with exit code 0") : Reason(.exited, "exited with code \(code)")
     }
 }

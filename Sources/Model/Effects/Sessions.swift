@@ -74,7 +74,7 @@ extension SessionPurpose: Codable {
             throw DecodingError.dataCorrupted(
                 .init(
                     codingPath: decoder.codingPath,
-                    debugDescription: "one of run, attach, join, port, read_files and write_files is wanted"))
+                    debugDescription: "expected one of run, attach, join, port, read_files and write_files"))
         }
         switch key {
         case .run: self = .run(try container.decode(ProgramSpec.self, forKey: key))

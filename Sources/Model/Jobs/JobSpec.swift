@@ -108,32 +108,39 @@ extension Validation {
         spec.service.dependsOn = nil
         (spec.service.update, spec.service.rollback, spec.service.beforeRelease) = (nil, nil, nil)
         if spec.service.isGlobal {
-            faults.add("mode", "a job runs a number of copies, not one on every node", hint: "leave the mode out")
+            faults.add("mode", "a job runs a fixed number of copies and cannot be global", hint: "omit the mode")
         }
         if spec.service.attach != nil {
-            faults.add("attach", "the output of a job is logged", hint: "use `hivemind run` to talk to a program")
+            faults.add(
+                "attach", "cannot attach to a job: its output is logged",
+                hint: "use `hivemind run` for an interactive program")
         }
         if let other = spec.service.options?.networkOf {
             faults.add(
-                "options.network_of", "a job is alone: there is no service \(shown(other)) whose network it could have",
-                hint: "leave it out: it reaches others by name")
+                "options.network_of", "a job has only one service, so it cannot share the network of \(shown(other))",
+                hint: "omit it: a job can reach other services by name")
         }
-        if spec.service.replicas < 1 { faults.add("replicas", "\(spec.service.replicas) is not in 1...\(replicasMax)") }
+        if spec.service.replicas < 1 {
+            faults.add("replicas", "\(spec.service.replicas) is not between 1 and \(replicasMax)")
+        }
         spec.service = normalised(spec.service, "", &faults)
         if let parallel = spec.parallel, !(1...replicasMax).contains(parallel) {
-            faults.add("parallel", "\(parallel) is not in 1...\(replicasMax)")
+            faults.add("parallel", "\(parallel) is not between 1 and \(replicasMax)")
         }
         if !(0...JobSpec.retriesMax).contains(spec.retries) {
-            faults.add("retries", "\(spec.retries) is not in 0...\(JobSpec.retriesMax)")
+            faults.add("retries", "\(spec.retries) is not between 0 and \(JobSpec.retriesMax)")
         }
         if !(0...3_600_000).contains(spec.retryPauseMilliseconds) {
-            faults.add("retry_pause_milliseconds", "\(spec.retryPauseMilliseconds) is not in 0...3600000")
+            faults.add("retry_pause_milliseconds", "\(spec.retryPauseMilliseconds) is not between 0 and 3600000")
         }
         if let deadline = spec.deadlineMilliseconds, !(1000...31_536_000_000).contains(deadline) {
             faults.add(
-                "deadline_milliseconds", "\(DurationText.text(milliseconds: deadline)) is not within 1 s to a year")
+                "deadline_milliseconds",
+                "\(DurationText.text(milliseconds: deadline)) is not between 1 second and 1 year")
         }
-        if !(-100...100).contains(spec.priority) { faults.add("priority", "\(spec.priority) is not in -100...100") }
+        if !(-100...100).contains(spec.priority) {
+            faults.add("priority", "\(spec.priority) is not between -100 and 100")
+        }
         if spec.after?.isEmpty == true { spec.after = nil }
         if let after = spec.after, after.count > 100 {
             faults.add("after", "has \(after.count) entries, more than 100")
@@ -141,13 +148,15 @@ extension Validation {
         spec.after = spec.after.map { Set($0).sorted() }
         if spec.borrow == false { spec.borrow = nil }
         if spec.borrow != nil, spec.service.resources.reservedDevices == nil {
-            faults.add("borrow", "the job reserves no device that it could borrow", hint: "say which ones: --gpus 1")
+            faults.add(
+                "borrow", "the job reserves no devices, so it cannot borrow any",
+                hint: "reserve devices, for example with --gpus 1")
         }
         if let file = spec.progressFile {
             if !file.hasPrefix("/") || file.utf8.count > progressFileBytesMax || file.contains("\0") {
                 faults.add(
-                    "progress_file", "\(shown(file)) is no path in the container",
-                    hint: "begin it with /, as /tmp/progress")
+                    "progress_file", "\(shown(file)) is not an absolute path in the container",
+                    hint: "start the path with /, as in /tmp/progress")
             }
         }
         try faults.throwIfAny(of: "job \(shown(name))")

@@ -43,9 +43,10 @@ public struct Schedule: Hashable, Sendable, CustomStringConvertible {
                 message: written.isEmpty
                     ? "is empty"
                     : written.hasPrefix("@")
-                        ? "\(Validation.shown(written)) is not a schedule"
-                        : "\(Validation.shown(written)) has \(fields.count) fields, not 5",
-                hint: "write minute, hour, day, month and weekday, as `0 3 * * *` for every night at three, or @daily")
+                        ? "\(Validation.shown(written)) is not a valid schedule"
+                        : "\(Validation.shown(written)) has \(plural(fields.count, "field")), not 5",
+                hint: "specify minute, hour, day, month and weekday, such as `0 3 * * *` for 03:00 every day, or "
+                    + "use @daily")
         }
         description = written
         minutes = try Self.field(fields[0], "minute", 0...59)
@@ -67,14 +68,16 @@ public struct Schedule: Hashable, Sendable, CustomStringConvertible {
         func fault(_ what: String) -> Fault {
             Fault(
                 message: "\(name) \(Validation.shown(text)) \(what)",
-                hint: "use *, a number of \(range.lowerBound)...\(range.upperBound), 1-5, 1,3 or */2")
+                hint: "use *, a number from \(range.lowerBound) to \(range.upperBound), 1-5, 1,3 or */2")
         }
         func number(_ text: Substring) throws(Fault) -> Int {
             let known = names.firstIndex(of: text.lowercased()).map { $0 + first }
             guard let value = known ?? (text.allSatisfy { $0.isASCII && $0.isNumber } ? Int(text) : nil) else {
-                throw fault("cannot be understood")
+                throw fault("is not valid")
             }
-            guard range.contains(value) else { throw fault("is not within \(range.lowerBound) to \(range.upperBound)") }
+            guard range.contains(value) else {
+                throw fault("is not between \(range.lowerBound) and \(range.upperBound)")
+            }
             return value
         }
         var bits: UInt64 = 0
@@ -82,7 +85,7 @@ public struct Schedule: Hashable, Sendable, CustomStringConvertible {
             let halves = part.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
             var step = 1
             if halves.count == 2 {
-                guard let value = Int(halves[1]), value > 0 else { throw fault("has no step after `/`") }
+                guard let value = Int(halves[1]), value > 0 else { throw fault("has no valid step after `/`") }
                 step = value
             }
             let ends = halves[0].split(separator: "-", maxSplits: 1, omittingEmptySubsequences: false)
@@ -98,7 +101,7 @@ public struct Schedule: Hashable, Sendable, CustomStringConvertible {
                 from = try number(halves[0])
                 through = halves.count == 2 ? range.upperBound : from
             }
-            guard from <= through else { throw fault("goes backwards") }
+            guard from <= through else { throw fault("is a range that ends before it starts") }
             for value in stride(from: from, through: through, by: step) { bits |= 1 << UInt64(value) }
         }
         return bits

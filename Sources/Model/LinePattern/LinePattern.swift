@@ -19,7 +19,8 @@ public struct LinePattern: Hashable, Sendable {
     public init(_ text: String) throws(Flaw) {
         guard text.unicodeScalars.count <= Self.charactersMax else {
             throw Flaw(
-                message: "the expression is longer than \(Self.charactersMax) characters", hint: "look for less")
+                message: "the expression is longer than \(Self.charactersMax) characters",
+                hint: "use a shorter expression")
         }
         self.text = text
         var parser = PatternParser(text)

@@ -18,7 +18,7 @@ struct PatternParser {
             index = 4
         }
         let tree = try choice()
-        guard index == text.count else { throw flaw("a `)` closes nothing", "write \\) for the character") }
+        guard index == text.count else { throw flaw("unmatched `)`", "write \\) to match the character") }
         return tree
     }
 
@@ -79,7 +79,9 @@ struct PatternParser {
         else { return nil }
         let least = numbers[0] ?? 0, most = numbers.count == 1 ? numbers[0] : numbers[1]
         guard least >= 0, max(least, most ?? 0) <= Self.repeatsMax, least <= most ?? least else {
-            throw flaw("a repetition must rise from 0 to at most \(Self.repeatsMax)", "write it like {2,5}")
+            throw flaw(
+                "repetition counts must be in ascending order and between 0 and \(Self.repeatsMax)",
+                "use a form such as {2,5}")
         }
         index = end + 1
         return (least, most)
@@ -95,7 +97,7 @@ struct PatternParser {
         case "^": return .place(.lineStart)
         case "$": return .place(.lineEnd)
         case "*", "+", "?":
-            throw flaw("`\(scalar)` has nothing before it to repeat", "write \\\(scalar) for the character")
+            throw flaw("`\(scalar)` has nothing before it to repeat", "write \\\(scalar) to match the character")
         case "\\": return try escape()
         default: return literal(scalar)
         }
@@ -103,14 +105,16 @@ struct PatternParser {
 
     private mutating func group() throws(LinePattern.Flaw) -> PatternTree {
         depth += 1
-        guard depth <= Self.depthMax else { throw flaw("groups are too deep", "look for less") }
+        guard depth <= Self.depthMax else { throw flaw("groups are nested too deeply", "use a simpler expression") }
         if take("?") {
             guard take(":") else {
-                throw flaw("groups that look around or set options are not known", "(?i) may stand at the beginning")
+                throw flaw(
+                    "lookaround and inline options are not supported",
+                    "to ignore case, put (?i) at the start of the expression")
             }
         }
         let tree = try choice()
-        guard take(")") else { throw flaw("a `(` is not closed", "write \\( for the character") }
+        guard take(")") else { throw flaw("unclosed `(`", "write \\( to match the character") }
         depth -= 1
         return tree
     }
@@ -131,12 +135,15 @@ struct PatternParser {
     }
 
     private mutating func escape() throws(LinePattern.Flaw) -> PatternTree {
-        guard let scalar = next else { throw flaw("it ends with a `\\`", "write \\\\ for the character") }
+        guard let scalar = next else {
+            throw flaw("the expression ends with `\\`", "write \\\\ to match the character")
+        }
         index += 1
         switch scalar {
         case "b": return .place(.wordEdge)
         case "B": return .place(.noWordEdge)
-        case "1"..."9": throw flaw("references like `\\\(scalar)` are not known", "write out what is looked for")
+        case "1"..."9":
+            throw flaw("backreferences such as `\\\(scalar)` are not supported", "write out the text to match")
         default: break
         }
         if let set = Self.named(scalar) { return .byte(set) }
@@ -148,7 +155,8 @@ struct PatternParser {
         }
         if let control = Self.control(scalar) { return .byte(ByteSet(control...control)) }
         guard !scalar.isASCII || !ByteSet.word.contains(UInt8(scalar.value)) else {
-            throw flaw("`\\\(scalar)` is not known", "\\d \\w \\s \\b and \\t are, and \\ before a sign")
+            throw flaw(
+                "unknown escape `\\\(scalar)`", "use \\d, \\w, \\s, \\b, \\t, or \\ before a punctuation character")
         }
         return literal(scalar)
     }
@@ -180,7 +188,7 @@ struct PatternParser {
 
     /// Behind `[`.
     private mutating func set() throws(LinePattern.Flaw) -> PatternTree {
-        let unclosed = flaw("a `[` is not closed", "write \\[ for the character")
+        let unclosed = flaw("unclosed `[`", "write \\[ to match the character")
         let isInverted = take("^")
         var ascii = ByteSet(), others: [PatternTree] = []
         var isFirst = true
@@ -213,7 +221,8 @@ struct PatternParser {
                 others.append(literal(first))
             } else {
                 throw flaw(
-                    "`[…]` cannot have `\(first)` there", "ranges rise and are of ASCII, and so is all behind [^")
+                    "`\(first)` is not allowed at this position in `[…]`",
+                    "use ascending ASCII ranges, and only ASCII characters after [^")
             }
         }
         index += 1

@@ -26,7 +26,7 @@ struct PatternProgram: Sendable {
     }
 
     private static let tooLarge = LinePattern.Flaw(
-        message: "the expression is too large", hint: "look for less, with fewer or smaller {n}")
+        message: "the expression is too large", hint: "use a simpler expression, with fewer or smaller {n} repetitions")
 
     /// - Returns: where the part begins.
     private mutating func add(_ tree: PatternTree, then next: Int) throws(LinePattern.Flaw) -> Int {

@@ -21,27 +21,28 @@ public struct ExternalPlace: Hashable, Sendable, CustomStringConvertible {
     public init(_ text: String) throws(Problem) {
         guard !text.contains("://") else {
             throw Problem(
-                .invalidSpec, "\(Validation.shown(text)) is a URL", hint: "name its host and port: api.example.org:443")
+                .invalidSpec, "\(Validation.shown(text)) is a URL",
+                hint: "specify only the host and port, such as api.example.org:443")
         }
         let parts = PortText(text)
         host = try Self.host(parts.place, in: text)
         guard let written = parts.port else { return }
         guard let port = HostPort(written: written) else {
             throw Problem(
-                .invalidSpec, "port \(Validation.shown(written)) of \(Validation.shown(text)) is none",
+                .invalidSpec, "invalid port \(Validation.shown(written)) in \(Validation.shown(text))",
                 hint: Self.example)
         }
         self.port = port
     }
 
-    private static let example = "write it like db.example.org:5432, 192.0.2.7:53/udp or [2001:db8::7]:443"
+    private static let example = "use a form such as db.example.org:5432, 192.0.2.7:53/udp or [2001:db8::7]:443"
 
     private static func host(_ text: String, in whole: String) throws(Problem) -> Host {
         if let address = IPAddress(text) {
             guard !address.isLoopback, !address.isUnspecified else {
                 throw Problem(
-                    .invalidSpec, "\(address) is the container itself to whoever asks there",
-                    hint: "name the address that other machines know it by")
+                    .invalidSpec, "\(address) would refer to the calling container itself",
+                    hint: "specify an address that other machines can reach")
             }
             return .address(address)
         }
@@ -53,16 +54,16 @@ public struct ExternalPlace: Hashable, Sendable, CustomStringConvertible {
         }
         guard name != "localhost", name != NameTable.zone, !name.hasSuffix("." + NameTable.zone) else {
             throw Problem(
-                .invalidSpec, "\(Validation.shown(name)) is not outside of the cluster",
-                hint: "apps are found by their own names, and by further ones: --network-alias")
+                .invalidSpec, "\(Validation.shown(name)) is a name inside the cluster",
+                hint: "use the app's own name, or add another name with --network-alias")
         }
         return .name(name)
     }
 
     private static func fault(inName name: String) -> String? {
-        if name.hasPrefix("*") { return "stands for many" }
+        if name.hasPrefix("*") { return "must not be a wildcard" }
         let last = name.split(separator: ".").last ?? ""
-        if name.contains(":") || last.allSatisfy(\.isNumber) { return "is no address" }
+        if name.contains(":") || last.allSatisfy(\.isNumber) { return "is not a valid IP address" }
         return WebAddress.fault(inDomain: name)
     }
 

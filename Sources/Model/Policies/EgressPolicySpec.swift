@@ -21,14 +21,14 @@ public struct EgressPolicySpec: Hashable, Codable, Sendable {
     public init(from caller: String, to goals: [String]) throws(Problem) {
         guard (1...Self.goalsMax).contains(goals.count) else {
             throw Problem(
-                .invalidSpec, "a policy names 1 to \(Self.goalsMax) that may be called, not \(goals.count)",
-                hint: "name them with --to; nobody at all is what `network-policy default deny --egress` is for")
+                .invalidSpec, "an egress policy needs 1 to \(Self.goalsMax) destinations, not \(goals.count)",
+                hint: "list them with --to; to deny all destinations, use `network-policy default deny --egress`")
         }
         let from = try PolicyTarget(caller)
         guard from.port == nil else {
             throw Problem(
-                .invalidSpec, "\(Validation.shown(caller)) has a port, and whoever calls has none",
-                hint: "the port that may be called stands behind its app: --from shop --to db:5432")
+                .invalidSpec, "caller \(Validation.shown(caller)) must not have a port",
+                hint: "put the port after the destination: --from shop --to db:5432")
         }
         var known: [PolicyGoal] = []
         for goal in goals { known.append(try PolicyGoal(goal)) }

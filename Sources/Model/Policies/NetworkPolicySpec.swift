@@ -20,8 +20,8 @@ public struct NetworkPolicySpec: Hashable, Codable, Sendable {
     public init(to target: String, from callers: [String]) throws(Problem) {
         guard (1...Self.callersMax).contains(callers.count) else {
             throw Problem(
-                .invalidSpec, "a policy names 1 to \(Self.callersMax) callers, not \(callers.count)",
-                hint: "name them with --from; nobody at all is what `security network-policy default deny` is for")
+                .invalidSpec, "a network policy needs 1 to \(Self.callersMax) callers, not \(callers.count)",
+                hint: "list them with --from; to deny all callers, use `security network-policy default deny`")
         }
         var known: [PolicyCaller] = []
         for caller in callers { known.append(try PolicyCaller(caller)) }
@@ -56,8 +56,8 @@ public struct PolicyTarget: Hashable, Sendable, CustomStringConvertible {
     static func port(_ text: String, in whole: String) throws(Problem) -> HostPort {
         guard let port = HostPort(written: text) else {
             throw Problem(
-                .invalidSpec, "port \(Validation.shown(text)) of \(Validation.shown(whole)) is none",
-                hint: "write it like shop/db:5432 or shop/dns:53/udp: the port in the container")
+                .invalidSpec, "invalid port \(Validation.shown(text)) in \(Validation.shown(whole))",
+                hint: "specify the container port, as in shop/db:5432 or shop/dns:53/udp")
         }
         return port
     }
@@ -96,20 +96,20 @@ public enum PolicyCaller: Hashable, Sendable, CustomStringConvertible {
 
     /// For what was meant to be a range of addresses: names have no points or colons.
     private static func rangeFault(_ text: String) -> Problem? {
-        let hint = "write it like 10.0.0.0/8 or 2001:db8::/32, or 192.0.2.7 for one address"
+        let hint = "use a range such as 10.0.0.0/8 or 2001:db8::/32, or a single address such as 192.0.2.7"
         let isIPv6 =
             text.filter { $0 == ":" }.count > 1 && text.allSatisfy { $0.isHexDigit || ":./".contains($0) }
         guard isIPv6 || text.contains(".") && text.allSatisfy({ $0.isNumber || "./".contains($0) }) else { return nil }
         let parts = text.split(separator: "/", omittingEmptySubsequences: false)
         let why =
             if parts.count == 2, IPAddress(parts[0]) != nil {
-                "behind the slash comes a number from 0 to \(isIPv6 ? 128 : 32)"
+                "the prefix length must be between 0 and \(isIPv6 ? 128 : 32)"
             } else if isIPv6 {
-                "an address has eight groups of hexadecimal digits, or `::` for those that are zero"
+                "an IPv6 address has eight groups of hexadecimal digits, and `::` can replace groups of zeros"
             } else {
-                "an address has four numbers from 0 to 255"
+                "an IPv4 address has four numbers from 0 to 255"
             }
-        return Problem(.invalidSpec, "\(Validation.shown(text)) is no range of addresses: \(why)", hint: hint)
+        return Problem(.invalidSpec, "invalid address range \(Validation.shown(text)): \(why)", hint: hint)
     }
 
     /// - Parameter text: `APP` or `APP/SERVICE`.
@@ -117,8 +117,8 @@ public enum PolicyCaller: Hashable, Sendable, CustomStringConvertible {
         let parts = text.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
         guard parts.count <= 2 else {
             throw Problem(
-                .invalidSpec, "\(Validation.shown(text)) is neither an app nor a service of one",
-                hint: "write it like shop, shop/db, namespace:ops or 10.0.0.0/8")
+                .invalidSpec, "\(Validation.shown(text)) is not a valid app or service name",
+                hint: "use a form such as shop, shop/db, namespace:ops or 10.0.0.0/8")
         }
         try Validation.name(parts[0], kind: "app")
         if parts.count == 2 { try Validation.name(parts[1], kind: "service") }

@@ -39,22 +39,22 @@ public struct NamespaceQuota: Hashable, Codable, Sendable {
     /// - Throws: `invalidSpec` with every fault.
     public func validate() throws(Problem) {
         var faults = SpecFaults()
-        if self == NamespaceQuota() { faults.add("quota", "names nothing to limit") }
+        if self == NamespaceQuota() { faults.add("quota", "sets no limits") }
         if let cpuMillis, !(0...1_000_000_000).contains(cpuMillis) {
-            faults.add("cpu_millis", "\(cpuMillis) is not in 0...1000000000")
+            faults.add("cpu_millis", "\(cpuMillis) is not between 0 and 1000000000")
         }
         if let memoryBytes, !(0...1 << 60).contains(memoryBytes) {
-            faults.add("memory_bytes", "\(memoryBytes) is not in 0...\(1 << 60)")
+            faults.add("memory_bytes", "\(memoryBytes) is not between 0 and \(1 << 60)")
         }
         for (name, value) in [("apps", apps), ("tasks", tasks), ("volumes", volumes)] {
             if let value, !(0...Self.countMax).contains(value) {
-                faults.add(name, "\(value) is not in 0...\(Self.countMax)")
+                faults.add(name, "\(value) is not between 0 and \(Self.countMax)")
             }
         }
         for kind in StoredKind.allCases {
             let most = kind.isBytes ? 1 << 60 : Int64(Self.countMax)
             if let value = self[kind], !(0...most).contains(value) {
-                faults.add(kind.rawValue, "\(value) is not in 0...\(most)")
+                faults.add(kind.rawValue, "\(value) is not between 0 and \(most)")
             }
         }
         try faults.throwIfAny(of: "the quota")

@@ -116,13 +116,18 @@ extension NamespaceQuota {
             let growth = new > old ? new - old : after.planned(measure) - before.planned(measure)
             guard growth > 0, new > limit else { continue }
             let number = measure.number(old)
+            // Released wording: `taken` and `quota` are stored below feature level 6.
             let taken = old == 0 ? "nothing is taken" : "\(number) \(number == "1" ? "is" : "are") taken"
+            let quota = "the quota of namespace `\(namespace)` is \(measure.text(limit))"
+            let (more, raise) = (measure.number(growth), "hivemind quota set \(namespace) \(measure.flag(new))")
             return Problem(
                 .conflict,
-                "the quota of namespace `\(namespace)` is \(measure.text(limit)): \(taken), and this takes "
-                    + "\(measure.number(growth)) more" + Self.explanation(measure, after),
-                hint: "`hivemind quota info \(namespace)` shows what has them; an admin allows more: "
-                    + "hivemind quota set \(namespace) \(measure.flag(new))")
+                worded(
+                    "\(quota): it uses \(number), and this change needs \(more) more",
+                    was: "\(quota): \(taken), and this takes \(more) more") + Self.explanation(measure, after),
+                hint: worded(
+                    "run `hivemind quota info \(namespace)` to see the usage, or ask an admin to raise the limit: \(raise)",
+                    was: "`hivemind quota info \(namespace)` shows what has them; an admin allows more: \(raise)"))
         }
         return nil
     }
@@ -182,14 +187,21 @@ extension NamespaceQuota {
     ) -> Problem {
         let (what, flag, key) =
             measure == .cpu
-            ? ("processor time", "--reserve-cpu 0.25", "cpus")
+            ? (worded("CPU", was: "processor time"), "--reserve-cpu 0.25", "cpus")
             : ("memory", "--reserve-memory 256m", "memory")
         return Problem(
             .conflict,
-            "namespace `\(namespace)` has a quota of \(what), and service `\(service.name)` of `\(service.app)` does not say "
-                + "how much each of its tasks needs",
-            hint:
-                "say it with \(flag), in a Compose file with deploy.resources.reservations.\(key); a limit counts as well"
+            worded(
+                "namespace `\(namespace)` has a \(what) quota, but service `\(service.name)` of app `\(service.app)` "
+                    + "has no \(what) reservation or limit",
+                was:
+                    "namespace `\(namespace)` has a quota of \(what), and service `\(service.name)` of `\(service.app)` does not say "
+                    + "how much each of its tasks needs"),
+            hint: worded(
+                "add \(flag), or deploy.resources.reservations.\(key) in a Compose file, or set a limit",
+                was:
+                    "say it with \(flag), in a Compose file with deploy.resources.reservations.\(key); a limit counts as well"
+            )
         )
     }
 

@@ -56,7 +56,7 @@ public struct ServedModelDefinition: Hashable, Sendable {
             return ServedModelRuntime.all.first { $0.name == runtime }
         }
         return ServedModelRuntime(
-            name: runtime, title: "a runtime of your own", image: image ?? "", ofWeights: [], ofFetch: [],
+            name: runtime, title: "a custom runtime", image: image ?? "", ofWeights: [], ofFetch: [],
             arguments: command ?? [], port: port.flatMap { UInt16(exactly: $0) } ?? 0, health: health ?? "/",
             weightsPath: mount ?? ServedModelRuntime.weightsPath, called: called)
     }

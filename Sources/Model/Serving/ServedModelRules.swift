@@ -18,18 +18,19 @@ extension ServedModelDefinition {
         guard let profile else {
             let names = ServedModelRuntime.all.map(\.name) + [ServedModelRuntime.custom]
             refuse(
-                "runtime", "there is no runtime \(Validation.shown(runtime))",
-                hint: "use \(names.joined(separator: ", "))")
+                "runtime", "unknown runtime \(Validation.shown(runtime))",
+                hint: "use one of \(names.joined(separator: ", "))")
             return faults
         }
         if let context, !(1...100_000_000).contains(context) {
-            refuse("context", "\(context) is no number of tokens", hint: "write it as 8192, or leave it out")
+            refuse(
+                "context", "\(context) is not a valid number of tokens", hint: "use a number such as 8192, or omit it")
         }
         if let gpus, !(1...Validation.reservedDevicesMax).contains(gpus) {
-            refuse("resources", "\(gpus) is no number of GPUs", hint: "leave `gpus` out for none")
+            refuse("resources", "\(gpus) is not a valid number of GPUs", hint: "omit `gpus` to use no GPU")
         }
         if !(1000...86_400_000).contains(loadMilliseconds) {
-            refuse("load_time", "is not within a second to a day", hint: "write it as 30m")
+            refuse("load_time", "is not between 1 second and 1 day", hint: "use a duration such as 30m")
         }
         faults += sourceFaults(profile) + ownFaults(profile)
         return faults
@@ -42,59 +43,62 @@ extension ServedModelDefinition {
         if given.count > 1 {
             faults.append(
                 ServedModelFault(
-                    given[1], "stands beside `\(given[0])`, and a model comes from one place", hint: "keep one"))
+                    given[1], "cannot be combined with `\(given[0])`: a model has only one source",
+                    hint: "remove one of the two"))
         }
         if given.isEmpty, !isCustom {
             let ways = profile.ofWeights == nil ? "`fetch`" : "`weights`, `volume` or `fetch`"
             faults.append(
                 ServedModelFault(
-                    profile.ofWeights == nil ? "fetch" : "weights", "nothing says which model it is",
-                    hint: "say it with \(ways)"))
+                    profile.ofWeights == nil ? "fetch" : "weights", "no model is specified",
+                    hint: "specify the model with \(ways)"))
         }
         if let volumeName {
             let key = weights == nil ? "volume" : "weights"
             if profile.ofWeights == nil {
                 faults.append(
                     ServedModelFault(
-                        key, "\(profile.title) keeps models in a form of its own",
-                        hint: "name one it can `fetch`, or use llama.cpp"))
+                        key, "\(profile.title) can only load models in its own format",
+                        hint: "specify a model with `fetch`, or use llama.cpp"))
             } else if let fault = ReplicaVolumes.fault(volumeName) {
                 faults.append(ServedModelFault(key, "volume name \(Validation.shown(volumeName)) \(fault)"))
             }
             if profile.needsFile, file == nil {
                 faults.append(
                     ServedModelFault(
-                        "file", "\(profile.title) wants one file of the weights", hint: "name it: file: model.gguf"))
+                        "file", "\(profile.title) needs the name of one weights file",
+                        hint: "specify it, as in `file: model.gguf`"))
             }
         }
         if let file {
             let parts = file.splitBytes(at: "/", omittingEmpty: false)
             if volumeName == nil {
                 faults.append(
-                    ServedModelFault("file", "is one among the weights, and there are none", hint: "leave it out"))
+                    ServedModelFault("file", "requires `weights` or `volume`", hint: "remove `file`"))
             } else if file.isEmpty || parts.contains(where: { ["", ".", ".."].contains($0) }) {
                 faults.append(
                     ServedModelFault(
-                        "file", "\(Validation.shown(file)) is no path within the volume", hint: "write it as model.gguf"
+                        "file", "\(Validation.shown(file)) is not a path inside the volume",
+                        hint: "use a relative path such as model.gguf"
                     ))
             }
         }
         if let fetch, fetch.isEmpty || fetch.hasPrefix("-") || fetch.contains(where: \.isWhitespace) {
-            faults.append(ServedModelFault("fetch", "\(Validation.shown(fetch)) is no name of a model"))
+            faults.append(ServedModelFault("fetch", "\(Validation.shown(fetch)) is not a valid model name"))
         }
         if let cache {
             if profile.cachePath == nil || fetch == nil {
                 faults.append(
                     ServedModelFault(
-                        "cache", "nothing would be kept in it",
-                        hint: fetch == nil ? "it goes with `fetch`" : "use `weights` with \(profile.title)"))
+                        "cache", "the cache would not be used",
+                        hint: fetch == nil ? "use it together with `fetch`" : "use `weights` with \(profile.title)"))
             } else if let fault = ReplicaVolumes.fault(cache) {
                 faults.append(ServedModelFault("cache", "volume name \(Validation.shown(cache)) \(fault)"))
             } else if replicas > 1, !ReplicaVolumes.isOwn(cache) {
                 faults.append(
                     ServedModelFault(
-                        "cache", "\(replicas) replicas would write one volume",
-                        hint: "give each its own: \(cache)-\(ReplicaVolumes.placeholder)"))
+                        "cache", "\(replicas) replicas would write to the same volume",
+                        hint: "give each replica its own volume: \(cache)-\(ReplicaVolumes.placeholder)"))
             }
         }
         return faults
@@ -108,27 +112,30 @@ extension ServedModelDefinition {
                 ("called", called != nil),
             ]
             return own.filter(\.1).map { key, _ in
-                ServedModelFault(key, "is known of \(profile.title)", hint: "leave it out, or use `runtime: custom`")
+                ServedModelFault(
+                    key, "is predefined for \(profile.title) and cannot be set",
+                    hint: "remove it, or use `runtime: custom`")
             }
         }
         var faults: [ServedModelFault] = []
         if image == nil {
-            faults.append(ServedModelFault("image", "is missing", hint: "a runtime of your own needs its image"))
+            faults.append(ServedModelFault("image", "is missing", hint: "specify the image of the custom runtime"))
         }
         if port.map({ !(1...65535).contains($0) }) ?? true {
             faults.append(
                 ServedModelFault(
-                    "port", port.map { "\($0) is not in 1...65535" } ?? "is missing", hint: "name the one it listens at"
+                    "port", port.map { "\($0) is not between 1 and 65535" } ?? "is missing",
+                    hint: "specify the port that the runtime listens on"
                 ))
         }
         if health.map({ !$0.hasPrefix("/") }) ?? true {
             faults.append(
                 ServedModelFault(
-                    "health", health.map { "\(Validation.shown($0)) is no path" } ?? "is missing",
-                    hint: "name a path that answers with 200 once requests are: /health"))
+                    "health", health.map { "\(Validation.shown($0)) is not an absolute path" } ?? "is missing",
+                    hint: "specify a path that returns 200 when the model is ready, such as /health"))
         }
         if let mount, !mount.hasPrefix("/") {
-            faults.append(ServedModelFault("mount", "\(Validation.shown(mount)) is no path from the container's root"))
+            faults.append(ServedModelFault("mount", "\(Validation.shown(mount)) is not an absolute path"))
         }
         return faults
     }

@@ -35,16 +35,16 @@ extension ACMESettings {
         guard directory.hasPrefix("https://"), !directory.contains(where: \.isWhitespace) else {
             throw Problem(
                 .badRequest,
-                "directory \(Validation.shown(directory)) is no address that begins with https://",
-                hint: "Let's Encrypt has \(Self.letsEncrypt)")
+                "ACME directory \(Validation.shown(directory)) is not an https:// URL",
+                hint: "for Let's Encrypt, use \(Self.letsEncrypt)")
         }
         if let email, !email.contains("@") || email.contains(where: \.isWhitespace) {
-            throw Problem(.badRequest, "email \(Validation.shown(email)) is no address")
+            throw Problem(.badRequest, "invalid email address \(Validation.shown(email))")
         }
         try validateBinding()
         guard let dnsHook else {
             guard dnsSecret == nil, dnsWaitMilliseconds == nil else {
-                throw Problem(.badRequest, "dns_secret and dns_wait_milliseconds are for a dns_hook, which is missing")
+                throw Problem(.badRequest, "dns_secret and dns_wait_milliseconds require dns_hook")
             }
             return
         }
@@ -53,15 +53,15 @@ extension ACMESettings {
             dnsHook.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f }), !rest.contains("?"), !rest.contains("#")
         else {
             // It is not shown: there may be a password in it.
-            throw Problem(.badRequest, "dns_hook is no address like https://dns.example.com/acme")
+            throw Problem(.badRequest, "dns_hook must be a URL such as https://dns.example.com/acme")
         }
         guard !host.contains("@") else {
             throw Problem(
-                .badRequest, "dns_hook has a password in it, which everybody could read",
-                hint: "keep it in a secret, as user:password, and name that: --dns-secret NAME")
+                .badRequest, "dns_hook must not contain a password, because all users can read the URL",
+                hint: "store user:password in a secret and pass it with --dns-secret NAME")
         }
         if let dnsWaitMilliseconds, !(0...600_000).contains(dnsWaitMilliseconds) {
-            throw Problem(.badRequest, "dns_wait_milliseconds \(dnsWaitMilliseconds) is not within 10 minutes")
+            throw Problem(.badRequest, "dns_wait_milliseconds \(dnsWaitMilliseconds) is not between 0 and 10 minutes")
         }
     }
 
@@ -70,7 +70,7 @@ extension ACMESettings {
         guard let eabKeyId, let eabSecret else {
             throw Problem(
                 .badRequest, "external account binding needs both eab_key_id and eab_secret",
-                hint: "give both: hivemind route authority --eab-kid ID --eab-secret SECRET")
+                hint: "specify both: hivemind route authority --eab-kid ID --eab-secret SECRET")
         }
         guard (1...1024).contains(eabKeyId.utf8.count), eabKeyId.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f }) else {
             throw Problem(.badRequest, "eab_key_id must be 1 to 1024 printable ASCII characters")

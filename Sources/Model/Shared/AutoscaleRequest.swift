@@ -47,46 +47,46 @@ public struct AutoscaleRequest: Hashable, Codable, Sendable {
             faults.add("service", "\(Validation.shown(service)) \(fault)")
         }
         if !(0...Validation.replicasMax).contains(min) {
-            faults.add("min", "\(min) is not in 0...\(Validation.replicasMax)")
+            faults.add("min", "\(min) is not between 0 and \(Validation.replicasMax)")
         }
         if let idleMilliseconds {
-            if min > 0 { faults.add("idle_milliseconds", "is of no use while min is \(min): nothing sleeps") }
+            if min > 0 { faults.add("idle_milliseconds", "applies only to scale to zero, but min is \(min)") }
             if !(60_000...604_800_000).contains(idleMilliseconds) {
-                faults.add("idle_milliseconds", "\(idleMilliseconds) is not within a minute to a week")
+                faults.add("idle_milliseconds", "\(idleMilliseconds) is not between 1 minute and 1 week")
             }
         }
         if !(1...Validation.replicasMax).contains(max) || max < min {
-            faults.add("max", "\(max) is not in \(Swift.max(min, 1))...\(Validation.replicasMax)")
+            faults.add("max", "\(max) is not between \(Swift.max(min, 1)) and \(Validation.replicasMax)")
         }
         for (name, value) in [("cpu_percent", cpuPercent), ("memory_percent", memoryPercent)] {
-            if let value, !(1...1000).contains(value) { faults.add(name, "\(value) is not in 1...1000") }
+            if let value, !(1...1000).contains(value) { faults.add(name, "\(value) is not between 1 and 1000") }
         }
         if let requestsPerSecond, !(1...1_000_000).contains(requestsPerSecond) {
-            faults.add("requests_per_second", "\(requestsPerSecond) is not in 1...1000000")
+            faults.add("requests_per_second", "\(requestsPerSecond) is not between 1 and 1000000")
         }
         checkCommand(&faults)
         if cpuPercent == nil, memoryPercent == nil, requestsPerSecond == nil, command == nil {
-            faults.add("cpu_percent", "is missing: what is it to follow?")
+            faults.add("cpu_percent", "is missing: autoscaling needs at least one target metric")
         }
-        try faults.throwIfAny(of: "the scaling")
+        try faults.throwIfAny(of: "the autoscaling rule")
     }
 
     private func checkCommand(_ faults: inout SpecFaults) {
         guard let command else {
-            if perReplica != nil { faults.add("per_replica", "is of no use without a command") }
-            if commandService != nil { faults.add("command_service", "is of no use without a command") }
+            if perReplica != nil { faults.add("per_replica", "requires a command") }
+            if commandService != nil { faults.add("command_service", "requires a command") }
             return
         }
         if command.first?.isEmpty ?? true { faults.add("command", "is empty") }
         if command.contains(where: { $0.utf8.contains(0) }) || command.reduce(0, { $0 + $1.utf8.count }) > 4_096 {
-            faults.add("command", "has more than 4096 bytes, or one that no program can have")
+            faults.add("command", "has more than 4096 bytes or contains a NUL character")
         }
         if let perReplica {
             if !(1...1_000_000_000).contains(perReplica) {
-                faults.add("per_replica", "\(perReplica) is not in 1...1000000000")
+                faults.add("per_replica", "\(perReplica) is not between 1 and 1000000000")
             }
         } else {
-            faults.add("per_replica", "is missing: how much of the command's number is for one replica?")
+            faults.add("per_replica", "is missing: specify how much of the command's value one replica handles")
         }
         if let commandService, let fault = Validation.labelFault(commandService, max: 40) {
             faults.add("command_service", "\(Validation.shown(commandService)) \(fault)")

@@ -89,21 +89,27 @@ extension RolloutView {
     public func standing(of app: String) -> Reason? {
         if let keptUntil {
             return Reason(
-                .waiting, "release \(release) has all traffic; the tasks of the one before run on until \(keptUntil)",
-                hint: "`hivemind app rollback \(app)` gives it back to them at once")
+                .waiting,
+                "release \(release) receives all traffic; the tasks of the previous release keep running "
+                    + "until \(keptUntil)",
+                hint: "run `hivemind app rollback \(app)` to switch traffic back immediately")
         }
         guard state == .running, let rest else { return nil }
         switch rest {
         case .canary:
             return Reason(
                 .waiting,
-                "release \(release) runs well on \(updated) of \(total) replicas and rests there, as a canary",
-                hint: "`hivemind app promote \(app)` brings it to all, `hivemind app abort \(app)` goes back")
+                "release \(release) is healthy on \(updated) of \(plural(total, "replica")) and is waiting as a "
+                    + "canary",
+                hint: "run `hivemind app promote \(app)` to update all replicas, or `hivemind app abort \(app)` to "
+                    + "roll back")
         case .paused:
             let cause = reason.map { ": \($0.message)" } ?? ""
             return Reason(
-                reason?.code ?? .waiting, "release \(release) is paused at \(updated) of \(total) replicas\(cause)",
-                hint: "`hivemind rollout resume \(app)` goes on, `hivemind app abort \(app)` goes back")
+                reason?.code ?? .waiting,
+                "release \(release) is paused at \(updated) of \(plural(total, "replica"))\(cause)",
+                hint: "run `hivemind rollout resume \(app)` to continue, or `hivemind app abort \(app)` to roll "
+                    + "back")
         }
     }
 }

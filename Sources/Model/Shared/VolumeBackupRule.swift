@@ -54,7 +54,8 @@ public struct VolumeBackupRule: Hashable, Codable, Sendable {
     public func validated() throws(Problem) -> Self {
         guard (1...Self.keepMax).contains(keep) else {
             throw Problem(
-                .badRequest, "keep: \(keep) is not within 1 to \(Self.keepMax)", hint: "7 keeps a week of days")
+                .badRequest, "keep: \(keep) is not between 1 and \(Self.keepMax)",
+                hint: "use 7 to keep a week of daily backups")
         }
         var rule = self
         rule.directory = try order.validated().directory
@@ -91,16 +92,16 @@ public struct VolumeBackupOrder: Hashable, Codable, Sendable {
         for text in [before, after].compactMap({ $0 }) {
             guard !text.isEmpty, text.utf8.count <= 4_096, !text.utf8.contains(0) else {
                 throw Problem(
-                    .badRequest, "a command before or after a backup is empty or longer than 4096 bytes",
-                    hint: "put a long one into a script of the image")
+                    .badRequest, "a command that runs before or after a backup must have 1 to 4096 bytes",
+                    hint: "put a long command into a script in the image")
             }
         }
         var order = self
         order.directory = try Self.place(directory, bucket)
         guard creates != true || order.directory.hasPrefix(ResticPlace.scheme) else {
             throw Problem(
-                .badRequest, "only a repository of restic is made, and \(Validation.shown(directory)) is none",
-                hint: "make the directory or bucket first")
+                .badRequest, "cannot initialize \(Validation.shown(directory)): it is not a restic repository",
+                hint: "create the directory or bucket first")
         }
         return order
     }
@@ -119,8 +120,10 @@ public struct VolumeBackupOrder: Hashable, Codable, Sendable {
         if text.hasPrefix(ResticPlace.scheme) {
             guard try bucket?.validated().endpoint == nil, bucket?.region == nil else {
                 throw Problem(
-                    .badRequest, "\(Validation.shown(text)) says itself where it is, and takes no endpoint or region",
-                    hint: "write restic:s3:https://HOST/BUCKET; AWS_DEFAULT_REGION=… may stand in the secret")
+                    .badRequest,
+                    "restic repository \(Validation.shown(text)) does not accept a separate endpoint or "
+                        + "region",
+                    hint: "use restic:s3:https://HOST/BUCKET, and put AWS_DEFAULT_REGION=… in the secret if needed")
             }
             return try ResticPlace(text).description
         }
@@ -131,13 +134,13 @@ public struct VolumeBackupOrder: Hashable, Codable, Sendable {
             throw Problem(
                 .badRequest, "\(Validation.shown(text)) is not the path of a directory",
                 hint:
-                    "name one of the volume's node from its root, as /mnt/backup, a bucket, as s3://backups/shop, or a "
-                    + "repository of restic, as restic:/mnt/restic")
+                    "specify an absolute path on the volume's node (/mnt/backup), a bucket (s3://backups/shop) or a "
+                    + "restic repository (restic:/mnt/restic)")
         }
         guard bucket == nil else {
             throw Problem(
-                .badRequest, "\(Validation.shown(text)) is a directory, and takes no credentials, endpoint or region",
-                hint: "leave them out, or name a bucket: s3://backups/shop")
+                .badRequest, "directory \(Validation.shown(text)) does not accept credentials, an endpoint or a region",
+                hint: "omit them, or specify a bucket such as s3://backups/shop")
         }
         return "/" + parts.joined(separator: "/")
     }

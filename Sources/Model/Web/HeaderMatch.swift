@@ -32,7 +32,8 @@ public struct HeaderMatch: Hashable, Sendable, CustomStringConvertible {
 
     public static let fieldsMax = 5
     private static let valueBytesMax = 200
-    private static let advice = "write it like `X-Canary: always`, with `*` at its beginning or end for anything"
+    private static let advice =
+        "use a form such as `X-Canary: always`; `*` at the start or end of the value matches any text"
 
     /// By name, each once; not empty.
     public let fields: [Field]
@@ -62,11 +63,11 @@ public struct HeaderMatch: Hashable, Sendable, CustomStringConvertible {
     private static func sorted(_ fields: [Field]) throws(Problem) -> [Field] {
         guard (1...fieldsMax).contains(fields.count) else {
             throw Problem(
-                .invalidName, "a route looks at 1 to \(fieldsMax) headers, not at \(fields.count)", hint: advice)
+                .invalidName, "a route can match 1 to \(fieldsMax) headers, not \(fields.count)", hint: advice)
         }
         let sorted = fields.sorted { $0.name < $1.name }
         for (one, next) in zip(sorted, sorted.dropFirst()) where one.name == next.name {
-            throw Problem(.invalidName, "header `\(one.name)` is there twice", hint: "name it once")
+            throw Problem(.invalidName, "header `\(one.name)` is listed twice", hint: "list each header once")
         }
         return sorted
     }
@@ -82,7 +83,7 @@ public struct HeaderMatch: Hashable, Sendable, CustomStringConvertible {
                 || byte == UInt8(ascii: "-") || byte == UInt8(ascii: "_")
         }
         guard isName, (1...100).contains(lower.utf8.count) else {
-            throw Problem(.invalidName, "\(Validation.shown(name)) is no name of a header", hint: advice)
+            throw Problem(.invalidName, "invalid header name \(Validation.shown(name))", hint: advice)
         }
         var rest = pattern
         let isOpenBefore = rest.hasPrefix("*")
@@ -94,7 +95,7 @@ public struct HeaderMatch: Hashable, Sendable, CustomStringConvertible {
         else {
             throw Problem(
                 .invalidName,
-                "what header `\(lower)` is to say is no text of one line and at most \(valueBytesMax) bytes",
+                "the value of header `\(lower)` must be one line of text with at most \(valueBytesMax) bytes",
                 hint: advice)
         }
         let value: Value =

@@ -57,12 +57,13 @@ public struct WebAddress: Hashable, Sendable, CustomStringConvertible {
         if let fault = Self.fault(inDomain: domain) {
             throw Problem(
                 .invalidName, "domain \(Validation.shown(text)) \(fault)",
-                hint: "write it like `shop.example.com`, `*.example.com` or `shop.example.com/api`")
+                hint: "use a form such as `shop.example.com`, `*.example.com` or `shop.example.com/api`")
         }
         let path = "/" + (parts.count == 2 ? parts[1].split(separator: "/").joined(separator: "/") : "")
         if let fault = Self.fault(inPath: path) {
             throw Problem(
-                .invalidName, "path \(Validation.shown(path)) \(fault)", hint: "write it as a browser sends it: `/api`")
+                .invalidName, "path \(Validation.shown(path)) \(fault)",
+                hint: "write the path as a browser sends it, such as `/api`")
         }
         self.domain = domain
         self.path = path
@@ -72,10 +73,10 @@ public struct WebAddress: Hashable, Sendable, CustomStringConvertible {
     static func fault(inDomain domain: String) -> String? {
         if domain.isEmpty { return "is empty" }
         // The keys of the cluster's own authority and of its account are kept under these names, among those of domains.
-        if ["authority", "account"].contains(domain) { return "is reserved: write it as \(domain).internal" }
-        if domain.contains(":") { return "has a port: requests come on the ports of the nodes" }
+        if ["authority", "account"].contains(domain) { return "is reserved: use \(domain).internal" }
+        if domain.contains(":") { return "must not have a port: routes use the HTTP and HTTPS ports of the nodes" }
         guard domain.utf8.allSatisfy({ $0 < 0x80 }) else {
-            return "has letters that names of domains do not have: write it as browsers send it, `xn--…`"
+            return "contains non-ASCII characters: use its Punycode form, `xn--…`"
         }
         guard domain.utf8.count <= 253 else { return "has \(domain.utf8.count) characters, more than 253" }
         let labels = domain.split(separator: ".", omittingEmptySubsequences: false)
@@ -87,7 +88,7 @@ public struct WebAddress: Hashable, Sendable, CustomStringConvertible {
                     || byte == UInt8(ascii: "_")
             }
             guard isName, (1...63).contains(label.utf8.count), !label.hasPrefix("-"), !label.hasSuffix("-") else {
-                return "has the part \(Validation.shown(String(label))), which is none of a name"
+                return "has the invalid label \(Validation.shown(String(label)))"
             }
         }
         return nil
@@ -96,8 +97,12 @@ public struct WebAddress: Hashable, Sendable, CustomStringConvertible {
     private static func fault(inPath path: String) -> String? {
         let allowed = Set("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/-._~!$&'()*+,;=:@%".utf8)
         if path.utf8.count > bytesMax { return "has more than \(bytesMax) characters" }
-        if path.utf8.contains(where: { !allowed.contains($0) }) { return "has characters that no path has" }
-        if path.split(separator: "/").contains(where: { $0 == "." || $0 == ".." }) { return "leads upwards" }
+        if path.utf8.contains(where: { !allowed.contains($0) }) {
+            return "contains characters that are not allowed in a path"
+        }
+        if path.split(separator: "/").contains(where: { $0 == "." || $0 == ".." }) {
+            return "contains `.` or `..` as a segment"
+        }
         return nil
     }
 }

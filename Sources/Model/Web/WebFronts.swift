@@ -21,8 +21,8 @@ public struct WebFronts: Hashable, Codable, Sendable {
         var faults = SpecFaults()
         for (name, ranges) in [("trusted_ips", trustedIps), ("proxy_protocol", proxyProtocol)] {
             guard let ranges, !(1...Self.rangesMax).contains(ranges.count) else { continue }
-            faults.add(name, "has \(ranges.count) entries, not 1...\(Self.rangesMax)")
+            faults.add(name, "has \(plural(ranges.count, "entry", "entries")), but must have 1 to \(Self.rangesMax)")
         }
-        try faults.throwIfAny(of: "what stands in front")
+        try faults.throwIfAny(of: "the trusted proxy configuration")
     }
 }

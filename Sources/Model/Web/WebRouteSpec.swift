@@ -76,21 +76,21 @@ extension WebRouteSpec {
         if let service, let fault = Validation.labelFault(service, max: 40) {
             faults.add("service", "\(Validation.shown(service)) \(fault)")
         }
-        if port == 0 { faults.add("port", "0 is no port") }
+        if port == 0 { faults.add("port", "0 is not a valid port") }
         checkShares(&faults)
-        if https == .off, certificate != nil { faults.add("certificate", "is of no use while https is off") }
+        if https == .off, certificate != nil { faults.add("certificate", "cannot be used while HTTPS is off") }
         if let redirect, !Self.isTarget(redirect) {
-            faults.add("redirect", "\(Validation.shown(redirect)) is no address like `https://www.example.com`")
+            faults.add("redirect", "\(Validation.shown(redirect)) is not a URL such as `https://www.example.com`")
         }
         if let time = timeoutMilliseconds, !(1_000...86_400_000).contains(time) {
-            faults.add("timeout_milliseconds", "\(time) is not within 1 s to 24 h")
+            faults.add("timeout_milliseconds", "\(time) is not between 1 second and 24 hours")
         }
         if let bytes = bodyBytesMax, bytes < 1 { faults.add("body_bytes_max", "\(bytes) is less than 1") }
         if let rate = requestsPerSecond, !(1...1_000_000).contains(rate) {
-            faults.add("requests_per_second", "\(rate) is not in 1...1000000")
+            faults.add("requests_per_second", "\(rate) is not between 1 and 1000000")
         }
         if let allow, allow.isEmpty || allow.count > Self.allowMax {
-            faults.add("allow", "has \(allow.count) entries, not 1...\(Self.allowMax)")
+            faults.add("allow", "has \(plural(allow.count, "entry", "entries")), but must have 1 to \(Self.allowMax)")
         }
         if let headers {
             if headers.count > Self.headersMax { faults.add("headers", "has more than \(Self.headersMax) entries") }
@@ -100,9 +100,10 @@ extension WebRouteSpec {
                     && name.utf8.allSatisfy { byte in
                         byte.isASCIILetterOrDigit || byte == UInt8(ascii: "-") || byte == UInt8(ascii: "_")
                     }
-                if !isName { faults.add("headers", "\(Validation.shown(name)) is no name of a header") }
+                if !isName { faults.add("headers", "\(Validation.shown(name)) is not a valid header name") }
                 if value.utf8.count > 4_000 || value.unicodeScalars.contains(where: Validation.isControl) {
-                    faults.add("headers", "the value of \(Validation.shown(name)) is too long or has line ends")
+                    faults.add(
+                        "headers", "the value of \(Validation.shown(name)) is too long or contains control characters")
                 }
             }
         }

@@ -51,12 +51,13 @@ extension WebRouteSpec {
 
     func checkShares(_ faults: inout SpecFaults) {
         guard let shares else {
-            if weight != nil { faults.add("weight", "is of no use: nobody shares the requests") }
+            if weight != nil { faults.add("weight", "requires `shares`: the route sends all requests to one app") }
             return
         }
-        if weight == nil { faults.add("weight", "is missing: how much goes to the app itself?") }
+        if weight == nil { faults.add("weight", "is missing: specify the weight of the route's own app") }
         if shares.isEmpty || shares.count > Self.sharesMax {
-            faults.add("shares", "has \(shares.count) entries, not 1...\(Self.sharesMax)")
+            faults.add(
+                "shares", "has \(plural(shares.count, "entry", "entries")), but must have 1 to \(Self.sharesMax)")
         }
         for share in shares {
             if let fault = Validation.labelFault(share.app, max: 40) {
@@ -65,16 +66,16 @@ extension WebRouteSpec {
             if let service = share.service, let fault = Validation.labelFault(service, max: 40) {
                 faults.add("shares", "service \(Validation.shown(service)) \(fault)")
             }
-            if share.port == 0 { faults.add("shares", "0 is no port") }
+            if share.port == 0 { faults.add("shares", "0 is not a valid port") }
         }
         let goals = goals
         for (index, goal) in goals.enumerated() where goals[..<index].contains(where: goal.isSame(as:)) {
-            faults.add("shares", "`\(goal)` is there twice")
+            faults.add("shares", "`\(goal)` is listed twice")
         }
         if let bad = goals.first(where: { !(0...Self.weightMax).contains($0.weight) }) {
-            faults.add("weight", "\(bad.weight) of `\(bad)` is not in 0...\(Self.weightMax)")
+            faults.add("weight", "\(bad.weight) of `\(bad)` is not between 0 and \(Self.weightMax)")
         } else if goals.allSatisfy({ $0.weight == 0 }) {
-            faults.add("weight", "is 0 for all: nobody would answer")
+            faults.add("weight", "is 0 for all apps, so no app would receive requests")
         }
     }
 }

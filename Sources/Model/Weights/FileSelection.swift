@@ -14,8 +14,10 @@ public struct FileSelection: Hashable, Sendable {
         guard all.count <= Self.patternsMax, all.allSatisfy({ (1...WeightsFile.pathBytesMax).contains($0.utf8.count) })
         else {
             throw Problem(
-                .badRequest, "the patterns of files are more than \(Self.patternsMax), or one is empty or too long",
-                hint: "write them like '*.safetensors'")
+                .badRequest,
+                "too many file patterns (the maximum is \(Self.patternsMax)), or a pattern is empty or too "
+                    + "long",
+                hint: "use patterns such as '*.safetensors'")
         }
         self.include = include
         self.exclude = exclude

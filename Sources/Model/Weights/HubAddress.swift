@@ -25,8 +25,8 @@ public struct HubAddress: Hashable, Sendable, CustomStringConvertible {
             RegistryName.isValid(host)
         else {
             throw Problem(
-                .badRequest, "\(Validation.shown(text)) is not the address of a hub",
-                hint: "write it like \(Self.standard), without a user or a query")
+                .badRequest, "invalid hub URL \(Validation.shown(text))",
+                hint: "use a URL without a user or a query, such as \(Self.standard)")
         }
     }
 

@@ -12,8 +12,8 @@ public enum HubModelName {
         let parts = id.split(separator: "/", omittingEmptySubsequences: false)
         guard (1...2).contains(parts.count), parts.allSatisfy(isPart) else {
             throw Problem(
-                .badRequest, "\(Validation.shown(id)) is not the id of a model",
-                hint: "write it as its hub does: OWNER/NAME, like Qwen/Qwen3-0.6B")
+                .badRequest, "invalid model ID \(Validation.shown(id))",
+                hint: "use the hub's OWNER/NAME, such as Qwen/Qwen3-0.6B")
         }
     }
 
@@ -32,8 +32,8 @@ public enum HubModelName {
         let isPlain = revision.utf8.allSatisfy { $0 > 32 && $0 < 127 }
         guard (1...200).contains(revision.utf8.count), isPlain, !revision.contains("..") else {
             throw Problem(
-                .badRequest, "\(Validation.shown(revision)) is not a revision",
-                hint: "name a branch, a tag or a commit of the model")
+                .badRequest, "invalid revision \(Validation.shown(revision))",
+                hint: "specify a branch, a tag or a commit of the model")
         }
     }
 

@@ -29,14 +29,14 @@ public struct WeightsFile: Hashable, Codable, Sendable {
     public static func fault(ofPath path: String) -> String? {
         let names = path.splitBytes(at: "/", omittingEmpty: false)
         if path.isEmpty || path.utf8.count > pathBytesMax { return "is empty or too long" }
-        if path.hasBytePrefix("/") { return "begins at the root of the node" }
-        if names.contains("..") || names.contains(".") { return "leads out of its directory" }
+        if path.hasBytePrefix("/") { return "is an absolute path" }
+        if names.contains("..") || names.contains(".") { return "contains `.` or `..` as a segment" }
         if names.contains(where: { $0.isEmpty || $0.utf8.count > 255 }) {
-            return "has a name that is empty or too long"
+            return "has a segment that is empty or too long"
         }
         if path.unicodeScalars.contains(where: { $0.value < 32 || $0.value == 127 }) {
             return "has a control character"
         }
-        return names.first == partsDirectory ? "is where unfinished files lie" : nil
+        return names.first == partsDirectory ? "is in the directory that is reserved for partial downloads" : nil
     }
 }

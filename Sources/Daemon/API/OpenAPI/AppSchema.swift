@@ -60,21 +60,25 @@ package enum AppSchema {
             [
                 Field(
                     "type", .words(["volume", "bind", "tmpfs", "nfs", "empty_dir"]),
-                    "A volume, a path of the node, memory, an NFS export, or a directory that belongs to the task.",
+                    "Mount type: a volume, a host path, a tmpfs, an NFS export, or an empty directory that belongs "
+                        + "to the task.",
                     isRequired: true),
                 Field(
                     "source", .text(),
-                    "Name of the volume, of which {replica} stands for the replica's number; the path; or SERVER:/export."
+                    "Volume name, host path or SERVER:/export. In a volume name, {replica} is replaced by the "
+                        + "replica number."
                 ),
-                Field("options", .list(.text()), "Of NFS: words of nfs(5), like nfsvers=4."),
-                Field("target", .text(pattern: path, most: 4000), "Where it is in the container.", isRequired: true),
-                Field("read_only", .flag, "Nobody writes it."),
-                Field("size_bytes", .number(4096...memoryMax), "Of memory; without it half of the node's."),
-                Field("mode", .text(pattern: "^[0-7]{3,4}$"), "Of memory: permission bits in octal; 1777 without it."),
-                Field("in_memory", .flag, "Puts an empty_dir in memory instead of on the node's disk."),
-                Field("sub_path", .text(most: 1000), "Mounts this path below the source; it is created if missing."),
-                Field("sub_path_expression", .text(most: 1000), "Like sub_path, with $(NAME) for a variable."),
-                Field("container", .text(most: 63), "The container of the pod that has it; the main one without it."),
+                Field("options", .list(.text()), "NFS mount options as in nfs(5), such as nfsvers=4."),
+                Field("target", .text(pattern: path, most: 4000), "Mount path in the container.", isRequired: true),
+                Field("read_only", .flag, "Mount read-only."),
+                Field("size_bytes", .number(4096...memoryMax), "Size of a tmpfs. Default: half of the node's memory."),
+                Field("mode", .text(pattern: "^[0-7]{3,4}$"), "Permission bits of a tmpfs, in octal. Default: 1777."),
+                Field("in_memory", .flag, "Keep an empty_dir in memory instead of on the node's disk."),
+                Field("sub_path", .text(most: 1000), "Path inside the source to mount. It is created if missing."),
+                Field(
+                    "sub_path_expression", .text(most: 1000),
+                    "Like sub_path, but $(NAME) is replaced by the environment variable NAME."),
+                Field("container", .text(most: 63), "Pod container that gets the mount. Default: the main container."),
             ]
         case .pod:
             [
@@ -86,88 +90,112 @@ package enum AppSchema {
             ]
         case .podContainer:
             [
-                Field("role", words(PodContainer.Role.self), "When the container starts and stops.", isRequired: true),
                 Field(
-                    "spec", .object(.service), "Its name, image, command, environment, resources, health and rights.",
+                    "role", words(PodContainer.Role.self),
+                    "Role of the container, which determines when it starts and stops.", isRequired: true),
+                Field(
+                    "spec", .object(.service),
+                    "Name, image, command, environment, resources, health check and privileges of the "
+                        + "container.",
                     isRequired: true),
             ]
         case .port:
             [
-                Field("host_port", .number(port), "Port of the nodes; without it one from 30000 to 32767 is chosen."),
-                Field("container_port", .number(port), "Port of the container.", isRequired: true),
-                Field("protocol", words(PortProtocol.self), "What is spoken there; tcp without it."),
+                Field("host_port", .number(port), "Port on the nodes. Default: a free port from 30000 to 32767."),
+                Field("container_port", .number(port), "Port in the container.", isRequired: true),
+                Field("protocol", words(PortProtocol.self), "Transport protocol. Default: tcp."),
                 Field(
-                    "mode", words(PortMode.self), "On every node to all replicas, or on the node of each to that one."),
+                    "mode", words(PortMode.self),
+                    "Publish on every node and balance across all replicas (ingress), or only on each "
+                        + "replica's own node (host)."),
                 Field(
                     "host_address", .text(pattern: "^[0-9A-Fa-f.:]+$"),
-                    "The only address it is published on, IPv4 or IPv6."),
+                    "IPv4 or IPv6 address to publish on. Default: all addresses."),
             ]
         case .resources:
             [
-                Field("cpu_millis", .number(0...1_024_000), "Limit, in thousandths of a core, from 10 on; 0 for none."),
+                Field(
+                    "cpu_millis", .number(0...1_024_000),
+                    "CPU limit in thousandths of a core: at least 10, or 0 for no limit."),
                 Field(
                     "memory_bytes", .number(0...memoryMax),
-                    "Limit, from \(Validation.memoryBytesMin) on; 0 for none."),
-                Field("pids_max", .number(1...4_194_304), "Limit of processes and threads; 4096 without it."),
-                Field("reserved_cpu_millis", .number(0...1_024_000), "Set aside on its node; at most the limit."),
-                Field("reserved_memory_bytes", .number(0...memoryMax), "Set aside on its node; at most the limit."),
+                    "Memory limit in bytes: at least \(Validation.memoryBytesMin), or 0 for no limit."),
+                Field("pids_max", .number(1...4_194_304), "Maximum number of processes and threads. Default: 4096."),
+                Field(
+                    "reserved_cpu_millis", .number(0...1_024_000),
+                    "Amount reserved on the task's node. Must not exceed the limit."),
+                Field(
+                    "reserved_memory_bytes", .number(0...memoryMax),
+                    "Amount reserved on the task's node. Must not exceed the limit."),
                 Field(
                     "reserved_devices", .list(.object(.reservation), most: Validation.reservedKindsMax),
-                    "GPUs and their like, that no other task has meanwhile."),
+                    "GPUs and other devices reserved exclusively for the task."),
             ]
         case .reservation:
             [
                 Field(
                     "kind", .text(pattern: "^[A-Za-z][A-Za-z0-9_.-]*/[A-Za-z][A-Za-z0-9_.-]*$"),
-                    "Vendor and class of CDI, as nvidia.com/gpu.", isRequired: true),
+                    "CDI vendor and class, such as nvidia.com/gpu.", isRequired: true),
                 Field(
                     "count", .number(1...Int64(Validation.reservedDevicesMax)),
-                    "Any that are free; without it and names, all of its node."),
+                    "Number of free devices to reserve. Without count and names, all devices of the node are "
+                        + "reserved."),
                 Field(
                     "names", .list(.text(most: 100), most: Validation.reservedDevicesMax),
-                    "Just these, as 0 or GPU-4cf8…."),
+                    "Specific devices to reserve, such as 0 or GPU-4cf8…."),
             ]
         case .placement:
             [
                 Field(
                     "constraints", .list(.text(pattern: "(==|!=)"), most: Validation.constraintsMax),
-                    "All must hold of its node: node.labels.zone == eu."),
+                    "Conditions that the node must all meet, such as node.labels.zone == eu."),
                 Field(
                     "spread", .list(.text(most: 63), most: Validation.spreadMax),
-                    "Labels over whose values replicas are spread."),
+                    "Node labels across whose values the replicas are spread."),
                 Field(
                     "tolerations", .list(.text(most: 63), most: Validation.tolerationsMax),
-                    "Taints that do not keep it away."),
-                Field("max_replicas_per_node", .number(1...Int64(Validation.replicasMax)), "Limit for each node."),
+                    "Node taints that the service tolerates."),
+                Field(
+                    "max_replicas_per_node", .number(1...Int64(Validation.replicasMax)),
+                    "Maximum number of replicas on one node."),
             ]
         case .health:
             [
-                Field("disabled", .flag, "Nobody asks, whatever the image says."),
+                Field("disabled", .flag, "Disable health checks, including the image's."),
                 Field("successes", .number(1...1000), "Readiness probes that must pass in a row."),
-                Field("liveness", .object(.probe), "Restarts the container; the check itself then only stops traffic."),
-                Field("startup", .object(.probe), "Holds back the other probes until it passes."),
                 Field(
-                    "start_period", .text(pattern: duration), "For its first answer, beside the retries; at most 1d."),
+                    "liveness", .object(.probe),
+                    "Probe that restarts the container when it fails. If it is set, the main check only stops "
+                        + "traffic."),
+                Field("startup", .object(.probe), "Probe that must pass before the other probes start."),
+                Field(
+                    "start_period", .text(pattern: duration),
+                    "Time allowed for the first successful check, in addition to the retries. At most 1d."),
             ] + fields(of: .probe)
         case .probe:
             [
                 Field(
                     "command", .either(.list(.text()), .text()),
-                    "Runs in the container; a text is a line for the shell."),
-                Field("http", .object(.http), "GET at the container; well with a status from 200 to 399."),
-                Field("tcp", .object(.tcp), "Well when a connection is taken."),
-                Field("grpc", .object(.grpc), "Calls grpc.health.v1; passes with SERVING."),
-                Field("interval", .text(pattern: duration), "From one check to the next, 100ms to 1d; 10s without it."),
+                    "Command to run in the container. A string is run by the shell."),
+                Field(
+                    "http", .object(.http), "HTTP GET request to the container. Passes with a status from 200 to 399."),
+                Field("tcp", .object(.tcp), "TCP check. Passes when the container accepts a connection."),
+                Field("grpc", .object(.grpc), "gRPC check that calls grpc.health.v1. Passes with SERVING."),
+                Field("interval", .text(pattern: duration), "Time between checks, from 100ms to 1d. Default: 10s."),
                 Field(
                     "timeout", .text(pattern: duration),
-                    "A check that takes longer has failed, 10ms to 1d; 5s without it."),
-                Field("retries", .number(1...1000), "So many failures in a row replace a container."),
-                Field("initial_delay", .text(pattern: duration), "From the container's start to the first probe."),
+                    "Timeout of one check, from 10ms to 1d. Default: 5s."),
+                Field(
+                    "retries", .number(1...1000),
+                    "Number of consecutive failures after which the container is replaced."),
+                Field(
+                    "initial_delay", .text(pattern: duration),
+                    "Delay between the container's start and the first probe."),
             ]
         case .grpc:
             [
                 Field("port", .number(port), "The container's port.", isRequired: true),
-                Field("service", .text(most: 1000), "The service to check; the whole server without it."),
+                Field("service", .text(most: 1000), "gRPC service to check. Default: the whole server."),
             ]
         case .header:
             [
@@ -180,193 +208,227 @@ package enum AppSchema {
                 Field("unready", .list(.text(most: 200), most: 50), "Names that resolve to all replicas."),
                 Field(
                     "ports", .list(.object(.servicePort), most: ServiceDiscovery.portsMax),
-                    "Ports at the service's virtual address."),
+                    "Ports on the service's virtual IP address."),
             ]
         case .servicePort:
             [
-                Field("name", .text(most: 63), "For SRV queries."),
+                Field("name", .text(most: 63), "Port name for DNS SRV queries."),
                 Field("port", .number(port), "The port that clients connect to.", isRequired: true),
-                Field("container_port", .number(port), "The port that it is forwarded to.", isRequired: true),
-                Field("protocol", words(PortProtocol.self), "tcp without it."),
+                Field(
+                    "container_port", .number(port), "The container port that connections are forwarded to.",
+                    isRequired: true),
+                Field("protocol", words(PortProtocol.self), "Transport protocol. Default: tcp."),
             ]
         case .ordinals:
             [
                 Field("prefix", .text(most: 59), "Host names are PREFIX-0, PREFIX-1, and so on.", isRequired: true),
-                Field("start", .number(0...Int64(Ordinals.startMax)), "The first ordinal; 0 without it."),
+                Field("start", .number(0...Int64(Ordinals.startMax)), "The first ordinal. Default: 0."),
             ]
         case .http:
             [
-                Field("path", .text(pattern: path, most: 2000), "What is asked for; / without it."),
-                Field("https", .flag, "Uses TLS, and does not verify the certificate."),
+                Field("path", .text(pattern: path, most: 2000), "Path to request. Default: /."),
+                Field("https", .flag, "Use TLS without verifying the certificate."),
                 Field("headers", .list(.object(.header), most: Validation.probeHeadersMax), "Request headers."),
-                Field("port", .number(port), "The first TCP port without it."),
+                Field("port", .number(port), "Port to check. Default: the first TCP port."),
             ]
-        case .tcp: [Field("port", .number(port), "The first TCP port without it.")]
+        case .tcp: [Field("port", .number(port), "Port to check. Default: the first TCP port.")]
         case .file:
             [
                 Field(
-                    "name", .text(pattern: "^[A-Za-z0-9._/-]+$", most: 200), "Of the secret or config.",
+                    "name", .text(pattern: "^[A-Za-z0-9._/-]+$", most: 200), "Name of the secret or config.",
                     isRequired: true),
-                Field("target", .text(most: 4000), "Path of the file; a secret without one is below /run/secrets."),
-                Field("variable", .text(most: 256), "Of a secret: the variable that has it instead."),
-                Field("version", .number(0...Int64.max), "Given by the cluster; without it the newest."),
-                Field("mode", .text(pattern: "^[0-7]{3,4}$"), "Permission bits of the file in octal; 444 without it."),
+                Field("target", .text(most: 4000), "Path of the file. Default for a secret: a file in /run/secrets."),
+                Field("variable", .text(most: 256), "Environment variable that receives a secret, instead of a file."),
+                Field(
+                    "version", .number(0...Int64.max),
+                    "Version of the secret or config, set by the cluster. Default: the latest."),
+                Field("mode", .text(pattern: "^[0-7]{3,4}$"), "Permission bits of the file, in octal. Default: 444."),
                 Field("owner", .text(pattern: "^[0-9]+:[0-9]+$"), "The owner and group of the file, as UID:GID."),
-                Field("container", .text(most: 63), "The container of the pod that gets it; the main one without it."),
+                Field("container", .text(most: 63), "Pod container that gets the file. Default: the main container."),
             ]
         case .options: options
         case .ulimit:
             [
-                Field("soft", .number(-1...Int64.max), "What counts; -1 for no limit.", isRequired: true),
+                Field("soft", .number(-1...Int64.max), "Soft limit, or -1 for no limit.", isRequired: true),
                 Field(
-                    "hard", .number(-1...Int64.max), "What a program may raise it to; -1 for no limit.",
+                    "hard", .number(-1...Int64.max), "Hard limit, or -1 for no limit.",
                     isRequired: true),
             ]
         case .host:
             [
-                Field("name", .text(most: 253), "What is looked up.", isRequired: true),
-                Field("address", .text(), "IPv4 or IPv6, or \(ExtraHost.gateway) for the node.", isRequired: true),
+                Field("name", .text(most: 253), "Host name.", isRequired: true),
+                Field(
+                    "address", .text(), "IPv4 or IPv6 address, or \(ExtraHost.gateway) for the node.", isRequired: true),
             ]
         case .device:
             [
                 Field(
-                    "source", .text(), "A device file of the node, or a CDI name as nvidia.com/gpu=all.",
+                    "source", .text(), "Device file on the node, or a CDI name such as nvidia.com/gpu=all.",
                     isRequired: true),
-                Field("target", .text(), "Its path in the container.", isRequired: true),
-                Field("permissions", .text(pattern: "^[rwm]+$"), "Of r, w and m (make).", isRequired: true),
+                Field("target", .text(), "Path of the device in the container.", isRequired: true),
+                Field(
+                    "permissions", .text(pattern: "^[rwm]+$"), "Any of r (read), w (write) and m (mknod).",
+                    isRequired: true),
             ]
         case .dependency:
             [
                 Field("service", .text(pattern: name, most: 40), "Another service of the app.", isRequired: true),
                 Field(
                     "condition", words(ServiceDependency.Condition.self),
-                    "What must hold of it before this one begins.",
+                    "Condition that the other service must meet before this one starts.",
                     isRequired: true),
-                Field("restart", .flag, "New tasks of it bring new ones of this."),
+                Field("restart", .flag, "Replace this service's tasks when those of the other service are replaced."),
             ]
         case .rules:
             [
-                Field("parallelism", .number(0...Int64(Validation.replicasMax)), "Replicas at a time; 0 for all."),
+                Field(
+                    "parallelism", .number(0...Int64(Validation.replicasMax)),
+                    "Number of replicas to update at a time, or 0 for all."),
                 Field(
                     "delay_milliseconds", .number(0...Validation.updateMillisecondsMax),
-                    "From when some run well to the next ones."),
-                Field("order", words(UpdateRules.Order.self), "Which of an old and a new task gives way to the other."),
+                    "Delay between one batch of replicas becoming healthy and the next batch."),
                 Field(
-                    "failure_action", words(UpdateRules.FailureAction.self), "When a new task fails; only of update."),
+                    "order", words(UpdateRules.Order.self),
+                    "Whether the new task starts first or the old task stops first."),
+                Field(
+                    "failure_action", words(UpdateRules.FailureAction.self),
+                    "Action when a new task fails. Only for `update`."),
                 Field(
                     "monitor_milliseconds", .number(0...Validation.updateMillisecondsMax),
-                    "So long a new task must have run well before others follow; 1500 without it."),
+                    "Time that a new task must stay healthy before the rollout continues. Default: 1500."),
                 Field(
                     "max_failure_permille", .number(0...1000),
-                    "So many of a thousand replicas may fail; only of update."),
+                    "Share of replicas that may fail, in thousandths. Only for `update`."),
                 Field(
                     "mode", words(UpdateRules.Mode.self),
-                    "Replica by replica, or all beside the old ones and then all traffic at once; only of update."),
+                    "Rolling (replica by replica) or blue-green (start all new tasks, then switch all traffic). Only "
+                        + "for `update`."),
                 Field(
                     "keep_old_milliseconds", .number(0...Validation.updateMillisecondsMax),
-                    "In the mode blue-green: so long the old tasks run on; 300000 without it."),
+                    "Time that the old tasks keep running in blue-green mode. Default: 300000."),
             ]
         case .releaseCommand:
             [
-                Field("command", .list(.text()), "In place of the image's.", isRequired: true),
+                Field("command", .list(.text()), "Overrides the image's default.", isRequired: true),
                 Field(
                     "timeout_milliseconds", .number(1000...Validation.updateMillisecondsMax),
-                    "Then it has failed; 600000 without it."),
+                    "Timeout of the command. Default: 600000."),
             ]
         }
     }
 
     private static let what: [Field] = [
-        Field("name", .text(pattern: name, most: 40), "Others find it by this.", isRequired: true),
         Field(
-            "image", .text(pattern: #"^[^\s-]\S*$"#, most: 512), "As nginx:1.27 or registry:5000/team/app@sha256:….",
+            "name", .text(pattern: name, most: 40), "Name of the service, by which other services reach it.",
+            isRequired: true),
+        Field(
+            "image", .text(pattern: #"^[^\s-]\S*$"#, most: 512),
+            "Image reference, such as nginx:1.27 or registry:5000/team/app@sha256:….",
             isRequired: true),
         Field(
             "image_digest", .text(pattern: "^sha256:[0-9a-f]{64}$"),
-            "Given by the cluster: what the image's name means."),
-        Field("replicas", .number(0...Int64(Validation.replicasMax)), "How many run; 1 without it."),
-        Field("mode", words(ServiceMode.self), "So many as replicas says, or one on every node."),
+            "Set by the cluster: the digest that the image reference resolves to."),
+        Field("replicas", .number(0...Int64(Validation.replicasMax)), "Number of replicas. Default: 1."),
+        Field(
+            "mode", words(ServiceMode.self),
+            "Run the number of tasks in `replicas`, or one task on every node (global)."),
         Field("image_owner", .text(pattern: name, most: 40), "Set by the cluster: the namespace that owns the image."),
-        Field("entrypoint", .list(.text()), "In place of the image's."),
-        Field("command", .list(.text()), "In place of the image's."),
-        Field("environment", .map(.text(most: 128 << 10), most: 1000), "Variables."),
+        Field("entrypoint", .list(.text()), "Overrides the image's default."),
+        Field("command", .list(.text()), "Overrides the image's default."),
+        Field("environment", .map(.text(most: 128 << 10), most: 1000), "Environment variables."),
         Field("user", .text(pattern: #"^([^\s/:]*:)?[^\s/:]+$"#, most: 100), "USER, UID, USER:GROUP, UID:GID or :GID."),
-        Field("working_directory", .text(pattern: path, most: 4000), "Where the program begins."),
-        Field("restart", words(RestartPolicy.self), "What follows when a container ends by itself; always without it."),
-        Field("health", .object(.health), "How it is known to be well; without it as the image says."),
+        Field("working_directory", .text(pattern: path, most: 4000), "Working directory of the container's process."),
+        Field("restart", words(RestartPolicy.self), "Restart policy for a container that exits. Default: always."),
+        Field("health", .object(.health), "Health check. Default: the image's health check."),
         Field(
             "attach", words(AttachMode.self),
-            "Who attaches talks to its program: once and without a log, or by a `console` that stays open."),
-        Field("reload_signal", .text(), "As SIGHUP: tasks stay when their files have new versions, and are sent it."),
-        Field("stop_signal", .text(), "As SIGTERM; the image's without it."),
+            "Let clients attach to the process: once and without logging, or through a `console` that stays open."),
+        Field(
+            "reload_signal", .text(),
+            "Signal, such as SIGHUP, to send to the tasks instead of replacing them when their secrets or "
+                + "configs change."),
+        Field(
+            "stop_signal", .text(),
+            "Signal that stops the container, such as SIGTERM. Default: the image's stop signal."),
         Field(
             "stop_timeout_milliseconds", .number(0...Int64(Validation.stopTimeoutMillisecondsMax)),
-            "From the stop signal to SIGKILL; 10000 without it."),
+            "Time between the stop signal and SIGKILL. Default: 10000."),
     ]
 
     private static let surroundings: [Field] = [
-        Field("mounts", .list(.object(.mount), most: 100), "Volumes, paths of the node, and memory."),
-        Field("secrets", .list(.object(.file), most: 100), "Secrets it is given."),
-        Field("configs", .list(.object(.file), most: 100), "Configs it is given as files."),
-        Field("ports", .list(.object(.port), most: 200), "Ports that are published."),
+        Field("mounts", .list(.object(.mount), most: 100), "Volumes, host paths and tmpfs mounts."),
+        Field("secrets", .list(.object(.file), most: 100), "Secrets that the containers receive."),
+        Field("configs", .list(.object(.file), most: 100), "Configs that the containers receive as files."),
+        Field("ports", .list(.object(.port), most: 200), "Published ports."),
         Field("discovery", .object(.discovery), "Headless names and forwarded ports."),
         Field(
             "endpoint_mode", words(EndpointMode.self),
-            "Its name leads to one stable address, or to those of its replicas."),
+            "Whether the service name resolves to one virtual IP address or to the addresses of the replicas."),
         Field(
             "balance", words(BalanceMode.self),
-            "Which replica a connection comes to: the next one, any, or always the same for a client's address."),
-        Field("aliases", .list(.text(most: 200), most: 50), "Other names by which it is found."),
-        Field("networks", .list(.text(most: 200), most: 50), "Only services that share one of them call it."),
-        Field("confined", .flag, "It reaches containers of the cluster and nothing else."),
-        Field("hostname", .text(most: 63), "What the container calls itself."),
-        Field("labels", .map(.text(most: 4096), most: 1000), "For people and their tools."),
+            "Load balancing method: round robin, random, or always the same replica for a client address."),
+        Field("aliases", .list(.text(most: 200), most: 50), "Additional DNS names of the service."),
+        Field(
+            "networks", .list(.text(most: 200), most: 50),
+            "Networks of the service. Only services that share one of them can connect to it."),
+        Field("confined", .flag, "Allow connections only to containers in the cluster."),
+        Field("hostname", .text(most: 63), "Host name of the container."),
+        Field("labels", .map(.text(most: 4096), most: 1000), "Metadata for users and tools."),
         Field(
             "identity", .words([APIRole.viewer, .operator].map(\.rawValue)),
-            "What its containers may do with the API, in their namespace."),
+            "API role of the service's containers within their namespace."),
     ]
 
     private static let place: [Field] = [
-        Field("resources", .object(.resources), "Limits, and what is set aside."),
-        Field("placement", .object(.placement), "On which nodes it may run."),
-        Field("depends_on", .list(.object(.dependency)), "What must hold before its first task of a release."),
-        Field("update", .object(.rules), "How a release comes in."),
-        Field("rollback", .object(.rules), "How the app goes back to this release."),
+        Field("resources", .object(.resources), "Resource limits and reservations."),
+        Field("placement", .object(.placement), "Rules for choosing the nodes that run the service."),
         Field(
-            "before_release", .object(.releaseCommand), "Runs once before a release that replaces its tasks."),
-        Field("read_only_root", .flag, "Only its mounts can be written."),
-        Field("capabilities_add", .list(.text()), "Rights beyond those every container has, as NET_ADMIN."),
-        Field("capabilities_drop", .list(.text()), "Rights it does not have; ALL for all."),
-        Field("no_new_privileges", .flag, "Programs as sudo get nobody else's rights."),
-        Field("options", .object(.options), "What few containers need."),
-        Field("pod", .object(.pod), "More containers in each task, which share its network and empty directories."),
+            "depends_on", .list(.object(.dependency)),
+            "Dependencies that must be met before the first task of a release starts."),
+        Field("update", .object(.rules), "Rollout settings for a new release."),
+        Field("rollback", .object(.rules), "Rollout settings for a rollback to this release."),
+        Field(
+            "before_release", .object(.releaseCommand),
+            "Command that runs once before a release replaces the service's tasks."),
+        Field("read_only_root", .flag, "Mount the root file system read-only. Mounts stay writable."),
+        Field("capabilities_add", .list(.text()), "Linux capabilities to add, such as NET_ADMIN."),
+        Field("capabilities_drop", .list(.text()), "Linux capabilities to drop, or ALL."),
+        Field("no_new_privileges", .flag, "Prevent programs such as sudo from gaining privileges."),
+        Field("options", .object(.options), "Advanced container options."),
+        Field(
+            "pod", .object(.pod), "Additional containers in each task, which share its network and empty directories."),
     ]
 
     private static let options: [Field] = [
-        Field("sysctls", .map(.text()), "Settings of the kernel that are a container's own."),
-        Field("ulimits", .map(.object(.ulimit)), "By name, as nofile."),
-        Field("shm_size", .number(4096...memoryMax), "Bytes of /dev/shm; 64 MiB without it."),
-        Field("extra_hosts", .list(.object(.host), most: 200), "Lines of /etc/hosts."),
-        Field("group_add", .list(.text(), most: 200), "Further groups of the user."),
-        Field("devices", .list(.object(.device), most: 200), "Devices of the node."),
-        Field("privileged", .flag, "Every right of the node's root, and all its devices."),
-        Field("init_process", .flag, "A small program is the first process, and clears up behind others."),
-        Field("network", words(ContainerNetworkMode.self), "The node's own, or none; without it one in the cluster."),
-        Field("network_of", .text(), "Another service of the app, whose network it has in place of one of its own."),
-        Field("facts", .map(words(ContainerFact.self)), "Variables that say what is known once it has its place."),
-        Field("host_processes", .flag, "It sees the processes of its node."),
-        Field("log_size", .number(65536...10_737_418_240), "Bytes of output kept of a container; 30 MiB without it."),
-        Field("dns", .list(.text(), most: 8), "Addresses of the servers for names outside of the cluster."),
-        Field("dns_search", .list(.text(), most: 16), "Where short names are looked for."),
-        Field("dns_options", .list(.text(), most: 16), "Of its resolver, as ndots:2."),
-        Field("unconfined", .list(words(Confinement.self), most: 3), "What it runs without."),
+        Field("sysctls", .map(.text()), "Namespaced kernel parameters."),
+        Field("ulimits", .map(.object(.ulimit)), "Resource limits by name, such as nofile."),
+        Field("shm_size", .number(4096...memoryMax), "Size of /dev/shm in bytes. Default: 64 MiB."),
+        Field("extra_hosts", .list(.object(.host), most: 200), "Additional entries in /etc/hosts."),
+        Field("group_add", .list(.text(), most: 200), "Additional groups of the user."),
+        Field("devices", .list(.object(.device), most: 200), "Node devices to add to the container."),
+        Field("privileged", .flag, "Give the container all root privileges and all devices of the node."),
+        Field("init_process", .flag, "Run an init process that reaps zombie processes."),
+        Field(
+            "network", words(ContainerNetworkMode.self),
+            "Use the host network, or no network. Default: the cluster network."),
+        Field("network_of", .text(), "Another service of the app whose network this service shares."),
+        Field(
+            "facts", .map(words(ContainerFact.self)),
+            "Environment variables that are set from facts about the task once it is placed on a node."),
+        Field("host_processes", .flag, "Share the node's PID namespace."),
+        Field(
+            "log_size", .number(65536...10_737_418_240), "Maximum log size of a container in bytes. Default: 30 MiB."),
+        Field("dns", .list(.text(), most: 8), "DNS servers for names outside the cluster."),
+        Field("dns_search", .list(.text(), most: 16), "DNS search domains."),
+        Field("dns_options", .list(.text(), most: 16), "DNS resolver options, such as ndots:2."),
+        Field("unconfined", .list(words(Confinement.self), most: 3), "Security restrictions to turn off."),
         Field("post_start", .list(.text()), "A command that runs in the container after each start."),
         Field("pre_stop", .list(.text()), "A command that runs in the container before the stop signal."),
         Field("ordinals", .object(.ordinals), "Numbered host names for the replicas."),
-        Field("domain_name", .text(most: 200), "Follows the host name in /etc/hosts."),
+        Field("domain_name", .text(most: 200), "Domain that is appended to the host name in /etc/hosts."),
         Field(
             "expand", .list(.text(most: 256), most: 200),
-            "Variables whose $(NAME) the node replaces in commands and variables."),
+            "Environment variables whose $(NAME) references the node expands in commands and environment variables."),
     ]
 }
 
@@ -379,17 +441,17 @@ extension AppSchema {
     private static let root: JSONValue = {
         let services: [String: JSONValue] = [
             "type": "array", "minItems": .integer(1), "maxItems": .integer(Int64(Validation.servicesMax)),
-            "items": node(.object(.service)), "description": "Its services, each with a name of its own.",
+            "items": node(.object(.service)), "description": "The services of the app. Each needs a unique name.",
         ]
         let canary: [String: JSONValue] = [
             "type": "string", "pattern": "^[1-9][0-9]*%?$",
-            "description": "Only so many replicas get the release until somebody promotes it: 10% or 2.",
+            "description": "Share or number of replicas that get the release until it is promoted, such as 10% or 2.",
         ]
         var definitions: [String: JSONValue] = [:]
         for object in Object.allCases { definitions[object.rawValue] = definition(of: object) }
         return .object([
             "$schema": "https://json-schema.org/draft/2020-12/schema", "title": "App", "type": "object",
-            "description": "What PUT /v1/apps/{name} takes. Where a field is left out, the usual holds.",
+            "description": "Request body of PUT /v1/apps/{name}. Omitted fields use their defaults.",
             "required": .array(["services"]),
             "properties": .object(["services": .object(services), "canary": .object(canary)]),
             "$defs": .object(definitions),

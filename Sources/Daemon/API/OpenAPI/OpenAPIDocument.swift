@@ -20,7 +20,7 @@ enum OpenAPIDocument {
         }
         var schemas = book.definitions
         schemas["ServiceSpec"] = .object([
-            "type": "object", "description": "See /v1/schema/app, which has all of it.",
+            "type": "object", "description": "See /v1/schema/app for the full schema.",
             "required": .array(["name", "image"]),
         ])
         let document = JSONValue.object([
@@ -28,7 +28,8 @@ enum OpenAPIDocument {
             "info": .object([
                 "title": "Hivemind", "version": .text(version.version),
                 "description":
-                    "Times are RFC 3339 in UTC, sizes are bytes. Errors are application/problem+json, those of /openai as OpenAI's.",
+                    "Times are RFC 3339 in UTC, and sizes are in bytes. Errors are application/problem+json, except "
+                    + "under /openai, which uses OpenAI's format.",
                 "license": .object(["name": "Apache-2.0", "identifier": "Apache-2.0"]),
             ]),
             "servers": .array([.object(["url": "/"])]),
@@ -40,7 +41,9 @@ enum OpenAPIDocument {
                 "securitySchemes": .object([
                     "token": .object([
                         "type": "http", "scheme": "bearer",
-                        "description": "Made by `hivemind auth token create`. Whoever may open the socket needs none.",
+                        "description":
+                            "Create a token with `hivemind auth token create`. Requests on the local socket need "
+                            + "no token.",
                     ])
                 ]),
             ]),
@@ -83,12 +86,12 @@ enum OpenAPIDocument {
             }
         var responses: [String: JSONValue] = [
             "default": .object([
-                "description": "What is wrong, and what to do about it.", "content": refusal ?? .object([:]),
+                "description": "An error, with a hint on how to fix it.", "content": refusal ?? .object([:]),
             ])
         ]
         for status in operation.statuses {
             responses["\(status)"] = .object(
-                ["description": .text(status == 204 ? "Done." : "So it is.")].merging(
+                ["description": .text(status == 204 ? "Success, with no content." : "Success.")].merging(
                     content(operation.reply, book).map { ["content": $0] } ?? [:]
                 ) { $1 })
         }
@@ -104,7 +107,7 @@ enum OpenAPIDocument {
         if route.isPublic {
             result["security"] = .array([])
         } else {
-            result["description"] = .text("For the role \(need.role.rawValue) and those above it.")
+            result["description"] = .text("Requires the role \(need.role.rawValue) or higher.")
         }
         return .object(result)
     }
@@ -126,8 +129,12 @@ enum OpenAPIDocument {
         case "tail": ["type": "integer", "minimum": .integer(0), "maximum": .integer(1_000_000)]
         case "limit", "step": ["type": "integer", "minimum": .integer(1)]
         case "since", "until": ["type": "string", "format": "date-time"]
-        case "If-Match": ["type": "string", "description": "The `ETag` that the object has to have."]
-        case "If-None-Match": ["type": "string", "enum": .array(["*"]), "description": "There has to be none yet."]
+        case "If-Match": ["type": "string", "description": "Apply the request only if the object has this `ETag`."]
+        case "If-None-Match":
+            [
+                "type": "string", "enum": .array(["*"]),
+                "description": "Apply the request only if the object does not exist yet.",
+            ]
         default: ["type": "string"]
         }
     }

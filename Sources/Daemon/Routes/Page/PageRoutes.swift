@@ -18,8 +18,8 @@ package enum PageRoutes {
                         return APIReply(.seeOther).location("/")
                     }
                     throw Problem(
-                        .unauthenticated, "this link was used already, or is older than two minutes",
-                        hint: "make another one: hivemind ui")
+                        .unauthenticated, "this login link has already been used or is more than two minutes old",
+                        hint: "create a new link: hivemind ui")
                 }
                 // What stands behind `#` is for the page alone, which keeps it and takes it out of the address.
                 var reply = APIReply(.seeOther).location("/#login=\(login.proof)")
@@ -62,7 +62,7 @@ package enum PageRoutes {
     private static func file(_ path: String, _ request: APIRequest) throws(Problem) -> APIReply {
         let parts = path.split(separator: "/").map(String.init)
         guard parts.count <= 2, let file = parts.last.flatMap({ PageFile.all[$0] }) else {
-            throw Problem(.notFound, "the page has no file \(Validation.shown(path))")
+            throw Problem(.notFound, "the web UI has no file \(Validation.shown(path))")
         }
         return file.reply(to: request.headers, edition: parts.count == 2 ? parts[0] : nil)
     }

@@ -21,7 +21,7 @@ extension ImageArchiveStream: BodySource {
                     let count = Int(min(Self.chunkBytes, size - offset))
                     guard let bytes = try await read(digest, offset, count), bytes.count == count else {
                         // The answer is left unfinished, which tells the client.
-                        throw Problem(.notFound, "blob \(digest) was removed while its image was saved")
+                        throw Problem(.notFound, "blob \(digest) was removed while its image was being saved")
                     }
                     try await writer.write(ByteBuffer(bytes: bytes))
                     offset += Int64(count)

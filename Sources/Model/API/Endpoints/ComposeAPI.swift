@@ -4,5 +4,6 @@
 public enum ComposeAPI {
     // A check changes nothing, so it requires only read access.
     public static let check = Endpoint<ComposeCheckRequest, ComposeCheckView>(
-        .post, "/v1/compose/check", access: .read(.app), group: .apps, summary: "Say what a Compose file becomes")
+        .post, "/v1/compose/check", access: .read(.app), group: .apps,
+        summary: "Check a Compose file and convert it to an app")
 }

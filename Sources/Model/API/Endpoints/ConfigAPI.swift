@@ -8,7 +8,7 @@ public enum ConfigAPI {
     public static let get = Endpoint<NoBody, ConfigView>(
         .get, "/v1/configs/{name...}", access: .read(.config), group: .data, summary: "Show a config")
     public static let put = Endpoint<PutConfigRequest, ConfigView>(
-        .put, "/v1/configs/{name...}", access: .write(.config), group: .data, summary: "Write a config")
+        .put, "/v1/configs/{name...}", access: .write(.config), group: .data, summary: "Create or update a config")
     public static let delete = Endpoint<NoBody, NoBody>(
         .delete, "/v1/configs/{name...}", access: .write(.config), group: .data, summary: "Delete a config",
         statuses: [204])

@@ -21,7 +21,7 @@ public struct EndpointDescription: Sendable {
         case network = "Network"
         case cluster = "Cluster"
         case access = "Access"
-        case events = "Happenings"
+        case events = "Events"
         case nodes = "Nodes"
     }
 

@@ -3,13 +3,13 @@
 /// The endpoints for the event stream, the timeline and the audit log.
 public enum EventAPI {
     public static let stream = Endpoint<NoBody, RawBody>(
-        .get, "/v1/events", access: .read(.event), group: .events, summary: "Follow changes",
+        .get, "/v1/events", access: .read(.event), group: .events, summary: "Stream events",
         query: ["after", "kind", "namespace", "overview"], replyType: "text/event-stream")
     public static let timeline = Endpoint<NoBody, ItemList<TimelineView>>(
-        .get, "/v1/timeline", access: .read(.timeline), group: .events, summary: "List what happened",
+        .get, "/v1/timeline", access: .read(.timeline), group: .events, summary: "List past events",
         query: ["app", "since", "until", "limit"])
     // Only those who manage tokens may see what each token did.
     public static let audit = Endpoint<NoBody, ItemList<TimelineView>>(
-        .get, "/v1/audit", access: .read(.token), group: .events, summary: "List who did what",
+        .get, "/v1/audit", access: .read(.token), group: .events, summary: "List audit log entries",
         query: ["app", "since", "until", "limit"])
 }

@@ -4,11 +4,11 @@
 public enum ExternalServiceAPI {
     public static let list = Endpoint<NoBody, ItemList<ExternalServiceView>>(
         .get, "/v1/external-services", access: .read(.service), group: .network,
-        summary: "List names that lead out of the cluster")
+        summary: "List external services")
     public static let put = Endpoint<ExternalServiceRequest, ExternalServiceView>(
         .put, "/v1/external-services/{name}", access: .write(.service), group: .network,
-        summary: "Let a name lead out of the cluster", statuses: [200, 201])
+        summary: "Create or update an external service", statuses: [200, 201])
     public static let delete = Endpoint<NoBody, NoBody>(
         .delete, "/v1/external-services/{name}", access: .write(.service), group: .network,
-        summary: "Let a name lead nowhere", statuses: [204])
+        summary: "Delete an external service", statuses: [204])
 }

@@ -4,11 +4,11 @@ public import Model
 /// The endpoints for images.
 public enum ImageAPI {
     public static let list = Endpoint<NoBody, ItemList<ImageSummary>>(
-        .get, "/v1/images", access: .read(.image), group: .images, summary: "List images of this node",
+        .get, "/v1/images", access: .read(.image), group: .images, summary: "List the images on this node",
         query: ["owner", "all"]
     )
     public static let pulls = Endpoint<NoBody, ItemList<PullProgress>>(
-        .get, "/v1/images/pulls", access: .read(.image), group: .images, summary: "List images on their way",
+        .get, "/v1/images/pulls", access: .read(.image), group: .images, summary: "List image pulls in progress",
         query: ["all"])
     public static let pull = Endpoint<PullImageRequest, ImageSummary>(
         .post, "/v1/images/pull", access: .write(.image), group: .images, summary: "Pull an image", query: ["owner"])
@@ -17,19 +17,19 @@ public enum ImageAPI {
         query: ["name", "owner"], bodyType: "application/x-tar")
     public static let blobs = Endpoint<NoBody, ItemList<String>>(
         .get, "/v1/images/blobs", access: .read(.image), group: .images,
-        summary: "List which of these blobs this node has", query: ["digest"], requiredQuery: ["digest"])
+        summary: "Check which of the given blobs this node has", query: ["digest"], requiredQuery: ["digest"])
     public static let pushes = Endpoint<NoBody, ItemList<PullProgress>>(
         .get, "/v1/images/pushes", access: .read(.image), group: .images,
-        summary: "List images on their way to registries")
+        summary: "List image pushes in progress")
     public static let details = Endpoint<NoBody, ImageDetails>(
-        .get, "/v1/images/details", access: .read(.image), group: .images, summary: "Show what an image is made of",
+        .get, "/v1/images/details", access: .read(.image), group: .images, summary: "Show the details of an image",
         query: ["name", "owner"], requiredQuery: ["name"])
     // An archive has all files of an image. Reading a container's files requires an operator too.
     public static let archive = Endpoint<NoBody, RawBody>(
         .get, "/v1/images/archive", access: .write(.image), group: .images, summary: "Save images as an archive",
         query: ["name", "owner"], requiredQuery: ["name"], replyType: "application/x-tar")
     public static let tag = Endpoint<TagImageRequest, ImageSummary>(
-        .post, "/v1/images/tag", access: .write(.image), group: .images, summary: "Give an image another name",
+        .post, "/v1/images/tag", access: .write(.image), group: .images, summary: "Tag an image",
         query: ["owner"])
     public static let push = Endpoint<PushImageRequest, PushedImage>(
         .post, "/v1/images/push", access: .write(.image), group: .images, summary: "Push an image to a registry",

@@ -11,13 +11,13 @@ public enum JobAPI {
         .get, "/v1/jobs/{name}", access: .read(.job), group: .jobs, summary: "Show a job")
     public static let results = Endpoint<NoBody, JobResults>(
         .get, "/v1/jobs/{name}/results", access: .read(.job), group: .jobs,
-        summary: "Show what the copies of a job gave as their results")
+        summary: "Show the results of a job's copies")
     public static let delete = Endpoint<NoBody, NoBody>(
-        .delete, "/v1/jobs/{name}", access: .write(.job), group: .jobs, summary: "Forget a job that is over",
+        .delete, "/v1/jobs/{name}", access: .write(.job), group: .jobs, summary: "Delete a finished job",
         statuses: [204])
     public static let cancel = Endpoint<NoBody, JobView>(
-        .post, "/v1/jobs/{name}/cancel", access: .write(.job), group: .jobs, summary: "End a job")
+        .post, "/v1/jobs/{name}/cancel", access: .write(.job), group: .jobs, summary: "Cancel a job")
     public static let retry = Endpoint<JobParameters, JobView>(
-        .post, "/v1/jobs/{name}/retry", access: .write(.job), group: .jobs, summary: "Run a job again",
+        .post, "/v1/jobs/{name}/retry", access: .write(.job), group: .jobs, summary: "Retry a job",
         isBodyOptional: true, statuses: [201, 202])
 }

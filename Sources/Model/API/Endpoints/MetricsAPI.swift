@@ -4,9 +4,9 @@
 public enum MetricsAPI {
     public static let range = Endpoint<NoBody, MetricsRangeView>(
         .get, "/v1/metrics/range", access: .read(.task), group: .apps,
-        summary: "Show what was used in the last 30 days", query: ["name", "target", "from", "to", "step"],
+        summary: "Query the metrics of the last 30 days", query: ["name", "target", "from", "to", "step"],
         requiredQuery: ["name"])
     public static let prometheus = Endpoint<NoBody, RawBody>(
-        .get, "/metrics", access: .read(.metrics), group: .events, summary: "Show numbers for Prometheus",
+        .get, "/metrics", access: .read(.metrics), group: .events, summary: "Get metrics in Prometheus format",
         replyType: "text/plain")
 }

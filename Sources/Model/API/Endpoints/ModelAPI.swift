@@ -7,5 +7,5 @@ public enum ModelAPI {
     // A check changes nothing, so it requires only read access.
     public static let check = Endpoint<ServedModelCheckRequest, ServedModelReport>(
         .post, "/v1/models/check", access: .read(.app), group: .models,
-        summary: "Say what is wrong in the definition of a model")
+        summary: "Validate a model definition")
 }

@@ -4,25 +4,25 @@
 public enum MonitorAPI {
     public static let health = Endpoint<NoBody, MonitorHealthView>(
         .get, "/api/health/detailed", access: .read(.status), group: .events,
-        summary: "Show how a node is, for monitors")
+        summary: "Show the health of this node (monitoring API)")
     public static let features = Endpoint<NoBody, MonitorFeaturesView>(
         .get, "/api/status/features", access: .read(.status), group: .events,
-        summary: "Show what a node can do now, for monitors")
+        summary: "Show the available features of this node (monitoring API)")
     public static let connectivity = Endpoint<NoBody, MonitorConnectivityView>(
         .get, "/api/status/connectivity", access: .read(.status), group: .events,
-        summary: "Show what a node reaches, for monitors")
+        summary: "Show the connectivity of this node (monitoring API)")
     public static let runtime = Endpoint<NoBody, MonitorRuntimeView>(
         .get, "/api/metrics/runtime", access: .read(.metrics), group: .events,
-        summary: "Show numbers of a node, for monitors")
+        summary: "Show the metrics of this node (monitoring API)")
     public static let events = Endpoint<NoBody, RawBody>(
-        .get, "/api/realtime/events", access: .read(.event), group: .events, summary: "Follow changes, for monitors",
+        .get, "/api/realtime/events", access: .read(.event), group: .events, summary: "Stream events (monitoring API)",
         query: ["after", "kind", "namespace"], replyType: "text/event-stream")
     public static let webSocket = Endpoint<NoBody, NoBody>(
-        .get, "/ws", access: .read(.event), group: .events, summary: "Follow changes by WebSocket, for monitors",
+        .get, "/ws", access: .read(.event), group: .events, summary: "Stream events over a WebSocket (monitoring API)",
         query: ["after", "kind", "namespace"], statuses: [101])
     public static let logs = Endpoint<NoBody, RawBody>(
         .get, "/api/realtime/logs", access: .read(.task), group: .events,
-        summary: "Follow what apps print, for monitors",
+        summary: "Stream app logs (monitoring API)",
         query: ["target", "task", "follow", "tail", "since", "until", "grep", "previous"],
         replyType: "text/event-stream")
 }

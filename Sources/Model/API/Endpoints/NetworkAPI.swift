@@ -7,8 +7,9 @@ public enum NetworkAPI {
     public static let get = Endpoint<NoBody, NetworkView>(
         .get, "/v1/networks/{name}", access: .read(.network), group: .network, summary: "Show a network")
     public static let doctor = Endpoint<NoBody, NetworkDoctorView>(
-        .get, "/v1/network/doctor", access: .read(.network), group: .network, summary: "Try the ways between nodes")
+        .get, "/v1/network/doctor", access: .read(.network), group: .network,
+        summary: "Test the network paths between nodes")
     public static let addresses = Endpoint<NoBody, AddressCheckView>(
         .get, "/v1/network/addresses", access: .read(.network), group: .network,
-        summary: "Compare addresses with the kernel's")
+        summary: "Compare allocated addresses with those in the kernel")
 }

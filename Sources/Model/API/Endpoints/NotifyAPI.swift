@@ -4,13 +4,14 @@
 public enum NotifyAPI {
     // The address of a target may contain a secret, so all of these require an admin.
     public static let list = Endpoint<NoBody, ItemList<NotifyTargetView>>(
-        .get, "/v1/notify", access: .read(.token), group: .events, summary: "List who is told of alerts")
+        .get, "/v1/notify", access: .read(.token), group: .events, summary: "List notification targets")
     public static let put = Endpoint<NotifyRequest, NotifyTargetView>(
-        .put, "/v1/notify/{name}", access: .write(.token), group: .events, summary: "Tell somebody of alerts",
+        .put, "/v1/notify/{name}", access: .write(.token), group: .events,
+        summary: "Create or update a notification target",
         statuses: [200, 201])
     public static let test = Endpoint<NoBody, NotifyTestView>(
-        .post, "/v1/notify/{name}/test", access: .write(.token), group: .events, summary: "Send somebody a message now")
+        .post, "/v1/notify/{name}/test", access: .write(.token), group: .events, summary: "Send a test notification")
     public static let delete = Endpoint<NoBody, NoBody>(
-        .delete, "/v1/notify/{name}", access: .write(.token), group: .events, summary: "Tell somebody no more",
+        .delete, "/v1/notify/{name}", access: .write(.token), group: .events, summary: "Delete a notification target",
         statuses: [204])
 }

@@ -5,14 +5,14 @@ public enum OpenAIAPI {
     // Inference does not change a model, so it requires only read access.
     public static let chatCompletions = Endpoint<RawBody, RawBody>(
         .post, "/openai/v1/chat/completions", access: .read(.app), group: .models,
-        summary: "Have a model go on with a conversation", bodyType: "application/json", replyType: "application/json")
+        summary: "Create a chat completion", bodyType: "application/json", replyType: "application/json")
     public static let completions = Endpoint<RawBody, RawBody>(
-        .post, "/openai/v1/completions", access: .read(.app), group: .models, summary: "Have a model go on with a text",
+        .post, "/openai/v1/completions", access: .read(.app), group: .models, summary: "Create a text completion",
         bodyType: "application/json", replyType: "application/json")
     public static let responses = Endpoint<RawBody, RawBody>(
         .post, "/openai/v1/responses", access: .read(.app), group: .models, summary: "Create a model response",
         bodyType: "application/json", replyType: "application/json")
     public static let embeddings = Endpoint<RawBody, RawBody>(
         .post, "/openai/v1/embeddings", access: .read(.app), group: .models,
-        summary: "Have a model make vectors of texts", bodyType: "application/json", replyType: "application/json")
+        summary: "Create embeddings", bodyType: "application/json", replyType: "application/json")
 }

@@ -3,5 +3,5 @@
 /// The endpoints for the progress of deploys.
 public enum OperationAPI {
     public static let get = Endpoint<NoBody, OperationView>(
-        .get, "/v1/operations/{id}", access: .read(.operation), group: .apps, summary: "Show how a deploy goes")
+        .get, "/v1/operations/{id}", access: .read(.operation), group: .apps, summary: "Show the progress of a deploy")
 }

@@ -4,14 +4,14 @@ public import Model
 /// The endpoints for namespace quotas.
 public enum QuotaAPI {
     public static let list = Endpoint<NoBody, ItemList<QuotaView>>(
-        .get, "/v1/quotas", access: .read(.quota), group: .network, summary: "List quotas of namespaces")
+        .get, "/v1/quotas", access: .read(.quota), group: .network, summary: "List namespace quotas")
     public static let get = Endpoint<NoBody, QuotaView>(
         .get, "/v1/quotas/{name}", access: .read(.quota), group: .network,
-        summary: "Show what a namespace has and may have")
+        summary: "Show the quota and usage of a namespace")
     public static let put = Endpoint<NamespaceQuota, QuotaView>(
         .put, "/v1/quotas/{name}", access: .write(.quota), group: .network,
-        summary: "Say how much a namespace may have", statuses: [200, 201])
+        summary: "Set the quota of a namespace", statuses: [200, 201])
     public static let delete = Endpoint<NoBody, NoBody>(
         .delete, "/v1/quotas/{name}", access: .write(.quota), group: .network,
-        summary: "Let a namespace have as much as there is", statuses: [204])
+        summary: "Delete the quota of a namespace", statuses: [204])
 }

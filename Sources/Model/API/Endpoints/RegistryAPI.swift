@@ -3,7 +3,7 @@
 /// The endpoints for registry logins.
 public enum RegistryAPI {
     public static let list = Endpoint<NoBody, ItemList<RegistryLoginView>>(
-        .get, "/v1/registries", access: .read(.login), group: .images, summary: "List logins of registries",
+        .get, "/v1/registries", access: .read(.login), group: .images, summary: "List registry logins",
         query: ["owner"])
     public static let put = Endpoint<RegistryLoginRequest, RegistryLoginView>(
         .put, "/v1/registries/{name...}", access: .write(.login), group: .images, summary: "Log in to a registry",

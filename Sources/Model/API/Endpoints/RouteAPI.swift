@@ -4,37 +4,37 @@ public import Model
 /// The endpoints for HTTP routes, trusted proxies and the ACME settings.
 public enum RouteAPI {
     public static let list = Endpoint<NoBody, ItemList<WebRouteView>>(
-        .get, "/v1/routes", access: .read(.route), group: .network, summary: "List domains that lead to apps")
+        .get, "/v1/routes", access: .read(.route), group: .network, summary: "List routes")
     public static let get = Endpoint<NoBody, WebRouteView>(
-        .get, "/v1/routes/{name...}", access: .read(.route), group: .network, summary: "Show where a domain leads")
+        .get, "/v1/routes/{name...}", access: .read(.route), group: .network, summary: "Show a route")
     public static let put = Endpoint<WebRouteSpec, WebRouteView>(
-        .put, "/v1/routes/{name...}", access: .write(.route), group: .network, summary: "Let a domain lead to an app",
+        .put, "/v1/routes/{name...}", access: .write(.route), group: .network, summary: "Create or update a route",
         statuses: [200, 201])
     public static let delete = Endpoint<NoBody, NoBody>(
-        .delete, "/v1/routes/{name...}", access: .write(.route), group: .network, summary: "Let a domain lead nowhere",
+        .delete, "/v1/routes/{name...}", access: .write(.route), group: .network, summary: "Delete a route",
         statuses: [204])
     public static let check = Endpoint<NoBody, WebRouteCheckView>(
-        .get, "/v1/route-checks/{name...}", access: .read(.route), group: .network, summary: "Try the way of a request")
+        .get, "/v1/route-checks/{name...}", access: .read(.route), group: .network, summary: "Test a route")
     public static let logs = Endpoint<NoBody, RawBody>(
-        .get, "/v1/route-logs", access: .read(.route), group: .network, summary: "Read what was asked of domains",
+        .get, "/v1/route-logs", access: .read(.route), group: .network, summary: "Read the request logs of routes",
         query: ["route", "follow", "tail", "since", "until", "grep"], replyType: "application/x-ndjson")
     public static let getFronts = Endpoint<NoBody, WebFronts>(
         .get, "/v1/route-fronts", access: .read(.network), group: .network,
-        summary: "Show which load balancers are believed")
+        summary: "Show the trusted proxies")
     // Trusted proxies decide which client address a request has.
     public static let putFronts = Endpoint<WebFronts, WebFronts>(
         .put, "/v1/route-fronts", access: .write(.network), group: .network,
-        summary: "Say which load balancers are believed")
+        summary: "Set the trusted proxies")
     public static let deleteFronts = Endpoint<NoBody, NoBody>(
         .delete, "/v1/route-fronts", access: .write(.network), group: .network,
-        summary: "Believe no load balancer any more", statuses: [204])
+        summary: "Remove all trusted proxies", statuses: [204])
     public static let getAuthority = Endpoint<NoBody, WebAuthorityView>(
         .get, "/v1/certificate-authority", access: .read(.status), group: .network,
-        summary: "Show who makes certificates of domains")
+        summary: "Show the certificate authority for domains")
     public static let putAuthority = Endpoint<ACMESettings, WebAuthorityView>(
         .put, "/v1/certificate-authority", access: .write(.security), group: .network,
-        summary: "Say who makes certificates of domains")
+        summary: "Set the certificate authority for domains")
     public static let deleteAuthority = Endpoint<NoBody, NoBody>(
         .delete, "/v1/certificate-authority", access: .write(.security), group: .network,
-        summary: "Ask no public authority any more", statuses: [204])
+        summary: "Stop using a public certificate authority", statuses: [204])
 }

@@ -5,21 +5,24 @@ public import Model
 public enum SessionAPI {
     // The daemon also checks the right for the purpose that the body names.
     public static let create = Endpoint<SessionRequest, SessionView>(
-        .post, "/v1/sessions", access: .write(.exec), group: .sessions, summary: "Open a stream into a container",
+        .post, "/v1/sessions", access: .write(.exec), group: .sessions, summary: "Open a session to a container",
         query: ["remove"], statuses: [201])
     public static let output = Endpoint<NoBody, RawBody>(
-        .get, "/v1/sessions/{id}/output", access: .write(.exec), group: .sessions, summary: "Read what comes out",
+        .get, "/v1/sessions/{id}/output", access: .write(.exec), group: .sessions,
+        summary: "Read the output of a session",
         replyType: "application/vnd.hivemind.session")
     public static let writeInput = Endpoint<RawBody, SessionInputView>(
-        .post, "/v1/sessions/{id}/input", access: .write(.exec), group: .sessions, summary: "Write some of the input",
+        .post, "/v1/sessions/{id}/input", access: .write(.exec), group: .sessions,
+        summary: "Write part of a session's input",
         query: ["end"], bodyType: "application/octet-stream")
     public static let streamInput = Endpoint<RawBody, NoBody>(
-        .put, "/v1/sessions/{id}/input", access: .write(.exec), group: .sessions, summary: "Write all of the input",
+        .put, "/v1/sessions/{id}/input", access: .write(.exec), group: .sessions,
+        summary: "Write all of a session's input",
         bodyType: "application/octet-stream", statuses: [204])
     public static let resize = Endpoint<TerminalSize, NoBody>(
         .post, "/v1/sessions/{id}/resize", access: .write(.exec), group: .sessions,
-        summary: "Tell how large the terminal is", statuses: [204])
+        summary: "Resize the terminal of a session", statuses: [204])
     public static let signal = Endpoint<SessionSignalRequest, NoBody>(
         .post, "/v1/sessions/{id}/signal", access: .write(.exec), group: .sessions,
-        summary: "Send a signal to the program", statuses: [204])
+        summary: "Send a signal to the process of a session", statuses: [204])
 }

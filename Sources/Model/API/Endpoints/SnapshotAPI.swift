@@ -3,11 +3,13 @@
 /// The endpoints for snapshots and backups of the cluster state.
 public enum SnapshotAPI {
     public static let list = Endpoint<NoBody, ItemList<SnapshotView>>(
-        .get, "/v1/snapshots", access: .read(.snapshot), group: .cluster, summary: "List snapshots of the state")
+        .get, "/v1/snapshots", access: .read(.snapshot), group: .cluster, summary: "List snapshots of the cluster state"
+    )
     public static let create = Endpoint<NoBody, SnapshotView>(
-        .post, "/v1/snapshots", access: .write(.snapshot), group: .cluster, summary: "Take a snapshot of the state",
+        .post, "/v1/snapshots", access: .write(.snapshot), group: .cluster,
+        summary: "Take a snapshot of the cluster state",
         statuses: [201])
     public static let backup = Endpoint<NoBody, RawBody>(
-        .post, "/v1/backup", access: .write(.snapshot), group: .cluster, summary: "Back the cluster up",
+        .post, "/v1/backup", access: .write(.snapshot), group: .cluster, summary: "Back up the cluster",
         query: ["consistency"], replyType: "application/octet-stream")
 }

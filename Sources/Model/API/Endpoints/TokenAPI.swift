@@ -5,19 +5,21 @@ public enum TokenAPI {
     public static let list = Endpoint<NoBody, ItemList<APITokenView>>(
         .get, "/v1/tokens", access: .read(.token), group: .access, summary: "List API tokens")
     public static let create = Endpoint<APITokenRequest, APITokenView>(
-        .post, "/v1/tokens", access: .write(.token), group: .access, summary: "Make an API token", isBodyOptional: true,
+        .post, "/v1/tokens", access: .write(.token), group: .access, summary: "Create an API token",
+        isBodyOptional: true,
         statuses: [201])
     public static let delete = Endpoint<NoBody, NoBody>(
         .delete, "/v1/tokens/{id}", access: .write(.token), group: .access, summary: "Revoke an API token",
         statuses: [204])
     public static let whoAmI = Endpoint<NoBody, IdentityView>(
-        .get, "/v1/whoami", access: .read(.identity), group: .access, summary: "Show who asks")
+        .get, "/v1/whoami", access: .read(.identity), group: .access, summary: "Show the identity of the caller")
     public static let canI = Endpoint<NoBody, PermissionView>(
         .get, "/v1/can-i", access: .read(.identity), group: .access,
-        summary: "Say whether whoever asks may do something", query: ["verb", "kind", "namespace"],
+        summary: "Check whether the caller may perform an action", query: ["verb", "kind", "namespace"],
         requiredQuery: ["verb", "kind"])
     // The link grants no more than the caller already has.
     public static let createPageLink = Endpoint<NoBody, PageLinkView>(
-        .post, "/v1/page/links", access: .read(.identity), group: .access, summary: "Make a link that logs in once",
+        .post, "/v1/page/links", access: .read(.identity), group: .access,
+        summary: "Create a one-time login link for the web UI",
         statuses: [201])
 }

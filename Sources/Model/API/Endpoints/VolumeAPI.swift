@@ -8,41 +8,42 @@ public enum VolumeAPI {
     public static let get = Endpoint<NoBody, VolumeView>(
         .get, "/v1/volumes/{name}", access: .read(.volume), group: .data, summary: "Show a volume")
     public static let put = Endpoint<NoBody, VolumeView>(
-        .put, "/v1/volumes/{name}", access: .write(.volume), group: .data, summary: "Make a volume",
+        .put, "/v1/volumes/{name}", access: .write(.volume), group: .data, summary: "Create a volume",
         statuses: [200, 201])
     public static let delete = Endpoint<NoBody, NoBody>(
         .delete, "/v1/volumes/{name}", access: .write(.volume), group: .data, summary: "Delete a volume",
         statuses: [204])
     public static let rename = Endpoint<RenameRequest, VolumeView>(
-        .post, "/v1/volumes/{name}/rename", access: .write(.volume), group: .data, summary: "Give a volume another name"
+        .post, "/v1/volumes/{name}/rename", access: .write(.volume), group: .data, summary: "Rename a volume"
     )
     public static let move = Endpoint<VolumeMoveRequest, VolumeMoveView>(
         .post, "/v1/volumes/{name}/move", access: .write(.volume), group: .data,
         summary: "Move a volume to another node", statuses: [202])
     public static let getMove = Endpoint<NoBody, VolumeMoveView>(
-        .get, "/v1/volumes/{name}/move", access: .read(.volume), group: .data, summary: "Show how far a move is")
+        .get, "/v1/volumes/{name}/move", access: .read(.volume), group: .data,
+        summary: "Show the progress of a volume move")
     public static let cancelMove = Endpoint<NoBody, VolumeMoveView>(
-        .delete, "/v1/volumes/{name}/move", access: .write(.volume), group: .data, summary: "Break off a move")
+        .delete, "/v1/volumes/{name}/move", access: .write(.volume), group: .data, summary: "Cancel a volume move")
     public static let clone = Endpoint<VolumeCloneRequest, SessionView>(
         .post, "/v1/volumes/{name}/clone", access: .write(.volume), group: .data,
-        summary: "Copy a volume into a new one", statuses: [201])
+        summary: "Clone a volume", statuses: [201])
     public static let backups = Endpoint<NoBody, VolumeBackupsView>(
         .get, "/v1/volumes/{name}/backups", access: .read(.volume), group: .data,
         summary: "Show the backups of a volume", query: ["look"])
     public static let putBackupRule = Endpoint<VolumeBackupRule, VolumeBackupsView>(
         .put, "/v1/volumes/{name}/backups", access: .write(.volume), group: .data,
-        summary: "Back up a volume regularly", query: ["now"], statuses: [200, 201])
+        summary: "Set the backup schedule of a volume", query: ["now"], statuses: [200, 201])
     public static let deleteBackupRule = Endpoint<NoBody, NoBody>(
         .delete, "/v1/volumes/{name}/backups", access: .write(.volume), group: .data,
-        summary: "Make no more regular backups of a volume", query: ["to", "forget"], statuses: [204])
+        summary: "Delete the backup schedule of a volume", query: ["to", "forget"], statuses: [204])
     public static let backUp = Endpoint<VolumeBackupOrder, SessionView>(
         .post, "/v1/volumes/{name}/backups", access: .write(.volume), group: .data, summary: "Back up a volume now",
         statuses: [201])
     public static let restore = Endpoint<VolumeRestoreRequest, SessionView>(
         .post, "/v1/volumes/{name}/restore", access: .write(.volume), group: .data,
-        summary: "Restore a volume, or try a backup of it", statuses: [201])
+        summary: "Restore a volume or test a backup", statuses: [201])
     public static let files = Endpoint<NoBody, VolumeFilesView>(
-        .get, "/v1/volumes/{name}/files", access: .read(.volume), group: .data, summary: "List files of a volume",
+        .get, "/v1/volumes/{name}/files", access: .read(.volume), group: .data, summary: "List the files in a volume",
         query: ["path"])
     public static let transferFiles = Endpoint<NoBody, SessionView>(
         .post, "/v1/volumes/{name}/files", access: .write(.volume), group: .data,

@@ -10,10 +10,11 @@ public enum WeightsAPI {
         .get, "/v1/weights/{name}", access: .read(.volume), group: .data, summary: "Show an installed model")
     public static let delete = Endpoint<NoBody, NoBody>(
         .delete, "/v1/weights/{name}", access: .write(.volume), group: .data,
-        summary: "Remove a model with its volumes", query: ["unfinished"], statuses: [204])
+        summary: "Remove a model and its volumes", query: ["unfinished"], statuses: [204])
     public static let verify = Endpoint<NoBody, WeightsView>(
         .post, "/v1/weights/{name}/verify", access: .write(.volume), group: .data,
-        summary: "Read all files of a model again", statuses: [202])
+        summary: "Verify the files of an installed model", statuses: [202])
     public static let diskUsage = Endpoint<NoBody, ItemList<WeightsRoomView>>(
-        .get, "/v1/weights-rooms", access: .read(.volume), group: .data, summary: "Show what models take of each disk")
+        .get, "/v1/weights-rooms", access: .read(.volume), group: .data,
+        summary: "Show the disk space that models use on each node")
 }
