@@ -87,7 +87,8 @@ public final class DNSServer: NameService, Sendable {
         guard !wasRunning else {
             defer { sockets.close() }
             throw DNSServerError(
-                address: sockets.address ?? "no address", port: sockets.port ?? 0, detail: "it runs already")
+                address: sockets.address ?? "no address", port: sockets.port ?? 0,
+                detail: "the DNS server is already running")
         }
         var left = sockets.descriptors[...]
         do {
@@ -177,7 +178,7 @@ public struct DNSServerError: ReasonError {
 
     public var reason: Reason {
         Reason(
-            .networkFailed, "cannot serve names on \(address) port \(port): \(detail)",
-            hint: "see that the address is on this node and that no other name server has the port")
+            .networkFailed, "cannot serve DNS on \(address) port \(port): \(detail)",
+            hint: "check that this node has the address and that no other DNS server uses the port")
     }
 }

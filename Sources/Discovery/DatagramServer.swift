@@ -32,7 +32,7 @@ final class DatagramServer: Sendable {
         let bell = hm_bell_open()
         guard bell >= 0 else {
             Glibc.close(socket)
-            throw IOError(errnoCode: -bell, reason: "no descriptor for the name server")
+            throw IOError(errnoCode: -bell, reason: "cannot create a file descriptor for the DNS server")
         }
         self.responder = responder
         self.upstream = upstream
@@ -47,7 +47,7 @@ final class DatagramServer: Sendable {
         guard status == 0 else {
             Glibc.close(socket)
             ended.succeed()
-            throw IOError(errnoCode: status, reason: "no thread for the name server")
+            throw IOError(errnoCode: status, reason: "cannot start a thread for the DNS server")
         }
     }
 

@@ -22,7 +22,7 @@ public struct NameSockets: Sendable {
         func fail(_ detail: String) -> DNSServerError {
             DNSServerError(address: address, port: port, detail: detail)
         }
-        guard let ip = IPv4Address(address) else { throw fail("it is no IPv4 address") }
+        guard let ip = IPv4Address(address) else { throw fail("not an IPv4 address") }
         var open: [Int32] = []
         func add(_ type: __socket_type, port: Int, _ options: [(level: Int32, name: Int32)]) -> Bool {
             let descriptor = socket(AF_INET, Int32(type.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue), 0)

@@ -17,7 +17,7 @@ struct LinkName: Hashable, Comparable, Sendable, CustomStringConvertible {
         guard Self.isLegal(task.raw) else {
             throw NetworkError(
                 .invalid,
-                "task id `\(task)` cannot name a link",
+                "task id `\(task)` cannot be used in a network interface name",
                 hint: "use 1 to \(Self.taskBytesMax) characters of a-z, 0-9 and -"
             )
         }

@@ -64,7 +64,8 @@ actor NetworkEngine {
 
     private func preparedNode() throws(NetworkError) -> NodeNetwork {
         guard let node else {
-            throw NetworkError(.notFound, "the node's network is not prepared yet", hint: "it is tried again")
+            throw NetworkError(
+                .notFound, "the node's network is not set up yet", hint: "the daemon retries automatically")
         }
         return node
     }
@@ -105,7 +106,7 @@ actor NetworkEngine {
             return nil
         } catch {
             return Reason(
-                .networkFailed, "containers of this node have IPv4 alone: \(error.message)", hint: error.hint)
+                .networkFailed, "containers on this node have IPv4 only: \(error.message)", hint: error.hint)
         }
     }
 
@@ -164,8 +165,8 @@ actor NetworkEngine {
             guard nodes.isEmpty else {
                 throw NetworkError(
                     .invalid,
-                    "this node has no end of the overlay, so it reaches no other node",
-                    hint: "prepare the node's network with the address the other nodes know it by"
+                    "this node is not connected to the overlay network, so it cannot reach other nodes",
+                    hint: "set up the node's network with the address that it advertises to other nodes"
                 )
             }
             return []
@@ -200,7 +201,7 @@ actor NetworkEngine {
         let node = try preparedNode()
         let (address, subnet) = (request.address, node.subnet)
         guard subnet.contains(address), address > subnet[1], address < subnet[Int(subnet.count) - 1] else {
-            throw NetworkError(.invalid, "\(address) is not a container address of this node's \(subnet)")
+            throw NetworkError(.invalid, "\(address) is not a container address in this node's subnet \(subnet)")
         }
         if let other = attachments.first(where: { $0.value == address && $0.key != name })?.key {
             throw NetworkError(

@@ -56,11 +56,11 @@ extension NetworkError {
         case EPERM, EACCES: (.notPermitted, needsRoot)
         case EBUSY, EADDRINUSE: (.busy, nil)
         case EOPNOTSUPP, EAFNOSUPPORT, EPROTONOSUPPORT:
-            (.unsupported, "this kernel lacks a feature: veth, nf_tables and conntrack are needed")
+            (.unsupported, "use a kernel that supports veth, nf_tables and conntrack")
         case EINVAL, ERANGE: (.invalid, nil)
         case ENOMEM, ENOBUFS, ENFILE, EMFILE, ENOSPC:
-            (.exhausted, "free memory or raise the limit of open files, then try again")
-        case EAGAIN, ETIMEDOUT: (.timedOut, "the kernel did not answer in time; it is tried again")
+            (.exhausted, "free up memory or raise the open file limit, then try again")
+        case EAGAIN, ETIMEDOUT: (.timedOut, "the kernel did not respond in time; the daemon retries automatically")
         default: (.kernel, nil)
         }
     }

@@ -15,13 +15,14 @@ struct NodeSetup {
             throw NetworkError(
                 .invalid,
                 "container range \(ranges.containers) overlaps service range \(ranges.virtual)",
-                hint: "choose others with --container-subnet and --virtual-subnet"
+                hint: "choose other ranges with --container-subnet and --virtual-subnet"
             )
         }
         guard node.subnet.prefix <= 30, node.subnet.prefix >= ranges.containers.prefix,
             ranges.containers.contains(node.subnet.network)
         else {
-            throw NetworkError(.invalid, "node subnet \(node.subnet) is not a part of \(ranges.containers)")
+            throw NetworkError(
+                .invalid, "node subnet \(node.subnet) is outside the container range \(ranges.containers)")
         }
     }
 
@@ -40,7 +41,9 @@ struct NodeSetup {
         var names: [Int32: String] = [:]
         for link in links { names[link.index] = link.name }
         guard let error = Self.overlap(node.ranges, routes: routes, linkNames: names) else { return nil }
-        return Reason(.networkFailed, error.message, hint: "take that route away: the daemon does not start beside it")
+        return Reason(
+            .networkFailed, error.message,
+            hint: "delete the conflicting route: the daemon cannot restart while it exists")
     }
 
     var wantedRoutes: [Route] {

@@ -56,15 +56,17 @@ struct RangeConflict: Hashable, Sendable {
         let name = "\(route.destination)" + (route.link.flatMap { linkNames[$0] }.map { " dev \($0)" } ?? "")
         var message = "range \(range) overlaps the route \(name) of this host"
         if !range.contains(route.destination.network), case .gateway(let gateway, _) = route.target {
-            message = "range \(range) has the gateway \(gateway) of this host in it (route \(name))"
+            message = "range \(range) contains this host's gateway \(gateway) (route \(name))"
         }
         let flag = range == ranges.containers ? "--container-subnet" : "--virtual-subnet"
         let free = Self.free(prefix: range.prefix, routes, beside: [ranges.containers, ranges.virtual])
         let hint: String
         if isFixed {
-            hint = "take that route away (ip route delete \(name)); the ranges of a cluster cannot change"
+            hint =
+                "delete the conflicting route (ip route delete \(name)); a cluster's address ranges cannot be "
+                + "changed"
         } else if let free {
-            hint = "\(free) is free here: hivemind daemon \(flag) \(free)"
+            hint = "use the free range \(free): hivemind daemon \(flag) \(free)"
         } else {
             hint = "choose a free range with \(flag)"
         }

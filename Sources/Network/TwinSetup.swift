@@ -17,21 +17,21 @@ struct TwinSetup {
     /// Why containers of this machine cannot have IPv6; nil when nothing is in the way.
     /// - Parameter mtu: of their interfaces.
     static func obstacle(mtu: Int?) -> Reason? {
-        let what = "containers of this node have IPv4 alone"
+        let what = "containers on this node have IPv4 only"
         guard isInKernel else {
             return Reason(
-                .networkFailed, "\(what): its kernel has no IPv6",
-                hint: "start it without `ipv6.disable=1`, or the daemon without --ipv6")
+                .networkFailed, "\(what): the kernel does not support IPv6",
+                hint: "boot without `ipv6.disable=1`, or start the daemon without --ipv6")
         }
         if (try? Sysctl.read("ipv6/conf/lo/disable_ipv6")) == "1" {
             return Reason(
-                .networkFailed, "\(what): IPv6 is switched off on this machine",
-                hint: "sysctl -w net.ipv6.conf.lo.disable_ipv6=0, and start the daemon again")
+                .networkFailed, "\(what): IPv6 is disabled on this machine",
+                hint: "run `sysctl -w net.ipv6.conf.lo.disable_ipv6=0` and restart the daemon")
         }
         guard let mtu, mtu < mtuMin else { return nil }
         return Reason(
-            .networkFailed, "\(what): their links take \(mtu) bytes in one piece, IPv6 needs \(mtuMin)",
-            hint: "raise the MTU of the link to other nodes, and start the daemon again")
+            .networkFailed, "\(what): their MTU is \(mtu), and IPv6 needs at least \(mtuMin)",
+            hint: "raise the MTU of the interface that connects to the other nodes, and restart the daemon")
     }
 
     /// As for IPv4; and what is nobody's must not be looked for behind the default route.
@@ -67,7 +67,7 @@ struct TwinSetup {
         let (routes, source) = (try socket.routes(), node.subnet[1])
         var missing = try Sysctl.read(Self.forwarding) == "1" ? [] : ["the setting net.ipv6.conf.all.forwarding=1"]
         if !(try socket.addresses()).contains(where: { $0.link == NetlinkSocket.loopback && $0.address == source }) {
-            missing.append("the address \(twins[source]) of lo")
+            missing.append("the address \(twins[source]) on lo")
         }
         for wanted in wantedRoutes where !routes.contains(where: { wanted.isMet(by: $0) }) {
             missing.append("the route to \(twins[wanted.destination])")

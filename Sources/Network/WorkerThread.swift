@@ -28,7 +28,7 @@ enum NetworkThread {
                 outcome.result.withLock { $0 = result }
             })
         guard let result = outcome.result.withLock({ $0 }) else {
-            throw NetworkError(.kernel, "a thread ended without a result")
+            throw NetworkError(.kernel, "a worker thread exited without a result")
         }
         return try result.get()
     }

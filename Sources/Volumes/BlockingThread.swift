@@ -22,7 +22,7 @@ enum BlockingThread {
         }
         guard isFree else {
             throw VolumeError(
-                .volumeFailed, "\(threadsMax) operations on volumes wait for the disk already",
+                .volumeFailed, "\(threadsMax) volume operations are already waiting for the disk",
                 hint: "check the disk, then try again", errno: EAGAIN)
         }
         let result: Result<Value, VolumeError> = await withCheckedContinuation { continuation in

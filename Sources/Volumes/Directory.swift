@@ -31,13 +31,13 @@ struct Directory: ~Copyable {
         if let found = try open(path) { return found }
         guard let slash = path.lastIndex(of: "/") else {
             throw VolumeError(
-                .volumeFailed, "the directory of the volumes `\(path)` is not absolute", hint: "name it from `/` on")
+                .volumeFailed, "volume directory `\(path)` is not absolute", hint: "use a path that starts with `/`")
         }
         let above = slash == path.startIndex ? "/" : String(path[..<slash])
         let parent = try make(above, mode: 0o755)
         let name = String(path[path.index(after: slash)...])
         guard mkdirat(parent.raw, name, mode) == 0 || errno == EEXIST else {
-            throw .system("make", path, errno: errno)
+            throw .system("create", path, errno: errno)
         }
         try parent.sync()
         guard let made = try open(path) else { throw .system("open", path, errno: ENOENT) }
@@ -55,7 +55,7 @@ struct Directory: ~Copyable {
     /// Opens the directory, made with exactly `mode` when absent.
     func ensure(_ name: String, mode: mode_t) throws(VolumeError) -> Directory {
         let isNew = mkdirat(raw, name, mode) == 0
-        guard isNew || errno == EEXIST else { throw .system("make", "\(path)/\(name)", errno: errno) }
+        guard isNew || errno == EEXIST else { throw .system("create", "\(path)/\(name)", errno: errno) }
         guard let child = try open(name) else { throw .system("open", "\(path)/\(name)", errno: ENOENT) }
         if isNew { try child.setMode(mode) }
         return child
@@ -63,7 +63,7 @@ struct Directory: ~Copyable {
 
     /// The umask has no say.
     func setMode(_ mode: mode_t) throws(VolumeError) {
-        guard fchmod(raw, mode) == 0 else { throw .system("set the mode of", path, errno: errno) }
+        guard fchmod(raw, mode) == 0 else { throw .system("set the permissions of", path, errno: errno) }
     }
 
     /// Names in it are on the disk when this returns.
@@ -84,7 +84,7 @@ struct Directory: ~Copyable {
             let fields = line.split(whereSeparator: { $0 == ":" || $0 == "\t" || $0 == " " })
             if fields.first == "mnt_id", let number = fields.dropFirst().first.flatMap({ UInt64($0) }) { return number }
         }
-        throw VolumeError(.volumeFailed, "`\(info)` names no mount", path: path)
+        throw VolumeError(.volumeFailed, "`\(info)` contains no mount id", path: path)
     }
 
     /// Names in it without `.` and `..`, in no order. Names that are not UTF-8 come as the bytes they are.

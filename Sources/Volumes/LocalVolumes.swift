@@ -113,8 +113,8 @@ public final class LocalVolumes: VolumeDriver, Sendable {
                     if try Self.isEmpty(old) { return }
                     guard try Self.isEmpty(other) else {
                         throw VolumeError(
-                            .volumeFailed, "volume \(key) cannot be called `\(name)`: `\(other.path)` has files",
-                            hint: "move that directory away", errno: EEXIST, path: other.path)
+                            .volumeFailed, "cannot rename volume \(key) to `\(name)`: `\(other.path)` is not empty",
+                            hint: "move that directory to another location", errno: EEXIST, path: other.path)
                     }
                     try moveToTrash(ObjectKey(namespace: key.namespace, name: name))
                 }
@@ -183,8 +183,9 @@ extension LocalVolumes {
                 // The record is written after the directory: somebody removed it. Hiding lost data helps nobody.
                 guard !record.seeded else {
                     throw VolumeError(
-                        .volumeFailed, "the data of volume \(key) is gone: `\(path)` does not exist",
-                        hint: "restore it, or delete the volume to start empty", errno: ENOENT, path: path)
+                        .volumeFailed, "the data of volume \(key) is missing: `\(path)` does not exist",
+                        hint: "restore the data, or delete the volume to start with an empty one", errno: ENOENT,
+                        path: path)
                 }
                 try volume.ensure("data", mode: 0o755).sync()
                 try volume.sync()
@@ -233,13 +234,14 @@ extension LocalVolumes {
     private func drop(_ name: String, _ key: ObjectKey, _ parent: borrowing Directory) throws(VolumeError) {
         let trash = try Directory.make(directory, mode: 0o700).ensure(Trash.name, mode: 0o700)
         guard renameat(parent.raw, name, trash.raw, Trash.prefix(key) + Trash.unique()) == 0 else {
-            throw .system("move to the trash", "\(parent.path)/\(name)", errno: errno)
+            throw .system("delete", "\(parent.path)/\(name)", errno: errno)
         }
     }
 
     private func absent(_ key: ObjectKey) -> VolumeError {
         VolumeError(
-            .volumeFailed, "volume \(key) does not exist", hint: "make it first", errno: ENOENT, path: path(key))
+            .volumeFailed, "volume \(key) does not exist", hint: "create the volume first", errno: ENOENT,
+            path: path(key))
     }
 
     private static func isEmpty(_ volume: borrowing Directory) throws(VolumeError) -> Bool {
@@ -264,7 +266,7 @@ extension LocalVolumes {
         let target = Trash.prefix(key) + Trash.unique()
         guard renameat(namespace.raw, key.name, trash.raw, target) == 0 else {
             if errno == ENOENT { return }
-            throw .system("move to the trash", path(key), errno: errno)
+            throw .system("delete", path(key), errno: errno)
         }
         try trash.sync()
         try namespace.sync()

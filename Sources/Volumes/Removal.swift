@@ -37,7 +37,7 @@ struct Removal {
         if deadline.isOver {
             throw VolumeError(
                 .deadlineExceeded, "removing `\(parent.path)` took longer than \(deadline.duration)",
-                hint: "it is continued with the next change of a volume", path: parent.path)
+                hint: "the removal continues the next time a volume changes", path: parent.path)
         }
         if unlinkat(parent.raw, name, 0) == 0 || errno == ENOENT { return }
         // EISDIR on Linux, EPERM by POSIX; a file that refuses fails again below as what it is.

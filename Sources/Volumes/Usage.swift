@@ -30,7 +30,7 @@ struct Usage {
     }
 
     private mutating func add(_ directory: borrowing Directory, mount: UInt64, depth: Int) throws(VolumeError) {
-        guard depth <= Self.depthMax else { throw tooMuch("directories deeper than \(Self.depthMax)") }
+        guard depth <= Self.depthMax else { throw tooMuch("directories nested more than \(Self.depthMax) levels deep") }
         // A borrowed value cannot be captured: the descriptor and the path can.
         let raw = directory.raw
         let path = directory.path
@@ -42,7 +42,7 @@ struct Usage {
             var status = stat()
             guard fstatat(raw, name, &status, AT_SYMLINK_NOFOLLOW) == 0 else {
                 if errno == ENOENT { return true }
-                throw .system("look at", "\(path)/\(String(cString: name))", errno: errno)
+                throw .system("inspect", "\(path)/\(String(cString: name))", errno: errno)
             }
             if status.st_mode & S_IFMT == S_IFDIR {
                 folders.append(Array(UnsafeBufferPointer(start: name, count: strlen(name) + 1)))
@@ -55,13 +55,15 @@ struct Usage {
         for folder in folders {
             guard let child = try directory.openEntry(folder), try child.mount() == mount else { continue }
             var status = stat()
-            guard fstat(child.raw, &status) == 0 else { throw .system("look at", child.path, errno: errno) }
+            guard fstat(child.raw, &status) == 0 else { throw .system("inspect", child.path, errno: errno) }
             bytes += Int64(status.st_blocks) * 512
             try add(child, mount: mount, depth: depth + 1)
         }
     }
 
     private func tooMuch(_ what: String) -> VolumeError {
-        VolumeError(.deadlineExceeded, "volume \(key) has \(what)", hint: "measure it with `du` on its node")
+        VolumeError(
+            .deadlineExceeded, "cannot measure volume \(key): it has \(what)",
+            hint: "run `du` on the volume's node to measure it")
     }
 }

@@ -38,22 +38,22 @@ public struct VolumeError: ReasonError, Hashable {
 
     static func mounted(_ path: String) -> Self {
         Self(
-            .volumeFailed, "something is mounted at `\(path)`", hint: "unmount it, then delete the volume again",
+            .volumeFailed, "a filesystem is mounted at `\(path)`", hint: "unmount it, then delete the volume again",
             errno: EBUSY,
             path: path)
     }
 
     static func meaning(errno: Int32) -> (Reason.Code, String?) {
         switch errno {
-        case ENOSPC: (.noSpace, "free space or inodes on the disk of the volumes")
-        case EDQUOT: (.noSpace, "raise the quota of the disk of the volumes")
+        case ENOSPC: (.noSpace, "free up space or inodes on the disk that holds the volumes")
+        case EDQUOT: (.noSpace, "raise the quota on the disk that holds the volumes")
         case EPERM, EACCES:
-            (.volumeFailed, "the daemon needs root, and the file must not be immutable (lsattr shows it)")
-        case EROFS: (.volumeFailed, "mount the disk of the volumes writable")
-        case EBUSY: (.volumeFailed, "unmount what is mounted there, then try again")
-        case ELOOP, ENOTDIR: (.volumeFailed, "a directory is expected there: move away what took its place")
-        case EMFILE, ENFILE, ENOMEM, EAGAIN: (.volumeFailed, "free memory or raise the limit of open files")
-        case EIO: (.volumeFailed, "check the disk; the kernel log says more")
+            (.volumeFailed, "run the daemon as root, and check with `lsattr` that the file is not immutable")
+        case EROFS: (.volumeFailed, "remount the disk that holds the volumes read-write")
+        case EBUSY: (.volumeFailed, "unmount the filesystem at that path, then try again")
+        case ELOOP, ENOTDIR: (.volumeFailed, "the path must be a directory: move the file or link that replaced it")
+        case EMFILE, ENFILE, ENOMEM, EAGAIN: (.volumeFailed, "free up memory or raise the open file limit")
+        case EIO: (.volumeFailed, "check the disk; see the kernel log for details")
         default: (.volumeFailed, nil)
         }
     }

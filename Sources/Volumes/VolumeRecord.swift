@@ -33,8 +33,9 @@ struct VolumeRecord: Codable, Equatable {
         guard count >= 0 else { throw .system("read", path, errno: errno) }
         do { return try JSON.decode(Self.self, from: Data(bytes.prefix(count))) } catch {
             throw VolumeError(
-                .volumeFailed, "`\(path)` is damaged: \(error)",
-                hint: "remove this file: it is written anew, and a volume that holds files is not seeded again",
+                .volumeFailed, "`\(path)` is corrupt: \(error)",
+                hint: "delete this file: it is recreated, and a volume that already has files is not populated "
+                    + "from the image again",
                 path: path)
         }
     }
@@ -47,7 +48,7 @@ struct VolumeRecord: Codable, Equatable {
             throw VolumeError(.volumeFailed, "cannot encode `\(path)`: \(error)")
         }
         let file = openat(volume.raw, Self.newName, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0o600)
-        guard file >= 0 else { throw .system("make", path, errno: errno) }
+        guard file >= 0 else { throw .system("create", path, errno: errno) }
         defer { close(file) }
         var rest = bytes[...]
         while !rest.isEmpty {

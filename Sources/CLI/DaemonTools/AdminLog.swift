@@ -47,7 +47,7 @@ enum AdminLog {
         if let state = report.hardState {
             block.add("term", state.term)
             block.add("vote", state.vote.map { "\($0)" } ?? "none")
-            block.add("commit", "\(state.commit) at least")
+            block.add("commit", "at least \(state.commit)")
         }
         block.add("records", report.recordsFound)
         block.add("Segments", segments(report))
@@ -87,7 +87,7 @@ enum AdminLog {
             ],
             report.records.map { record in
                 var also: [String] = []
-                if let from = record.truncateFrom { also.append("voids \(from) and on") }
+                if let from = record.truncateFrom { also.append("truncates the log from index \(from)") }
                 if let state = record.hardState {
                     also.append(
                         "term \(state.term), vote \(state.vote.map { "\($0)" } ?? "none"), commit \(state.commit)")

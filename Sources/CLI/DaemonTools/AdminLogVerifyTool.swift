@@ -16,7 +16,7 @@ extension AdminLogVerify: DaemonTool {
         }
         guard report.isDamaged else { return }
         throw CLIError(
-            .general, "the log in `\(report.directory)` is damaged: \(report.summary)",
-            hint: "this node must not go on with it: replace the node, or restore a backup")
+            .general, "the Raft log in `\(report.directory)` is damaged: \(report.summary)",
+            hint: "do not start this node with the damaged log: replace the node, or restore a backup")
     }
 }

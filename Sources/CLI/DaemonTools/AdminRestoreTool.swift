@@ -18,7 +18,7 @@ extension AdminRestore: DaemonTool {
         }
         var chosen = try choice.options(terminal)
         if chosen.recoveryCode == nil, !chosen.newAuthority, terminal.isInputTTY, terminal.isErrorTTY {
-            terminal.writeError(Array("recovery code (empty when the cluster was never initialized): ".utf8))
+            terminal.writeError(Array("recovery code (leave empty if the cluster was never initialized): ".utf8))
             let typed = terminal.readSecret() ?? ""
             chosen.recoveryCode = typed.isEmpty ? nil : typed
         }
@@ -37,14 +37,14 @@ extension RestorationReport {
             block.add("cluster", clusterId)
             block.add("node", node)
             block.add("directory", directory)
-            block.add("snapshot", "\(snapshot) of \(createdAt)")
+            block.add("snapshot", "\(snapshot), created \(createdAt)")
             block.add("entry", "\(snapshotIndex) of term \(snapshotTerm)")
             block.add("index", index)
             if let address { block.add("address", address) }
             if let recoveryCode { block.add("recovery code", recoveryCode, .strong) }
             return block.rendered(style)
         }
-        if recoveryCode != nil { output.note("the recovery code is shown this once: keep it with the backups") }
+        if recoveryCode != nil { output.note("the recovery code is shown only once: store it with your backups") }
         output.next("daemon --data-dir \(directory)")
     }
 }

@@ -27,12 +27,13 @@ extension AdminStopContainers: DaemonTool {
         }
         try output.show(json: Array(try JSON.encode(done)), names: done.stopped + done.killed) { _ in
             let count = done.stopped.count + done.killed.count
-            return "\(count) containers ended" + (done.killed.isEmpty ? "\n" : ", \(done.killed.count) by force\n")
+            return "\(plural(count, "container")) stopped"
+                + (done.killed.isEmpty ? "\n" : ", \(done.killed.count) with SIGKILL\n")
         }
         if !done.left.isEmpty {
             throw CLIError(
                 .timeout, "still running after SIGKILL: \(done.left.joined(separator: ", "))",
-                hint: "a process of theirs hangs in the kernel: see `ps -eo pid,stat,wchan:30,cmd`")
+                hint: "check for a process that is stuck in the kernel: `ps -eo pid,stat,wchan:30,cmd`")
         }
     }
 }

@@ -16,24 +16,24 @@ extension ClusterRecover: DaemonTool {
         }
         if !output.format.isForPrograms { output.terminal.note(Self.block(found).rendered(.plain)) }
         try output.terminal.confirm(
-            "make `\(found.node)` a cluster of its own and give up every other member", yes: yes)
+            "turn `\(found.node)` into a single-node cluster and remove all other members", yes: yes)
         let code = try recoveryCodeFile.map { try RestoreOptions.code(in: $0, output.terminal) }
         let done = try DaemonFault.translating { try Recovery.recover(dataDirectory: directory, code: code) }
         try output.show(json: Array(try JSON.encode(done)), names: [done.result?.clusterId ?? done.node]) { style in
             var block = Block()
             if let result = done.result {
                 block.add("cluster", result.clusterId)
-                block.add("member", "\(done.node), the only one")
+                block.add("member", "\(done.node) (the only member)")
                 block.add("term", result.term)
                 block.add("index", result.index)
-                block.add("gave up", result.removed.map { "\($0)" }.joined(separator: ", "))
+                block.add("removed", result.removed.map { "\($0)" }.joined(separator: ", "))
                 block.add("backup", result.backup)
             }
             return block.rendered(style)
         }
         output.note(
-            "nodes that came by a token follow by themselves; a peer list of the old cluster is void: start this node "
-                + "without --peers, or with a new list")
+            "nodes that joined with a token rejoin automatically; the old cluster's peer list is no longer valid, so "
+                + "start this node without --peers or with a new list")
         output.next("daemon --data-dir \(directory)")
     }
 
@@ -44,20 +44,22 @@ extension ClusterRecover: DaemonTool {
         block.add("cluster", report.clusterId)
         block.add("last entry", "term \(report.lastTerm), index \(report.lastIndex)", .strong)
         block.add("term", report.term)
-        block.add("committed", "\(report.commitIndex) at least")
+        block.add("committed", "at least \(report.commitIndex)")
         block.add("applied", report.appliedIndex)
         if report.uncertainEntries > 0 {
             block.add(
-                "uncertain", "\(report.uncertainEntries) entries that were perhaps never agreed; they are kept", .busy)
+                "uncertain",
+                "\(plural(Int(report.uncertainEntries), "entry", "entries")) that may not have been "
+                    + "committed (kept)", .busy)
         }
         block.add("voters", report.voters.map { "\($0)" }.joined(separator: ", "))
         block.add("standbys", report.learners.map { "\($0)" }.joined(separator: ", "))
         block.add(
             "may be lost",
             report.isUnderWay
-                ? "decided: an interrupted recovery is gone on with"
-                : "every change another survivor has beyond (term \(report.lastTerm), index \(report.lastIndex)): "
-                    + "look at each with --dry-run", .bad)
+                ? "already decided: this continues an interrupted recovery"
+                : "any change after (term \(report.lastTerm), index \(report.lastIndex)) on another surviving node: "
+                    + "check each node with --dry-run", .bad)
         return block
     }
 }

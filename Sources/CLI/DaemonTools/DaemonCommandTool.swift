@@ -39,8 +39,8 @@ extension DaemonCommand: DaemonTool {
         if let text = settings.value(listen, "listen") {
             guard let address = ListenAddress(text) else {
                 throw .usage(
-                    "--listen `\(text)` is no IPv4 address with a port",
-                    hint: "write it like 10.0.0.1:4483, 127.0.0.1, or :4483 for all addresses")
+                    "invalid --listen `\(text)`: expected an IPv4 address and port",
+                    hint: "for example 10.0.0.1:4483, 127.0.0.1, or :4483 for all addresses")
             }
             result.listen = address
         }
@@ -65,7 +65,8 @@ extension DaemonCommand: DaemonTool {
         if let text = settings.value(webPorts, "web-ports") {
             let ports = text.split(separator: ",").compactMap { UInt16($0) }
             guard ports.count == 2, !ports.contains(0), ports[0] != ports[1] else {
-                throw .usage("--web-ports `\(text)` are no two ports", hint: "write them like 8080,8443")
+                throw .usage(
+                    "invalid --web-ports `\(text)`: expected two different ports", hint: "for example 8080,8443")
             }
             result.webPorts = WebPorts(http: ports[0], https: ports[1])
         }
@@ -78,7 +79,7 @@ extension DaemonCommand: DaemonTool {
 
     private static func runtime(_ text: String) throws(CLIError) -> DaemonConfiguration.RuntimeKind {
         guard let kind = DaemonConfiguration.RuntimeKind(rawValue: text) else {
-            throw .usage("--runtime `\(text)` is unknown", hint: "give containerd or simulated")
+            throw .usage("unknown --runtime `\(text)`", hint: "use containerd or simulated")
         }
         return kind
     }
@@ -86,7 +87,7 @@ extension DaemonCommand: DaemonTool {
     private static func level(_ text: String) throws(CLIError) -> String {
         let levels = ["trace", "debug", "info", "notice", "warning", "error", "critical"]
         guard levels.contains(text) else {
-            throw .usage("--log-level `\(text)` is unknown", hint: "give one of \(levels.joined(separator: ", "))")
+            throw .usage("unknown --log-level `\(text)`", hint: "use one of \(levels.joined(separator: ", "))")
         }
         return text
     }

@@ -21,9 +21,9 @@ enum DaemonFault {
     static func translated(_ error: any Error) -> CLIError? {
         switch error {
         case let error as any ReasonError:
-            CLIError(.general, error.reason.message, hint: error.reason.hint ?? "see the lines above")
+            CLIError(.general, error.reason.message, hint: error.reason.hint ?? "see the log lines above")
         case let error as DaemonError:
-            CLIError(.general, error.message, hint: error.hint ?? "see the lines above")
+            CLIError(.general, error.message, hint: error.hint ?? "see the log lines above")
         default: nil
         }
     }

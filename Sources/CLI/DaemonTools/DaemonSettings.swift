@@ -46,7 +46,9 @@ struct DaemonSettings {
     func subnet(_ flag: String?, _ key: String) throws(CLIError) -> IPv4Subnet? {
         guard let text = value(flag, key) else { return nil }
         guard let subnet = IPv4Subnet(text), subnet.description == text else {
-            throw .usage("--\(key) `\(text)` is not an IPv4 network", hint: "write it as 10.210.0.0/16, host bits zero")
+            throw .usage(
+                "--\(key) `\(text)` is not an IPv4 network",
+                hint: "use CIDR notation with the host bits set to zero, for example 10.210.0.0/16")
         }
         return subnet
     }
@@ -59,7 +61,7 @@ struct DaemonSettings {
         case "false", "0", "no": return false
         case .some:
             throw .usage(
-                "--\(key) `\(value(nil, key) ?? "")` is neither true nor false", hint: "give one of them")
+                "--\(key) `\(value(nil, key) ?? "")` is neither true nor false", hint: "use true or false")
         }
     }
 
@@ -71,16 +73,17 @@ struct DaemonSettings {
         let path = given.map(terminal.absolutePath) ?? standardFile
         guard let data = FileManager.default.contents(atPath: path) else {
             if given == nil { return [:] }
-            throw .usage("configuration file `\(path)` cannot be read", hint: "check the path and its permissions")
+            throw .usage("cannot read configuration file `\(path)`", hint: "check the path and its permissions")
         }
         let text = try TextFile.text(Array(data), name: path)
         let loaded: Any?
         do { loaded = try Yams.load(yaml: text) } catch {
-            throw .usage("configuration file `\(path)` is not YAML: \(error)", hint: "write one `key: value` a line")
+            throw .usage(
+                "configuration file `\(path)` is not valid YAML: \(error)", hint: "write one `key: value` per line")
         }
-        let known = "keys are \(keys.joined(separator: ", "))"
+        let known = "valid keys: \(keys.joined(separator: ", "))"
         guard let mapping = (loaded ?? [String: Any]()) as? [String: Any] else {
-            throw .usage("configuration file `\(path)` does not hold `key: value` lines", hint: known)
+            throw .usage("configuration file `\(path)` must consist of `key: value` lines", hint: known)
         }
         if let unknown = mapping.keys.sorted().first(where: { !keys.contains($0) }) {
             throw .usage("configuration file `\(path)` has an unknown key `\(unknown)`", hint: known)

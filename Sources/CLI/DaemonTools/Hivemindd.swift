@@ -23,7 +23,7 @@ struct Hivemindd: AsyncParsableCommand {
 
     private struct Admin: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Restore a backup, inspect the Raft log or stop containers.",
+            abstract: "Restore backups, inspect the Raft log, stop containers.",
             subcommands: [AdminRestore.self, AdminLogCommand.self, AdminStopContainers.self, AdminAnswerNames.self])
     }
 
@@ -56,7 +56,7 @@ struct Hivemindd: AsyncParsableCommand {
             tool = found
         } catch {
             guard exitCode(for: error).isSuccess else {
-                return terminal.report(.usage(message(for: error), hint: "see `hivemindd --help`"))
+                return terminal.report(.usage(message(for: error), hint: "run `hivemindd --help`"))
             }
             terminal.print(fullMessage(for: error))
             return CLIExitStatus.ok.rawValue

@@ -10,19 +10,20 @@ extension UninstallCommand: DaemonTool {
     func perform() throws {
         let terminal = Terminal.current
         guard geteuid() == 0 else {
-            throw CLIError(.permission, "only root can end containers and unmount", hint: "run it with sudo")
+            throw CLIError(
+                .permission, "only root can stop containers and unmount filesystems", hint: "run the command with sudo")
         }
         let program = try OwnProgram.path()
         let script = "\(Self.parent(Self.parent(program)))/lib/hivemind/uninstall"
         guard access(script, X_OK) == 0 else {
             let option: String = dataDir.map { (path: String) -> String in " --data-dir \(path)" } ?? ""
             throw CLIError(
-                .notFound, "`\(program)` was not installed: there is no `\(script)`",
-                hint: "in a copy of the sources: sudo packaging/uninstall --delete-data\(option)")
+                .notFound, "`\(program)` is not part of an installation: `\(script)` does not exist",
+                hint: "in a source checkout, run: sudo packaging/uninstall --delete-data\(option)")
         }
         if access("/var/lib/dpkg/info/hivemind.list", F_OK) == 0, program.hasPrefix("/usr/bin/") {
             throw CLIError(
-                .conflict, "Hivemind came as a Debian package",
+                .conflict, "Hivemind was installed as a Debian package",
                 hint: keepData ? "apt-get remove hivemind" : "apt-get purge hivemind")
         }
         let directory: String = try dataDir ?? Self.directory(terminal, script: script)
@@ -31,7 +32,7 @@ extension UninstallCommand: DaemonTool {
             terminal.note("volumes in `\(directory)`: \(volumes.joined(separator: ", "))")
         }
         try terminal.confirm(
-            "end all apps of this machine and remove Hivemind"
+            "stop all apps on this machine and remove Hivemind"
                 + (keepData ? ", but keep `\(directory)`" : " and everything in `\(directory)`"), yes: yes)
         let words: [String] = [
             "/bin/sh", script, "--data-dir", directory, keepData ? "--keep-data" : "--delete-data", "--program",
@@ -50,7 +51,8 @@ extension UninstallCommand: DaemonTool {
         let (status, text) = try HostCommand.output(["/bin/sh", script, "--show-data-dir"])
         guard status == 0, text.hasPrefix("/") else {
             throw CLIError(
-                .general, "`\(script)` does not say where the data are: \(text)", hint: "name it: --data-dir DIR")
+                .general, "`\(script)` did not report the data directory: \(text)",
+                hint: "specify the directory with --data-dir DIR")
         }
         return text
     }

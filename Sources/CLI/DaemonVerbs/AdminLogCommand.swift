@@ -5,6 +5,6 @@ package struct AdminLogCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "log", abstract: "Look at the log of a data directory; nothing is changed.",
+        commandName: "log", abstract: "Inspect or verify the Raft log (read-only).",
         subcommands: [AdminLogInspect.self, AdminLogVerify.self])
 }

@@ -3,10 +3,10 @@ package import ArgumentParser
 
 package struct AdminLogInspect: DaemonVerb {
     package static let configuration = CommandConfiguration(
-        commandName: "inspect", abstract: "Show what the log holds: segments, terms, memberships, records.",
+        commandName: "inspect", abstract: "Show the contents of the Raft log.",
         discussion: """
-            Reads the files of a stopped daemon, or a copy of its data directory. With -o
-            name the segment files.
+            Shows segments, terms, memberships and records. Reads the data directory of a
+            stopped daemon, or a copy of it. `-o name` prints only the segment files.
 
             Examples:
               hivemind admin log inspect
@@ -14,7 +14,7 @@ package struct AdminLogInspect: DaemonVerb {
               hivemind admin log inspect -o json
             """)
 
-    @Option(help: ArgumentHelp("List the newest records, this many (default 0).", valueName: "n"))
+    @Option(help: ArgumentHelp("Number of most recent records to list (default 0).", valueName: "n"))
     package var records = 0
     @OptionGroup(title: "Common") package var options: OfflineOptions
 
@@ -22,7 +22,7 @@ package struct AdminLogInspect: DaemonVerb {
 
     package func validate() throws {
         guard (0...1_000_000).contains(records) else {
-            throw ValidationError("--records \(records) is not in 0 to 1000000")
+            throw ValidationError("invalid --records \(records): expected 0 to 1000000")
         }
     }
 }

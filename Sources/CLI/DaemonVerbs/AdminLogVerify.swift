@@ -3,10 +3,11 @@ package import ArgumentParser
 
 package struct AdminLogVerify: DaemonVerb {
     package static let configuration = CommandConfiguration(
-        commandName: "verify", abstract: "Check every byte of the log; ends with 1 if it is damaged.",
+        commandName: "verify", abstract: "Check the Raft log for corruption.",
         discussion: """
-            An unfinished last record is no damage: a crash leaves it, and the next start
-            cuts it off.
+            Checks every byte of the log and exits with code 1 if it is damaged. An
+            incomplete last record does not count as damage: a crash can leave one, and the
+            daemon removes it at its next start.
 
             Examples:
               hivemind admin log verify

@@ -3,18 +3,18 @@ package import ArgumentParser
 
 package struct AdminStopContainers: DaemonVerb {
     package static let configuration = CommandConfiguration(
-        commandName: "stop-containers", abstract: "End the containers that a stopped daemon left running.",
+        commandName: "stop-containers", abstract: "Stop the containers left running by a stopped daemon.",
         discussion: """
-            Each gets its stop signal and the time its service grants, all at once, then
-            SIGKILL. Nothing is deleted: the next daemon starts the apps again. The service
-            for systemd does this when the machine goes down.
+            All containers get their stop signal at the same time, and SIGKILL after their
+            service's grace period. Nothing is deleted: the next daemon starts the apps
+            again. The systemd service runs this command when the machine shuts down.
 
             Examples:
               sudo hivemind admin stop-containers
               sudo hivemind admin stop-containers --limit 5s
             """)
 
-    @Option(help: ArgumentHelp("The longest time any container gets (default 30s).", valueName: "time"))
+    @Option(help: ArgumentHelp("Maximum time to wait for a container to stop (default 30s).", valueName: "time"))
     package var limit = "30s"
     @OptionGroup(title: "Common") package var options: OfflineOptions
 

@@ -3,28 +3,32 @@ package import ArgumentParser
 
 package struct ClusterRecover: DaemonVerb {
     package static let configuration = CommandConfiguration(
-        commandName: "recover", abstract: "Make a survivor a cluster of its own when the quorum is lost for ever.",
+        commandName: "recover", abstract: "Recover a cluster that has permanently lost quorum.",
         discussion: """
-            Works on the data directory of a stopped daemon. First look at every survivor
-            with --dry-run and choose the one with the highest last entry: term first, then
-            index. What only the lost members held is lost; all this survivor holds is
-            kept, and the apps are not touched. The directory is backed up first. In a
-            cluster formed from tokens the other nodes that are up go on in the new one by
-            themselves; members from a list of peers are refused: empty their data
-            directories and add them anew. Interrupted, run it again.
+            Turns one surviving node into a new single-node cluster. Stop its daemon first.
+            Run --dry-run on every surviving node and choose the node with the highest last
+            entry: compare the term first, then the index.
+
+            Changes that only the lost members had are lost. Everything on this node is
+            kept, and apps are not affected. The data directory is backed up first.
+
+            Running nodes that joined with a token rejoin the new cluster automatically.
+            Members from a peer list are rejected: empty their data directories and add
+            them again. If the recovery is interrupted, run it again.
 
             Examples:
               hivemind cluster recover --dry-run
               sudo hivemind cluster recover --yes
             """)
 
-    @Flag(help: "Show what this survivor holds and change nothing.")
+    @Flag(help: "Show this node's last log entry and members without changing anything.")
     package var dryRun = false
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask.")
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
     package var yes = false
     @Option(
         help: ArgumentHelp(
-            "File with the recovery code, - for standard input: for a survivor that does not hold the cluster's key.",
+            "File with the recovery code, or - for standard input. Needed if this node does not have the cluster's "
+                + "key.",
             valueName: "file"), completion: .file())
     package var recoveryCodeFile: String?
     @OptionGroup(title: "Common") package var options: OfflineOptions

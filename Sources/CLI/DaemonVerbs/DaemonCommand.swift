@@ -3,12 +3,12 @@ package import ArgumentParser
 
 package struct DaemonCommand: DaemonVerb {
     package static let configuration = CommandConfiguration(
-        commandName: "daemon", abstract: "Run this machine's node until it is told to stop.",
+        commandName: "daemon", abstract: "Run the node daemon in the foreground.",
         discussion: """
-            Every flag has a variable, HIVEMIND_DATA_DIR for --data-dir and so on, and a
-            key of the same name in the configuration file. Flags win over variables,
-            variables over the file. Containers go on when the daemon ends and are taken
-            over by the next one.
+            You can also set each flag with an environment variable (HIVEMIND_DATA_DIR for
+            --data-dir, and so on) or with a key of the same name in the configuration
+            file. Flags override environment variables, which override the file. Containers
+            keep running when the daemon exits, and the next daemon takes them over.
 
             Examples:
               sudo hivemind daemon
@@ -16,77 +16,85 @@ package struct DaemonCommand: DaemonVerb {
             """)
 
     @Option(
-        help: ArgumentHelp("State, volumes and logs (default /var/lib/hivemind).", valueName: "dir"),
+        help: ArgumentHelp("Directory for state, volumes and logs (default /var/lib/hivemind).", valueName: "dir"),
         completion: .directory)
     package var dataDir: String?
-    @Option(help: ArgumentHelp("Socket of the API (default /run/hivemind/hivemind.sock).", valueName: "path"))
+    @Option(help: ArgumentHelp("Path of the API socket (default /run/hivemind/hivemind.sock).", valueName: "path"))
     package var socket: String?
     @Option(
         help: ArgumentHelp(
-            "Serve the API there too, over TLS and for tokens only (port 4483; default: in a cluster, on the node's address).",
+            "Also serve the API on this address, with TLS and token authentication (default port 4483; in a cluster, "
+                + "the default is the node's address).",
             valueName: "address[:port]"))
     package var listen: String?
     @Option(
-        help: ArgumentHelp("Socket of a containerd to use (default: a private one is started).", valueName: "address"))
+        help: ArgumentHelp(
+            "Socket of an existing containerd (default: start a private containerd).", valueName: "address"))
     package var containerd: String?
-    @Option(help: ArgumentHelp("containerd or simulated (default containerd).", valueName: "kind"))
+    @Option(help: ArgumentHelp("Container runtime: containerd or simulated (default containerd).", valueName: "kind"))
     package var runtime: String?
     @Option(
-        help: ArgumentHelp("JSON file with the members of the cluster and this node's certificate.", valueName: "file"))
+        help: ArgumentHelp("JSON file with the cluster's members and this node's certificate.", valueName: "file"))
     package var peers: String?
-    @Option(help: ArgumentHelp("Name of the node (default the host's).", valueName: "name"))
+    @Option(help: ArgumentHelp("Node name (default: the host name).", valueName: "name"))
     package var nodeName: String?
     @Option(
-        help: ArgumentHelp("trace, debug, info, notice, warning, error or critical (default info).", valueName: "level")
+        help: ArgumentHelp(
+            "Log level: trace, debug, info, notice, warning, error or critical (default info).", valueName: "level")
     )
     package var logLevel: String?
     @Option(
-        help: ArgumentHelp("Time between two comparisons of the members' states (default 10m).", valueName: "time"))
+        help: ArgumentHelp(
+            "Interval between checks that all members have the same state (default 10m).", valueName: "time"))
     package var compareInterval: String?
     @Option(
         help: ArgumentHelp(
-            "Time between two snapshots of the state that are kept, or off (default 24h; seven are kept).",
+            "Interval between saved snapshots of the cluster state, or off (default 24h; the last seven are kept).",
             valueName: "time"))
     package var snapshotInterval: String?
     @Option(
         help: ArgumentHelp(
-            "Time that the tasks of a new release must be well before it counts (default 10s).", valueName: "time"))
+            "Time that a new release's tasks must stay healthy before the release succeeds (default 10s).",
+            valueName: "time"))
     package var minHealthy: String?
     @Option(
         help: ArgumentHelp(
-            "Addresses of containers; other ones are taken while the node is alone and has no apps (default 10.210.0.0/16).",
+            "Address range for containers (default 10.210.0.0/16). It can change only while the node is standalone "
+                + "and has no apps.",
             valueName: "cidr"))
     package var containerSubnet: String?
     @Option(
         help: ArgumentHelp(
-            "Addresses of services; other ones are taken while the node is alone and has no apps (default 10.211.0.0/16).",
+            "Address range for services' virtual IPs (default 10.211.0.0/16). It can change only while the node is "
+                + "standalone and has no apps.",
             valueName: "cidr"))
     package var virtualSubnet: String?
-    @Flag(help: "Give containers and services IPv6 addresses, too; on every node.")
+    @Flag(help: "Also assign IPv6 addresses to containers and services. Set this on every node.")
     package var ipv6 = false
     @Option(
-        help: ArgumentHelp("Ports of web routes, for http and https (default 80,443).", valueName: "port,port"))
+        help: ArgumentHelp("HTTP and HTTPS ports for web routes (default 80,443).", valueName: "port,port"))
     package var webPorts: String?
-    @Flag(help: "Let sudo and its like give no more rights in any container of this node.")
+    @Flag(help: "Prevent processes in all containers on this node from gaining privileges, for example through sudo.")
     package var noNewPrivileges = false
     @Option(
         help: ArgumentHelp(
-            "Registry whose certificate is not checked, or that has none and speaks http; repeatable.",
+            "Allow plain HTTP or an unverified certificate for this registry; repeatable.",
             valueName: "host[:port]"))
     package var insecureRegistry: [String] = []
     @Option(
         help: ArgumentHelp(
-            "Authority of a registry's certificate, PEM; repeatable. Those in /etc/docker/certs.d are believed, too.",
+            "CA certificate (PEM) to trust for a registry; repeatable. Certificates in /etc/docker/certs.d are also "
+                + "trusted.",
             valueName: "host[:port]=file"))
     package var registryCa: [String] = []
     @Option(
         help: ArgumentHelp(
-            "Mirror that is asked before docker.io, or before the registry that is named; repeatable.",
+            "Mirror to try before docker.io, or before the specified registry; repeatable.",
             valueName: "[host=]url"))
     package var registryMirror: [String] = []
     @Option(
         help: ArgumentHelp(
-            "YAML file of these options (default /etc/hivemind/daemon.yaml if it is there).", valueName: "file"))
+            "YAML configuration file (default /etc/hivemind/daemon.yaml, if it exists).", valueName: "file"))
     package var config: String?
 
     package init() {}

@@ -5,10 +5,11 @@ package struct NetworkRelease: DaemonVerb {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "release", abstract: "Take back what this machine's firewall lets through for containers.",
+        commandName: "release", abstract: "Remove Hivemind's rules from the host's firewalls.",
         discussion: """
-            For a machine that Hivemind leaves: removes its rules from Docker's chain, ufw
-            and firewalld. As root, with the daemon stopped, which would add them again.
+            Use this command when you remove Hivemind from a machine. It deletes Hivemind's
+            rules from Docker's chain, ufw and firewalld. Run it as root. Stop the daemon
+            first, or it adds the rules again.
 
             Example:
               hivemind network release

@@ -13,7 +13,7 @@ package struct OfflineOptions: ParsableArguments {
 
     @Option(
         name: [.customShort("o"), .long],
-        help: ArgumentHelp("How data is shown (HIVEMIND_OUTPUT; default table).", valueName: "format"))
+        help: ArgumentHelp("Output format (HIVEMIND_OUTPUT; default table).", valueName: "format"))
     package var output: OutputFormat?
 
     package init() {}

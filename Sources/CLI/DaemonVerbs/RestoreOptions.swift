@@ -5,34 +5,41 @@ package import ArgumentParser
 package struct RestoreOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "Which of its nodes this machine is (default the one of the host's name, or the only one).",
+            "Node of the old cluster to restore this machine as (default: the node with this host's name, or the "
+                + "only node).",
             valueName: "name"))
     package var node: String?
     @Option(
         help: ArgumentHelp(
-            "Address of this machine for the others (default that of its default route); of a cluster formed from tokens.",
+            "Address at which other nodes reach this machine (default: the address of its default route). Only for "
+                + "clusters formed with join tokens.",
             valueName: "address"))
     package var advertise: String?
-    @Option(help: ArgumentHelp("TCP port between nodes (default 4484).", valueName: "port"))
+    @Option(help: ArgumentHelp("TCP port for traffic between nodes (default 4484).", valueName: "port"))
     package var peerPort: Int?
     @Option(help: ArgumentHelp("TCP port of the API (default 4483).", valueName: "port"))
     package var apiPort: Int?
     @Option(
         help: ArgumentHelp(
-            "File with the recovery code of `cluster init`, - for standard input; asked for on a terminal.",
+            "File with the recovery code from `cluster init`, or - for standard input (default: prompt on a "
+                + "terminal).",
             valueName: "file"), completion: .file())
     package var recoveryCodeFile: String?
-    @Flag(help: "Without the code: make another authority. Join tokens and contexts end, apps and API tokens stay.")
+    @Flag(
+        help: """
+            Create a new certificate authority (CA) if the recovery code is lost. Join tokens and contexts stop \
+            working; apps and API tokens are kept.
+            """)
     package var newAuthority = false
 
     package init() {}
 
     package func validate() throws {
         guard recoveryCodeFile == nil || !newAuthority else {
-            throw ValidationError("--new-authority and --recovery-code-file exclude each other")
+            throw ValidationError("--new-authority and --recovery-code-file cannot be used together")
         }
         for port in [peerPort, apiPort].compactMap({ $0 }) where !(1...65_535).contains(port) {
-            throw ValidationError("\(port) is not a port")
+            throw ValidationError("invalid port \(port): expected 1 to 65535")
         }
     }
 }

@@ -4,23 +4,24 @@ package import ArgumentParser
 /// Asks, then runs the installed script, which also works by itself where this program no longer runs.
 package struct UninstallCommand: DaemonVerb {
     package static let configuration = CommandConfiguration(
-        commandName: "uninstall", abstract: "Take Hivemind off this machine: apps, network, data and program.",
+        commandName: "uninstall", abstract: "Remove Hivemind, its apps and data from this machine.",
         discussion: """
-            Works with a daemon that is broken or gone, too. In a cluster let the node
-            leave first: hivemind cluster leave. What came as a Debian package goes with
-            apt: apt-get remove leaves apps and data, apt-get purge nothing.
+            Also removes Hivemind's network configuration. Works even if the daemon is
+            broken or missing. If the node is in a cluster, run `hivemind cluster leave`
+            first. If you installed the Debian package, use apt instead: `apt-get remove`
+            keeps apps and data, and `apt-get purge` deletes them.
 
             Examples:
               sudo hivemind uninstall
               sudo hivemind uninstall --keep-data
             """)
 
-    @Flag(help: "Leave state, volumes, logs and images for a later installation.")
+    @Flag(help: "Keep state, volumes, logs and images for a later installation.")
     package var keepData = false
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask.")
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
     package var yes = false
     @Option(
-        help: ArgumentHelp("Data directory (default that of the daemon's configuration).", valueName: "dir"),
+        help: ArgumentHelp("Data directory (default: from the daemon's configuration).", valueName: "dir"),
         completion: .directory)
     package var dataDir: String?
 

@@ -64,7 +64,9 @@ struct Attachment {
         let namespace = try Descriptor(opening: path, O_RDONLY)
         try socket.addPair(name, namespace: namespace, peerAddress: .container(address), mtu: mtu)
         guard let link = try socket.link(named: name.description) else {
-            throw NetworkError(.notFound, "the link `\(name)` vanished", hint: "it is made again with the next try")
+            throw NetworkError(
+                .notFound, "network interface `\(name)` disappeared",
+                hint: "the interface is recreated automatically on the next attempt")
         }
         return link
     }
@@ -125,7 +127,7 @@ struct Attachment {
         static func configure(_ address: IPv4Address, mtu: Int?, _ twins: IPv6Twins?) throws(NetworkError) {
             let socket = try NetlinkSocket()
             guard let interface = try socket.link(named: Attachment.interface) else {
-                throw NetworkError(.notFound, "the container's end of \(address) vanished")
+                throw NetworkError(.notFound, "the container's network interface for \(address) disappeared")
             }
             // As every container runtime sets them: a namespace of its own may open its low ports and ping.
             try Sysctl.setIfPresent("ipv4/ip_unprivileged_port_start", "0")

@@ -20,7 +20,7 @@ enum NetworkNamespace {
     /// Moves the calling thread, which must be one of `Threads`, into an empty namespace that nobody else is in.
     static func enterNew() throws(NetworkError) {
         let status = hm_unshare_net()
-        guard status == 0 else { throw .system("cannot make a network namespace", errno: -status) }
+        guard status == 0 else { throw .system("cannot create a network namespace", errno: -status) }
     }
 
     /// Runs `body` on a thread inside the namespace of `path`.
@@ -77,7 +77,7 @@ struct NamespaceFolder: Sendable {
         for part in path.split(separator: "/", omittingEmptySubsequences: true) {
             made += (made.isEmpty && !path.hasPrefix("/") ? "" : "/") + part
             guard mkdir(made, 0o700) == 0 || errno == EEXIST else {
-                throw .system("cannot make the folder `\(made)`", errno: errno)
+                throw .system("cannot create directory `\(made)`", errno: errno)
             }
         }
     }
@@ -86,7 +86,7 @@ struct NamespaceFolder: Sendable {
     func tasks() throws(NetworkError) -> [LinkName] {
         guard let folder = opendir(path) else {
             if errno == ENOENT { return [] }
-            throw .system("cannot read the folder `\(path)`", errno: errno)
+            throw .system("cannot read directory `\(path)`", errno: errno)
         }
         defer { closedir(folder) }
         var names: [LinkName] = []

@@ -13,7 +13,7 @@ struct RuleContext: ~Copyable {
     ///   - isJSON: lists are given in the form of libnftables-json(5), without the elements of named sets.
     init(_ family: RuleFamily = .v4, isJSON: Bool = false) throws(NetworkError) {
         guard let raw = nft_ctx_new(UInt32(NFT_CTX_DEFAULT)) else {
-            throw NetworkError(.exhausted, "no memory for nftables")
+            throw NetworkError(.exhausted, "cannot allocate memory for nftables")
         }
         self.raw = raw
         self.family = family
@@ -36,8 +36,8 @@ struct RuleContext: ~Copyable {
         let missing = line.contains(String(cString: strerror(ENOENT)))
         throw NetworkError(
             missing ? .notFound : .kernel,
-            "nftables refused the rules of table `\(family.table)`: \(line.prefix(300))",
-            hint: "see `nft list table \(family.table)`",
+            "nftables rejected the rules of table `\(family.table)`: \(line.prefix(300))",
+            hint: "run `nft list table \(family.table)` to see the current rules",
             errno: missing ? ENOENT : 0
         )
     }

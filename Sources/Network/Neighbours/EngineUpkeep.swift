@@ -41,7 +41,7 @@ extension NetworkEngine {
                     look.done.append("\(what)\(who)")
                 } catch {
                     look.reasons.append(
-                        Reason(.networkFailed, "\(what) cannot be put back: \(error.message)", hint: error.hint))
+                        Reason(.networkFailed, "cannot restore \(what): \(error.message)", hint: error.hint))
                 }
             } else {
                 // Looked at again although nothing new happens to it.
@@ -53,15 +53,17 @@ extension NetworkEngine {
                     Reason(
                         .networkFailed, "\(who) keeps removing \(what)",
                         hint:
-                            "have it leave links `\(LinkName.prefix)*`, routes of protocol \(Route.protocolNumber) and "
-                            + "the table `\(Ruleset.table)` alone; they are put back less and less often"))
+                            "configure that program to ignore interfaces `\(LinkName.prefix)*`, routes of protocol "
+                            + "\(Route.protocolNumber) and nftables table `\(Ruleset.table)`; the daemon "
+                            + "restores them at increasing intervals"))
             }
         }
         do throws(NetworkError) {
             if staleFlows == .left { try forgetStaleFlows() }
         } catch {
             look.reasons.append(
-                Reason(.networkFailed, "flows to endpoints that left go on: \(error.message)", hint: error.hint))
+                Reason(
+                    .networkFailed, "cannot drop connections to removed endpoints: \(error.message)", hint: error.hint))
         }
         if let twinless { look.reasons.append(twinless) }
         if let overlap { look.reasons.append(overlap) }
@@ -71,8 +73,9 @@ extension NetworkEngine {
             if isThorough, !unrelayed.isEmpty { unrelayed = relay.serve(state.relayed, home(node)) }
             look.reasons += unrelayed.sorted { $0.key < $1.key }.map { port, why in
                 Reason(
-                    .portInUse, "port \(port) is not published by IPv6 on this node: \(why)",
-                    hint: why == RelaySocket.isTaken ? "`ss -lnp 'sport = :\(port.number)'` shows who has it" : nil)
+                    .portInUse, "cannot publish port \(port) over IPv6 on this node: \(why)",
+                    hint: why == RelaySocket.isTaken
+                        ? "run `ss -lnp 'sport = :\(port.number)'` to see which program uses the port" : nil)
             }
             if situation == nil || own > 0 || changes.here || isThorough {
                 situation = try makeSituation(handles, node, state)
@@ -83,7 +86,8 @@ extension NetworkEngine {
                 look.reasons.append(
                     Reason(
                         .networkFailed,
-                        "forwarding is off on the link \(link), which stops published ports and the way out of containers",
+                        "IP forwarding is disabled on interface \(link), which blocks published ports and outbound "
+                            + "traffic from containers",
                         hint: "sysctl -w \(setting)"))
             }
         }
@@ -113,7 +117,7 @@ extension NetworkEngine {
                 let insideToo = isThorough || isTold
                 var found = try attachment.missing(names, routes, insideToo: insideToo)
                 if found == nil, attachment.hasOtherFamilies() {
-                    found = "the right setting of IPv6"
+                    found = "the IPv6 configuration"
                 } else if found == nil, let twins = node.twins {
                     found = try attachment.missing(names, twinRoutes, insideToo: insideToo, twins)
                 }
@@ -127,9 +131,9 @@ extension NetworkEngine {
                 let needed = (end.encryption == nil ? [] : [EncryptedLink.name]) + [OverlayDevice.name]
                 let gone = needed.filter { names[$0] == nil }
                 if !gone.isEmpty {
-                    damages.append(Damage(part: .overlay, missing: gone.map { "the link \($0)" }))
+                    damages.append(Damage(part: .overlay, missing: gone.map { "interface \($0)" }))
                 } else if !broken.isEmpty {
-                    let ways = remotes.filter { broken.contains($0.id) }.map { "the way to node \($0.name)" }
+                    let ways = remotes.filter { broken.contains($0.id) }.map { "the overlay route to node \($0.name)" }
                     damages.append(Damage(part: .overlay, missing: ways))
                 } else if let setting = NodeSetup.missingForwarding(OverlayDevice.name) {
                     damages.append(Damage(part: .overlay, missing: ["the setting \(setting)"]))
@@ -141,7 +145,9 @@ extension NetworkEngine {
             for firewall in handles.firewalls {
                 if try firewall.isIntact(ruleset(node, firewall.family)) { continue }
                 damages.append(
-                    Damage(part: .table(firewall.family), missing: ["rules of the table \(firewall.family.table)"]))
+                    Damage(
+                        part: .table(firewall.family), missing: ["the rules of nftables table \(firewall.family.table)"]
+                    ))
             }
         }
         return damages

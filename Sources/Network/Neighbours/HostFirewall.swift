@@ -62,7 +62,7 @@ actor HostFirewall {
                     if !steps.isEmpty {
                         if isRepair { pace.count(keeper.rawValue, at: .now) }
                         report.done.append(
-                            "\(keeper.rawValue) lets containers through: \(steps.joined(separator: "; "))")
+                            "allowed container traffic in \(keeper.rawValue): \(steps.joined(separator: "; "))")
                     }
                 } catch let error as NetworkError {
                     faults.append(error.reason)
@@ -88,8 +88,10 @@ actor HostFirewall {
         for keeper in Keeper.allCases where pace.isFighting(keeper.rawValue, at: .now) {
             reasons.append(
                 Reason(
-                    .networkFailed, "something keeps removing what \(keeper.rawValue) lets through for containers",
-                    hint: "see what changes the firewall; it is asked again less and less often"))
+                    .networkFailed,
+                    "something keeps removing the \(keeper.rawValue) rules that allow container traffic",
+                    hint: "find the program that changes the firewall; the daemon restores the rules at increasing "
+                        + "intervals"))
         }
         return reasons
     }
@@ -197,7 +199,9 @@ actor HostFirewall {
 
     private func program(_ name: String, or other: String? = nil) throws(NetworkError) -> HostProgram {
         guard let program = HostProgram(name) ?? other.flatMap({ HostProgram($0) }) else {
-            throw NetworkError(.notFound, "its rules are here, but the program `\(name)` is not", hint: "install it")
+            throw NetworkError(
+                .notFound, "this node has firewall rules of `\(name)`, but that program is not installed",
+                hint: "install `\(name)`")
         }
         return program
     }
@@ -254,9 +258,9 @@ actor HostFirewall {
         let settings = try program.checked(["--list-all-zones"])
         guard FirewalldRules.isSame(settings, try program.checked(["--permanent", "--list-all-zones"])) else {
             throw NetworkError(
-                .busy, "firewalld takes up the change of the policies `\(Keeper.mark)-…` with its next reload",
-                hint: "firewall-cmd --reload, which forgets what was set there for now only; "
-                    + "`firewall-cmd --runtime-to-permanent` keeps it")
+                .busy, "the changes to the firewalld policies `\(Keeper.mark)-…` take effect at the next reload",
+                hint: "run `firewall-cmd --reload`; this discards runtime-only settings unless you first run "
+                    + "`firewall-cmd --runtime-to-permanent`")
         }
         try change(["--reload"])
         return done
@@ -264,7 +268,7 @@ actor HostFirewall {
 
     private func make(_ policy: FirewalldRules.Policy, _ program: HostProgram) throws(NetworkError) {
         var template = Array("/tmp/hivemind-XXXXXX".utf8CString)
-        guard mkdtemp(&template) != nil else { throw .system("cannot make a folder in /tmp", errno: errno) }
+        guard mkdtemp(&template) != nil else { throw .system("cannot create a directory in /tmp", errno: errno) }
         let folder = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
         let path = "\(folder)/\(policy.name).xml"
         defer {

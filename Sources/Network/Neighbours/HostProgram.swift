@@ -40,8 +40,8 @@ struct HostProgram: Sendable {
         } catch { throw .system("cannot run `\(path)`", errno: error.number) }
         guard let outcome else {
             throw NetworkError(
-                .timedOut, "`\(path) \(arguments.joined(separator: " "))` did not end within \(Self.limit)",
-                hint: "see why by running it by hand")
+                .timedOut, "`\(path) \(arguments.joined(separator: " "))` did not finish within \(Self.limit)",
+                hint: "run the command manually to find the cause")
         }
         return Answer(status: outcome.status, text: outcome.text)
     }

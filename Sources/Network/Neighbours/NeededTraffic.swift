@@ -15,15 +15,15 @@ struct NeededTraffic: Hashable, Sendable {
 
         var description: String {
             switch self {
-            case .names: "names in containers"
+            case .names: "DNS lookups from containers"
             case .containers: "traffic between containers"
-            case .wayOut: "the way out of containers"
-            case .twins: "IPv6 between containers"
-            case .twinsWayOut: "the way out of containers by IPv6"
-            case .published(let port): "the published port \(port)"
-            case .web(let port): "port \(port) of the web routes"
-            case .node(let address): "what the node at \(address) sends"
-            case .decrypted: "what other nodes have encrypted"
+            case .wayOut: "outbound traffic from containers"
+            case .twins: "IPv6 traffic between containers"
+            case .twinsWayOut: "outbound IPv6 traffic from containers"
+            case .published(let port): "published port \(port)"
+            case .web(let port): "web route port \(port)"
+            case .node(let address): "traffic from the node at \(address)"
+            case .decrypted: "encrypted traffic from other nodes"
             }
         }
     }
@@ -164,13 +164,13 @@ struct Blockade: Hashable, Sendable {
         let what =
             list.count > 1 ? "\(list.dropLast().joined(separator: ", ")) and \(list.last ?? "")" : list.first ?? ""
         return Reason(
-            .networkFailed, "the firewall of this node stops \(what): \(culprit.description)",
+            .networkFailed, "the firewall on this node blocks \(what): \(culprit.description)",
             hint: help(situation, keeper))
     }
 
     private func help(_ situation: NeededTraffic.Situation, _ keeper: Keeper?) -> String {
         switch keeper {
-        case .ufw: return "a rule of its owner comes first: see `ufw status numbered`, then `ufw delete NUMBER`"
+        case .ufw: return "another ufw rule takes precedence: run `ufw status numbered`, then `ufw delete NUMBER`"
         case .firewalld:
             return "firewall-cmd --permanent --zone=trusted --add-source=\(situation.node.ranges.containers) "
                 + "&& firewall-cmd --reload"

@@ -7,7 +7,7 @@ enum NftablesJSON {
     /// - Returns: the chains of tables that packets of IPv4 or IPv6 meet.
     static func parse(_ text: String) throws(NetworkError) -> [PacketFilter.ChainKey: PacketFilter.Chain] {
         guard let document = JSONValue(parsing: text) else {
-            throw NetworkError(.invalid, "nftables lists its rules in a form that cannot be read")
+            throw NetworkError(.invalid, "cannot parse the nftables ruleset")
         }
         var chains: [PacketFilter.ChainKey: PacketFilter.Chain] = [:]
         for item in document["nftables"]?.array ?? [] {

@@ -32,15 +32,16 @@ struct TrafficProbe: Sendable {
             guard !works else { return }
             trial.failed.append(
                 Reason(
-                    .networkFailed, "\(what): packets of task \(first.name.task) get no answer",
-                    hint: "if no condition of the node names the cause: nft list ruleset, and ip route"))
+                    .networkFailed, "\(what): test packets from task \(first.name.task) got no response",
+                    hint: "check the node's conditions; if they show no cause, run `nft list ruleset` and `ip "
+                        + "route`"))
         }
-        attempt("names in containers", Self.asksNames(from: first.path, within: limit))
+        attempt("DNS lookups from containers", Self.asksNames(from: first.path, within: limit))
         if let second = containers.dropFirst().first {
             attempt("traffic between containers", Self.reaches(second.address, from: first.path, within: limit))
         }
         if let gateway, gatewayAnswers {
-            attempt("the way out of containers", Self.reaches(gateway, from: first.path, within: limit))
+            attempt("outbound traffic from containers", Self.reaches(gateway, from: first.path, within: limit))
         }
         return trial
     }

@@ -51,7 +51,7 @@ extension NodeSetup {
     /// Addresses and routes of the node itself that are not there.
     func missing(_ routes: [Route], _ addresses: [LinkAddress]) -> [String] {
         let own = Set(addresses.filter { $0.link == NetlinkSocket.loopback }.map(\.address))
-        return [source, AddressRanges.nameServer].filter { !own.contains($0) }.map { "the address \($0) of lo" }
+        return [source, AddressRanges.nameServer].filter { !own.contains($0) }.map { "the address \($0) on lo" }
             + wantedRoutes.filter { wanted in !routes.contains { wanted.isMet(by: $0) } }
             .map { "the route to \($0.destination)" }
     }
@@ -74,8 +74,8 @@ extension Attachment {
         _ links: [String: Link], _ routes: [Route], insideToo: Bool, _ twins: IPv6Twins? = nil
     ) throws(NetworkError) -> String? {
         let family = twins.map { RuleFamily.v6($0) } ?? .v4
-        guard let link = links[name.description] else { return "the link \(name)" }
-        if !link.isUp { return "the link \(name), which was down" }
+        guard let link = links[name.description] else { return "interface \(name)" }
+        if !link.isUp { return "interface \(name), which was down" }
         let target = Route.Target.link(link.index)
         if !routes.contains(where: { $0.destination == IPv4Subnet(address, prefix: 32) && $0.target == target }) {
             return "the route to \(family.text(address))"
@@ -83,9 +83,9 @@ extension Attachment {
         if twins == nil, let setting = NodeSetup.missingForwarding(link.name) { return "the setting \(setting)" }
         guard insideToo, NetworkNamespace.exists(path) else { return nil }
         let inside = try NetworkNamespace.run(in: path) { () throws(NetworkError) in try Inside.look(twins) }
-        guard inside.interface?.isUp == true else { return "the interface \(Self.interface) in the container" }
+        guard inside.interface?.isUp == true else { return "interface \(Self.interface) in the container" }
         if !inside.addresses.contains(address) { return "the address \(family.text(address)) in the container" }
-        guard inside.hasWayOut else { return "the route in the container" }
+        guard inside.hasWayOut else { return "the default route in the container" }
         // The kernel's news of neighbours are too many to listen to: the next thorough look finds this.
         let index: Int32 = inside.interface?.index ?? 0
         let knowsGateway: Bool = try NetworkNamespace.run(in: path) { () throws(NetworkError) -> Bool in

@@ -24,12 +24,14 @@ extension NetlinkSocket {
     /// A link without keys, down.
     /// - Throws: `.unsupported` where the kernel has no WireGuard.
     func addWireGuard(_ name: String, tolerating: [Int32] = []) throws(NetworkError) {
-        guard let link = rtnl_link_alloc() else { throw NetworkError(.exhausted, "no memory for a link") }
+        guard let link = rtnl_link_alloc() else {
+            throw NetworkError(.exhausted, "cannot allocate memory for a network interface")
+        }
         defer { rtnl_link_put(link) }
         rtnl_link_set_name(link, name)
         rtnl_link_set_type(link, WireGuardMessage.family)
         do throws(NetworkError) {
-            try request("cannot add the link `\(name)`", tolerating: tolerating) {
+            try request("cannot create interface `\(name)`", tolerating: tolerating) {
                 rtnl_link_add($0, link, NLM_F_CREATE | NLM_F_EXCL)
             }
         } catch {
@@ -41,7 +43,9 @@ extension NetlinkSocket {
 
 extension NetworkError {
     static let noWireGuard = Self(
-        .unsupported, "this kernel has no WireGuard, with which nodes encrypt what containers say",
-        hint: "load its module (modprobe wireguard), or start a kernel that brings it, as Debian's own does",
+        .unsupported,
+        "this kernel does not support WireGuard, which is required to encrypt container traffic between nodes",
+        hint: "load the module (modprobe wireguard), or boot a kernel that includes it, such as Debian's standard "
+            + "kernel",
         errno: EOPNOTSUPP)
 }

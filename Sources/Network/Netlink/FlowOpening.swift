@@ -37,7 +37,7 @@ extension FlowTable {
             let message = nfnlmsg_alloc_simple(
                 UInt8(NFNL_SUBSYS_CTNETLINK), UInt8(kind), isNew ? NLM_F_CREATE | NLM_F_EXCL : 0,
                 UInt8(twins == nil ? AF_INET : AF_INET6), 0)
-        else { throw NetworkError(.exhausted, "no memory for a request") }
+        else { throw NetworkError(.exhausted, "cannot allocate memory for a netlink request") }
         let (source, destination) = (opening.source, opening.destination)
         let ports = (opening.sourcePort, opening.destinationPort)
         put(message, CTA_TUPLE_ORIG, opening.transport, (source, ports.0), (destination, ports.1))

@@ -51,7 +51,7 @@ struct FlowTable: ~Copyable {
             // Answered since the list was made: who got that answer would wait for the rest in vain.
             if case .unanswered = filter, isAnswered(raw) { continue }
             let own = message(about: raw, IPCTNL_MSG_CT_DELETE.rawValue)
-            try socket.request("cannot forget a connection of \(flow.answering)", tolerating: [ENOENT]) {
+            try socket.request("cannot delete a conntrack entry for \(flow.answering)", tolerating: [ENOENT]) {
                 // Frees the message.
                 if let own { nl_send_sync($0, own) } else { nfnl_ct_del($0, raw, 0) }
             }
@@ -151,7 +151,7 @@ struct FlowTable: ~Copyable {
                 UInt8(twins == nil ? AF_INET : AF_INET6),
                 0
             )
-        else { throw NetworkError(.exhausted, "no memory for a request") }
+        else { throw NetworkError(.exhausted, "cannot allocate memory for a netlink request") }
         defer { nlmsg_free(message) }
         if let filter { Self.put(filter, twins, message) }
         return try flows(message)
@@ -161,7 +161,7 @@ struct FlowTable: ~Copyable {
     /// - Parameter isOne: it then ends with a receipt, and not with a message that says so.
     private func flows(_ message: OpaquePointer, isOne: Bool = false) throws(NetworkError) -> [OpaquePointer] {
         var found: [OpaquePointer] = []
-        try socket.request("cannot list connections") { raw in
+        try socket.request("cannot list conntrack entries") { raw in
             if isOne { nl_socket_modify_cb(raw, NL_CB_ACK, NL_CB_CUSTOM, { _, _ in Int32(NL_STOP.rawValue) }, nil) }
             defer { if isOne { nl_socket_modify_cb(raw, NL_CB_ACK, NL_CB_DEFAULT, nil, nil) } }
             let sent = nl_send_auto(raw, message)

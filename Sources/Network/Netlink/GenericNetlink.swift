@@ -14,7 +14,7 @@ extension NetlinkSocket {
     /// Number by which this kernel calls a part; nil when it has none of the name.
     func family(named name: String) throws(NetworkError) -> UInt16? {
         let question = [Self.controller.list, Self.controller.version, 0, 0]
-        for message in try ask("cannot list the families of generic netlink", Self.controller.id, question) {
+        for message in try ask("cannot list generic netlink families", Self.controller.id, question) {
             let attributes = NetlinkAttributes.parse(message.dropFirst(Self.genericHeaderBytes))
             guard let found = attributes.first(where: { $0.type == Self.familyAttributes.name }),
                 NetlinkAttributes.text(found.value) == name,
@@ -42,7 +42,7 @@ extension NetlinkSocket {
     /// - Parameter body: fits a page of memory.
     func tell(_ what: String, _ family: UInt16, _ body: [UInt8]) throws(NetworkError) {
         guard let message = nlmsg_alloc_simple(Int32(family), 0) else {
-            throw NetworkError(.exhausted, "no memory for a request")
+            throw NetworkError(.exhausted, "cannot allocate memory for a netlink request")
         }
         var body = body
         let status = nlmsg_append(message, &body, body.count, Int32(NLMSG_ALIGNTO))

@@ -57,7 +57,7 @@ struct KernelTable {
     private func ask(
         _ type: UInt8, set: String?, take: ([NetlinkAttributes.Found]) -> Bool
     ) throws(NetworkError) {
-        let what: String = "cannot read the table `\(name)` of nftables"
+        let what: String = "cannot read nftables table `\(name)`"
         var attributes = NetlinkAttributes()
         attributes.put(1, text: name)
         if let set { attributes.put(2, text: set) }

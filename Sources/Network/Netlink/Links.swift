@@ -39,7 +39,7 @@ extension NetlinkSocket {
     /// Nil when there is none of this name.
     func link(named name: String) throws(NetworkError) -> Link? {
         var raw: OpaquePointer?
-        try request("cannot read the link `\(name)`", tolerating: [ENODEV, ENOENT]) {
+        try request("cannot read interface `\(name)`", tolerating: [ENODEV, ENOENT]) {
             rtnl_link_get_kernel($0, 0, name, &raw)
         }
         guard let raw else { return nil }
@@ -59,9 +59,13 @@ extension NetlinkSocket {
         peerAddress: HardwareAddress,
         mtu: Int?
     ) throws(NetworkError) {
-        guard let link = rtnl_link_veth_alloc() else { throw NetworkError(.exhausted, "no memory for a link") }
+        guard let link = rtnl_link_veth_alloc() else {
+            throw NetworkError(.exhausted, "cannot allocate memory for a network interface")
+        }
         defer { rtnl_link_put(link) }
-        guard let peer = rtnl_link_veth_get_peer(link) else { throw NetworkError(.exhausted, "no memory for a link") }
+        guard let peer = rtnl_link_veth_get_peer(link) else {
+            throw NetworkError(.exhausted, "cannot allocate memory for a network interface")
+        }
         let ours = try NetlinkAddress(HardwareAddress.gateway)
         let theirs = try NetlinkAddress(peerAddress)
         rtnl_link_set_name(link, name.description)
@@ -75,21 +79,25 @@ extension NetlinkSocket {
             rtnl_link_set_mtu(peer, UInt32(mtu))
         }
         rtnl_link_put(peer)
-        try request("cannot add the link `\(name)`") { rtnl_link_add($0, link, NLM_F_CREATE | NLM_F_EXCL) }
+        try request("cannot create interface `\(name)`") { rtnl_link_add($0, link, NLM_F_CREATE | NLM_F_EXCL) }
     }
 
     func setUp(_ index: Int32) throws(NetworkError) {
-        try change(index, "cannot bring up link \(index)") { rtnl_link_set_flags($0, UInt32(IFF_UP)) }
+        try change(index, "cannot bring up interface \(index)") { rtnl_link_set_flags($0, UInt32(IFF_UP)) }
     }
 
     func setMTU(_ index: Int32, _ mtu: Int) throws(NetworkError) {
-        try change(index, "cannot set the MTU of link \(index) to \(mtu)") { rtnl_link_set_mtu($0, UInt32(mtu)) }
+        try change(index, "cannot set the MTU of interface \(index) to \(mtu)") { rtnl_link_set_mtu($0, UInt32(mtu)) }
     }
 
     private func change(_ index: Int32, _ what: String, _ set: (OpaquePointer) -> Void) throws(NetworkError) {
-        guard let old = rtnl_link_alloc() else { throw NetworkError(.exhausted, "no memory for a link") }
+        guard let old = rtnl_link_alloc() else {
+            throw NetworkError(.exhausted, "cannot allocate memory for a network interface")
+        }
         defer { rtnl_link_put(old) }
-        guard let new = rtnl_link_alloc() else { throw NetworkError(.exhausted, "no memory for a link") }
+        guard let new = rtnl_link_alloc() else {
+            throw NetworkError(.exhausted, "cannot allocate memory for a network interface")
+        }
         defer { rtnl_link_put(new) }
         rtnl_link_set_ifindex(old, index)
         set(new)
@@ -98,10 +106,12 @@ extension NetlinkSocket {
 
     /// Both ends of a pair. Waits for the kernel's readers: about 20 ms. No error when there is none.
     func deleteLink(_ link: Link) throws(NetworkError) {
-        guard let raw = rtnl_link_alloc() else { throw NetworkError(.exhausted, "no memory for a link") }
+        guard let raw = rtnl_link_alloc() else {
+            throw NetworkError(.exhausted, "cannot allocate memory for a network interface")
+        }
         defer { rtnl_link_put(raw) }
         rtnl_link_set_ifindex(raw, link.index)
-        try request("cannot delete the link `\(link.name)`", tolerating: [ENODEV]) { rtnl_link_delete($0, raw) }
+        try request("cannot delete interface `\(link.name)`", tolerating: [ENODEV]) { rtnl_link_delete($0, raw) }
     }
 }
 
@@ -160,7 +170,9 @@ extension NetlinkSocket {
         link: Int32,
         _ body: (OpaquePointer) throws(NetworkError) -> Void
     ) throws(NetworkError) {
-        guard let raw = rtnl_addr_alloc() else { throw NetworkError(.exhausted, "no memory for an address") }
+        guard let raw = rtnl_addr_alloc() else {
+            throw NetworkError(.exhausted, "cannot allocate memory for an IP address")
+        }
         defer { rtnl_addr_put(raw) }
         let local = try NetlinkAddress(address, twins)
         rtnl_addr_set_ifindex(raw, link)

@@ -23,13 +23,13 @@ extension NetlinkSocket {
     /// A permanent entry, so that nobody ever has to ask (or wait) for the other end's hardware address.
     func setNeighbour(_ address: IPv4Address, _ hardware: HardwareAddress, link: Int32) throws(NetworkError) {
         try sendNeighbour(
-            "cannot add the neighbour \(address)", RTM_NEWNEIGH, flags: NLM_F_CREATE | NLM_F_REPLACE,
+            "cannot add the neighbour entry for \(address)", RTM_NEWNEIGH, flags: NLM_F_CREATE | NLM_F_REPLACE,
             family: family, link: link, hardware: hardware, address: address)
     }
 
     func deleteNeighbour(_ address: IPv4Address, link: Int32) throws(NetworkError) {
         try sendNeighbour(
-            "cannot delete the neighbour \(address)", RTM_DELNEIGH, tolerating: [ENOENT],
+            "cannot delete the neighbour entry for \(address)", RTM_DELNEIGH, tolerating: [ENOENT],
             family: family, link: link, address: address)
     }
 
@@ -58,7 +58,7 @@ extension NetlinkSocket {
         address: IPv4Address? = nil
     ) throws(NetworkError) {
         guard let message = nlmsg_alloc_simple(Int32(type), flags) else {
-            throw NetworkError(.exhausted, "no memory for a request")
+            throw NetworkError(.exhausted, "cannot allocate memory for a netlink request")
         }
         var header = ndmsg()
         header.ndm_family = UInt8(family)
@@ -89,7 +89,7 @@ extension NetlinkSocket {
         header.ndm_family = UInt8(family == AF_INET ? self.family : family)
         let twins = twins
         let all = try dump(
-            "cannot list the neighbours of link \(link)", type: Int32(RTM_GETNEIGH),
+            "cannot list the neighbour entries of interface \(link)", type: Int32(RTM_GETNEIGH),
             body: withUnsafeBytes(of: header) { Array($0) }
         ) { Self.neighbour($0, twins) }
         return all.filter { $0.link == link }

@@ -16,7 +16,9 @@ struct NetlinkSocket: ~Copyable {
 
     /// - Parameter family: `NETLINK_ROUTE`, `NETLINK_NETFILTER` or `NETLINK_GENERIC`.
     init(family: Int32 = NETLINK_ROUTE, twins: IPv6Twins? = nil) throws(NetworkError) {
-        guard let raw = nl_socket_alloc() else { throw NetworkError(.exhausted, "no memory for a netlink socket") }
+        guard let raw = nl_socket_alloc() else {
+            throw NetworkError(.exhausted, "cannot allocate memory for a netlink socket")
+        }
         let status = nl_connect(raw, family)
         guard status == 0 else {
             nl_socket_free(raw)
@@ -96,13 +98,13 @@ struct NetlinkAddress: ~Copyable {
     init(_ subnet: IPv4Subnet, _ twins: IPv6Twins? = nil, leadsOut: Bool = false) throws(NetworkError) {
         if let twin = twins.map({ leadsOut ? IPv6Subnet(IPv6Address(low: 0), prefix: 0) : $0[subnet] }) {
             var bytes = twin.network.bytes
-            guard let raw = nl_addr_build(AF_INET6, &bytes, 16) else { throw NetworkError(.exhausted, "no memory") }
+            guard let raw = nl_addr_build(AF_INET6, &bytes, 16) else { throw NetworkError(.exhausted, "out of memory") }
             nl_addr_set_prefixlen(raw, Int32(twin.prefix))
             self.raw = raw
             return
         }
         var bytes = subnet.network.value.bigEndian
-        guard let raw = nl_addr_build(AF_INET, &bytes, 4) else { throw NetworkError(.exhausted, "no memory") }
+        guard let raw = nl_addr_build(AF_INET, &bytes, 4) else { throw NetworkError(.exhausted, "out of memory") }
         nl_addr_set_prefixlen(raw, Int32(subnet.prefix))
         self.raw = raw
     }
@@ -113,7 +115,9 @@ struct NetlinkAddress: ~Copyable {
 
     init(_ hardware: HardwareAddress) throws(NetworkError) {
         var bytes = hardware.bytes
-        guard let raw = nl_addr_build(AF_LLC, &bytes, bytes.count) else { throw NetworkError(.exhausted, "no memory") }
+        guard let raw = nl_addr_build(AF_LLC, &bytes, bytes.count) else {
+            throw NetworkError(.exhausted, "out of memory")
+        }
         self.raw = raw
     }
 

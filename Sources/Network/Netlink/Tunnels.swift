@@ -52,7 +52,9 @@ extension NetlinkSocket {
 
     /// Comes up with the request; nothing is left of it when that is refused.
     func addTunnel(_ device: OverlayDevice) throws(NetworkError) {
-        guard let link = rtnl_link_vxlan_alloc() else { throw NetworkError(.exhausted, "no memory for a link") }
+        guard let link = rtnl_link_vxlan_alloc() else {
+            throw NetworkError(.exhausted, "cannot allocate memory for a network interface")
+        }
         defer { rtnl_link_put(link) }
         let hardware = try NetlinkAddress(device.hardware)
         rtnl_link_set_name(link, OverlayDevice.name)
@@ -67,7 +69,7 @@ extension NetlinkSocket {
             let local = try NetlinkAddress(address)
             rtnl_link_vxlan_set_local(link, local.raw)
         }
-        try request("cannot add the link `\(OverlayDevice.name)`") {
+        try request("cannot create interface `\(OverlayDevice.name)`") {
             rtnl_link_add($0, link, NLM_F_CREATE | NLM_F_EXCL)
         }
     }

@@ -19,18 +19,19 @@ struct WireGuardSocket: ~Copyable {
     /// Nil when there is no such link, or it is of another kind.
     func device(_ link: String) throws(NetworkError) -> WireGuardDevice? {
         let answer = try socket.ask(
-            "cannot read the link `\(link)`", family, WireGuardMessage.get(link), tolerating: [ENODEV, EOPNOTSUPP])
+            "cannot read interface `\(link)`", family, WireGuardMessage.get(link), tolerating: [ENODEV, EOPNOTSUPP])
         return answer.isEmpty ? nil : WireGuardDevice(answer)
     }
 
     /// - Throws: `.busy` when the link is up and a program has the port.
     func set(_ link: String, _ encryption: OverlayEncryption) throws(NetworkError) {
-        try socket.tell("cannot give keys to the link `\(link)`", family, WireGuardMessage.set(link, encryption))
+        try socket.tell(
+            "cannot set the WireGuard keys of interface `\(link)`", family, WireGuardMessage.set(link, encryption))
     }
 
     func set(_ link: String, _ changes: [WireGuardDevice.Change]) throws(NetworkError) {
         for message in WireGuardMessage.set(link, changes) {
-            try socket.tell("cannot name other nodes to the link `\(link)`", family, message)
+            try socket.tell("cannot set the WireGuard peers of interface `\(link)`", family, message)
         }
     }
 }

@@ -32,7 +32,8 @@ struct EncryptedLink {
         }
         guard let found else {
             throw NetworkError(
-                .notFound, "the link `\(Self.name)` vanished", hint: "it is made again with the next try")
+                .notFound, "network interface `\(Self.name)` disappeared",
+                hint: "the interface is recreated automatically on the next attempt")
         }
         let wireGuard = try WireGuardSocket()
         do throws(NetworkError) {
@@ -70,8 +71,9 @@ struct EncryptedLink {
         guard error.errno == EADDRINUSE else { return error }
         let port = encryption.end.port
         return NetworkError(
-            .busy, "UDP port \(port) of this node, for encrypted traffic, is taken by another program",
-            hint: "see `ss -ulnp sport = \(port)`, and `ip link show type wireguard`, as such links have ports, too",
+            .busy, "UDP port \(port), needed for encrypted traffic, is in use by another program on this node",
+            hint: "run `ss -ulnp sport = \(port)` to find the program, and `ip link show type wireguard` because "
+                + "WireGuard interfaces also use ports",
             errno: error.errno)
     }
 

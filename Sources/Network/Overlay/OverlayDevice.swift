@@ -35,8 +35,9 @@ struct OverlayDevice: Hashable, Sendable {
         guard mtu >= mtuMin else {
             throw NetworkError(
                 .invalid,
-                "MTU \(underlay.mtu) of the link `\(underlay.name)` leaves \(mtu) bytes to containers",
-                hint: "raise it to \(mtuMin + overhead) or more: ip link set \(underlay.name) mtu 1500"
+                "MTU \(underlay.mtu) of interface `\(underlay.name)` is too small: it leaves containers an MTU of "
+                    + "\(mtu)",
+                hint: "raise the MTU to at least \(mtuMin + overhead): ip link set \(underlay.name) mtu 1500"
             )
         }
         return mtu
@@ -55,13 +56,13 @@ struct OverlayDevice: Hashable, Sendable {
         throw candidates.isEmpty
             ? NetworkError(
                 .notFound,
-                "no link of this node has the address \(address), which other nodes know it by",
-                hint: "see `ip -4 addr`; give one of those with --advertise"
+                "no network interface on this node has its advertised address \(address)",
+                hint: "run `ip -4 addr` and pass one of the listed addresses to --advertise"
             )
             : NetworkError(
                 .invalid,
-                "\(address) is an address of `lo` only, which no other node reaches",
-                hint: "give the address of another link with --advertise"
+                "\(address) is an address of `lo` only, so other nodes cannot reach it",
+                hint: "pass the address of another network interface to --advertise"
             )
     }
 
@@ -75,7 +76,7 @@ struct OverlayDevice: Hashable, Sendable {
         return NetworkError(
             .alreadyExists,
             "the VXLAN device `\(other.name)` already uses network \(tunnel.identifier) on UDP port \(tunnel.port)",
-            hint: "remove it (ip link delete \(other.name)), or give the cluster another overlay port"
+            hint: "delete the device (ip link delete \(other.name)), or use another overlay port for the cluster"
         )
     }
 

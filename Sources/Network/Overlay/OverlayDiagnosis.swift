@@ -56,42 +56,47 @@ public struct OverlayDiagnosis: Hashable, Sendable {
         (finding, reason) =
             if remote.address == conditions.overlay.address {
                 because(
-                    .duplicateAddress, "node \(name) has this node's own address \(at)",
-                    "give one of them another address with --advertise")
+                    .duplicateAddress, "node \(name) has the same address as this node, \(at)",
+                    "change the address of one of the nodes with --advertise")
             } else if let twin {
                 because(
-                    .duplicateAddress, "nodes \(name) and `\(twin.name)` share \(at) or \(remote.subnet)",
-                    "remove the one that is gone, or give one of them another address with --advertise")
+                    .duplicateAddress,
+                    "nodes \(name) and `\(twin.name)` have the same address (\(at)) or subnet "
+                        + "(\(remote.subnet))",
+                    "remove the node that no longer exists, or change the address of one of the nodes with "
+                        + "--advertise")
             } else if conditions.overlay.encryption != nil, remote.encrypted == nil {
                 because(
-                    .missingRoute, "node \(name) has not said which key is for its traffic, so nothing is sent to it",
-                    "see `hivemind status` there: its kernel may have no WireGuard")
+                    .missingRoute, "node \(name) has not published its WireGuard key, so no traffic is sent to it",
+                    "run `hivemind status` on that node: its kernel may not support WireGuard")
             } else if !isWired {
                 because(
-                    .missingRoute, "the way to \(remote.subnet) of node \(name) is not complete on this node",
-                    "it is put back within a minute; see what removed it: ip monitor route neigh")
+                    .missingRoute, "the overlay route to node \(name) (\(remote.subnet)) is incomplete on this node",
+                    "the route is restored within a minute; to find out what removes it, run: ip monitor route neigh")
             } else if answers.contains(.overlayWhole), answers.contains(.checksum) || !answers.contains(.plain) {
                 // A firewall there may answer neither datagram: that says nothing about the way.
                 (.healthy, nil)
             } else if answers.isDisjoint(with: [.overlay, .overlayWhole, .checksum, .plain]) {
                 answers.isDisjoint(with: [.underlay, .underlayWhole])
                     ? because(
-                        .unreachable, "node \(name) does not answer at \(at)",
-                        "see whether it runs, and whether a firewall drops ICMP and UDP port \(port) between the two")
+                        .unreachable, "node \(name) is not responding at \(at)",
+                        "check that the node is running and that no firewall drops ICMP or UDP port \(port) between "
+                            + "the two nodes")
                     : because(
-                        .blockedUDP, "node \(name) answers at \(at), but not through the overlay",
-                        "allow UDP port \(port) in both directions, and see that the daemon of \(name) knows this node")
+                        .blockedUDP, "node \(name) responds at \(at), but not through the overlay network",
+                        "allow UDP port \(port) in both directions, and check that the daemon on \(name) lists this "
+                            + "node")
             } else if !answers.contains(.overlayWhole) {
                 because(
-                    .wrongMTU, "packets of \(conditions.mtu) bytes do not reach node \(name), small ones do",
+                    .wrongMTU, "packets of \(conditions.mtu) bytes do not reach node \(name), but small packets do",
                     answers.contains(.underlayWhole)
-                        ? "node \(name) has a smaller MTU than this one: give both links the same"
-                        : "what is between the two passes less than \(conditions.linkMTU) bytes: "
-                            + "lower the MTU of `\(link)` on every node, or raise it there")
+                        ? "node \(name) has a smaller MTU than this node: set the same MTU on both interfaces"
+                        : "the path MTU between the two nodes is below \(conditions.linkMTU) bytes: lower the MTU of "
+                            + "`\(link)` on every node, or raise it in the network between them")
             } else {
                 because(
                     .brokenOffload,
-                    "datagrams through the overlay reach node \(name) with wrong checksums",
+                    "UDP packets through the overlay network reach node \(name) with wrong checksums",
                     "try `ethtool -K \(link) tx-udp_tnl-segmentation off tx-udp_tnl-csum-segmentation off` on both nodes"
                 )
             }

@@ -34,7 +34,7 @@ final class OverlayKnock: Sendable {
             if !isBound { failure = errno }
         }
         guard inbound >= 0, isBound else {
-            throw .system("cannot send datagrams from \(own) to try the overlay's port", errno: failure)
+            throw .system("cannot send UDP packets from \(own) to test the overlay port", errno: failure)
         }
     }
 

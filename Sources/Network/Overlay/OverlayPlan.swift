@@ -57,29 +57,34 @@ struct OverlayPlan: Equatable, Sendable {
             || !ranges.containers.contains(remote.subnet.network)
         {
             return Reason(
-                .networkFailed, "subnet \(remote.subnet) of node \(remote.id) is not a part of \(ranges.containers)",
-                hint: "remove the node from the cluster and let it join again")
+                .networkFailed,
+                "subnet \(remote.subnet) of node \(remote.name) is outside the container range "
+                    + "\(ranges.containers)",
+                hint: "remove the node from the cluster and join it again")
         }
         if remote.subnet.overlaps(node.subnet) {
             return Reason(
-                .networkFailed, "subnet \(remote.subnet) of node \(remote.id) overlaps this node's \(node.subnet)",
-                hint: "remove one of the two nodes from the cluster and let it join again")
+                .networkFailed,
+                "subnet \(remote.subnet) of node \(remote.name) overlaps this node's subnet \(node.subnet)",
+                hint: "remove one of the two nodes from the cluster and join it again")
         }
         if let before, before != remote, before.subnet.overlaps(remote.subnet) {
             return Reason(
                 .networkFailed,
-                "subnet \(remote.subnet) of node \(remote.id) overlaps \(before.subnet) of node \(before.id)",
-                hint: "remove one of the two nodes from the cluster and let it join again")
+                "subnet \(remote.subnet) of node \(remote.name) overlaps subnet \(before.subnet) of node "
+                    + "\(before.name)",
+                hint: "remove one of the two nodes from the cluster and join it again")
         }
         if remote.address == node.overlay?.address || !isOfOneHost(remote.address) || ranges.covers(remote.address) {
             return Reason(
-                .networkFailed, "node \(remote.id) cannot be reached at \(remote.address)",
-                hint: "start it with --advertise and an address of its own that other nodes reach")
+                .networkFailed, "node \(remote.name) cannot be reached at \(remote.address)",
+                hint: "start that node with --advertise and a unique address that other nodes can reach")
         }
         if node.overlay?.encryption != nil, remote.encrypted == nil {
             return Reason(
-                .networkFailed, "node \(remote.id) has not said which key is for its traffic",
-                hint: "it does once it runs and its kernel has WireGuard: hivemind status, there")
+                .networkFailed, "node \(remote.name) has not published its WireGuard key",
+                hint: "run `hivemind status` on that node: its daemon must be running and its kernel must support "
+                    + "WireGuard")
         }
         return nil
     }

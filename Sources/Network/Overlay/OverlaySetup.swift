@@ -39,7 +39,8 @@ struct OverlaySetup {
         }
         guard let index else {
             throw NetworkError(
-                .notFound, "the link `\(OverlayDevice.name)` vanished", hint: "it is made again with the next try")
+                .notFound, "network interface `\(OverlayDevice.name)` disappeared",
+                hint: "the interface is recreated automatically on the next attempt")
         }
         try settings()
         return (index, wanted)
@@ -66,15 +67,17 @@ struct OverlaySetup {
             var error = error
             switch error.errno {
             case EADDRINUSE:
-                error.message = "UDP port \(device.tunnel.port) of this node is taken by another program"
+                error.message = "UDP port \(device.tunnel.port) is in use by another program on this node"
                 error.hint =
-                    "see `ss -ulnp sport = \(device.tunnel.port)`; end it, or give the cluster another overlay port"
+                    "find the program with `ss -ulnp sport = \(device.tunnel.port)` and stop it, or use another "
+                    + "overlay port for the cluster"
             case EEXIST:
                 // Moved to another namespace, a device keeps its network taken in the one of its underlay.
                 error.message += ", for network \(device.tunnel.identifier) on UDP port \(device.tunnel.port)"
                 error.hint =
-                    "another VXLAN device has it, maybe from another namespace: see `ip -d link show type vxlan`"
-            case EOPNOTSUPP: error.hint = "this kernel lacks VXLAN: load the module `vxlan`"
+                    "another VXLAN device uses this network and port, possibly in another network namespace: run `ip "
+                    + "-d link show type vxlan`"
+            case EOPNOTSUPP: error.hint = "this kernel does not support VXLAN: load the `vxlan` module"
             default: break
             }
             throw error
@@ -148,7 +151,8 @@ struct OverlaySetup {
         _ nodes: [RemoteNode]
     ) throws(NetworkError) -> (broken: Set<NodeID>, conditions: OverlayDiagnosis.Conditions) {
         guard let end = node.overlay else {
-            throw NetworkError(.invalid, "this node has no end of the overlay, so there is nothing to probe")
+            throw NetworkError(
+                .invalid, "this node is not connected to the overlay network, so there is nothing to test")
         }
         let links = try socket.links()
         let underlay = try OverlayDevice.underlay(end.address, links: links, addresses: try socket.addresses())

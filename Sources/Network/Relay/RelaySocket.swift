@@ -26,8 +26,8 @@ enum RelaySocket {
     }
 
     /// Why a port is refused.
-    static let isTaken = "another program has it there"
-    static let noIPv6 = "the machine has no IPv6"
+    static let isTaken = "the port is in use by another program"
+    static let noIPv6 = "IPv6 is not available on this machine"
 
     static func listen(_ key: HostPort, _ own: IPv6Address?) -> Listening {
         let kind = key.protocol == .tcp ? SOCK_STREAM : SOCK_DGRAM

@@ -87,7 +87,7 @@ struct RelayState: Sendable {
         let status = min(new.raw, new.bell, hm_watch_change(new.raw, new.bell, 0, 0, Readiness.read.rawValue))
         guard status >= 0 else {
             new.close()
-            throw .system("cannot watch the published ports of IPv6", errno: -status)
+            throw .system("cannot poll the published IPv6 ports", errno: -status)
         }
         poll = new
         return new
@@ -129,7 +129,7 @@ struct RelayState: Sendable {
                     goal: goal, socket: socket, number: lastNumber, traffic: PortTraffic(port: key))
                 keys[lastNumber] = key
                 if !watch(socket, .port, lastNumber, from: [], to: .read) {
-                    refused[key] = "it cannot be watched"
+                    refused[key] = "cannot poll its socket"
                     close(key)
                 }
             }

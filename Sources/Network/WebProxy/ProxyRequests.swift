@@ -45,7 +45,9 @@ actor ProxyRequests {
 
     /// There need not be a proxy yet.
     static func makePipe(_ path: String) throws(NetworkError) {
-        guard mkfifo(path, 0o600) == 0 || errno == EEXIST else { throw .system("cannot make `\(path)`", errno: errno) }
+        guard mkfifo(path, 0o600) == 0 || errno == EEXIST else {
+            throw .system("cannot create `\(path)`", errno: errno)
+        }
     }
 
     nonisolated func know(_ targets: [WebTarget]) {

@@ -63,7 +63,8 @@ actor WebProxy {
         guard let program = HostProgram("haproxy") else {
             throw NetworkError(
                 .notFound, "`haproxy`, which serves web routes, is not installed on this node",
-                hint: "apt-get install haproxy; or let other nodes serve them: hivemind node label NAME routes=no")
+                hint: "run `apt-get install haproxy`, or stop this node from serving routes: hivemind node label "
+                    + "NAME routes=no")
         }
         let held = master == nil ? [] : heldPorts()
         var obstacles: [Reason] = []
@@ -72,9 +73,10 @@ actor WebProxy {
             obstacles.append(
                 Reason(
                     .portInUse,
-                    "web routes are not served on port \(port) of this node: another program has it, or an app publishes it",
-                    hint: "`ss -ltnp 'sport = :\(port)'` shows which; end it, or give other ports to the daemon: "
-                        + "--web-ports 8080,8443"))
+                    "cannot serve web routes on port \(port) of this node: the port is in use by another program or "
+                        + "published by an app",
+                    hint: "find the program with `ss -ltnp 'sport = :\(port)'` and stop it, or start the daemon "
+                        + "with other ports: --web-ports 8080,8443"))
             return nil
         }
         var configuration = ProxyConfiguration(
@@ -137,8 +139,8 @@ actor WebProxy {
                 // Half of it may be in force, also when the table of before is asked for again.
                 last?.table.targets.removeAll { $0.address == target.address }
                 throw NetworkError(
-                    .kernel, "the web proxy did not take up the replicas of the route `\(target.address)`",
-                    hint: "it is tried again; those that it knew before go on")
+                    .kernel, "the web proxy did not apply the new replicas of route `\(target.address)`",
+                    hint: "the daemon retries automatically; until then the proxy uses the previous replicas")
             }
         }
     }
@@ -217,13 +219,13 @@ actor WebProxy {
         let line = parts?.compactMap { Int($0) }.first { $0 > 0 }
         guard let alert, let line, let target = configuration.target(ofLine: line) else {
             let words = said.split(separator: "\n").filter { $0.contains("[ALERT]") }.joined(separator: "; ")
-            throw NetworkError(.kernel, "`haproxy` does not take its configuration: \(words.prefix(400))")
+            throw NetworkError(.kernel, "`haproxy` rejected its configuration: \(words.prefix(400))")
         }
         configuration.table.targets.removeAll { $0.address == target.address }
         let why = alert.split(separator: "]:", maxSplits: 1).last ?? alert
         let reason = Reason(
-            .networkFailed, "the route `\(target.address)` is not served:\(why.prefix(300))",
-            hint: "change it: hivemind route add \(target.address) --app \(target.spec.app)")
+            .networkFailed, "cannot serve route `\(target.address)`:\(why.prefix(300))",
+            hint: "correct the route: hivemind route add \(target.address) --app \(target.spec.app)")
         return WebObstacle(domain: target.address.domain, reason: reason)
     }
 
@@ -258,8 +260,9 @@ actor WebProxy {
             }
         }
         throw NetworkError(
-            .timedOut, "the web proxy did not take up a change within \(Self.patience)",
-            hint: "what it served before goes on; see whether another program took one of its ports")
+            .timedOut, "the web proxy did not apply a configuration change within \(Self.patience)",
+            hint: "check whether another program uses one of the proxy's ports; the previous configuration stays "
+                + "active")
     }
 
     /// What the running proxy says it serves.
@@ -285,7 +288,7 @@ actor WebProxy {
     private func write(_ configuration: ProxyConfiguration, hasCertificates: Bool) throws(NetworkError) {
         let files = configuration.files
         for folder in [directory, "\(directory)/certificates"] where mkdir(folder, 0o700) != 0 && errno != EEXIST {
-            throw .system("cannot make `\(folder)`", errno: errno)
+            throw .system("cannot create `\(folder)`", errno: errno)
         }
         for file in files {
             let path = "\(directory)/\(file.name)", new = path + ".new"

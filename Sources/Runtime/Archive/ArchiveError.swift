@@ -21,12 +21,12 @@ public struct ArchiveError: Error, Hashable, Sendable, CustomStringConvertible {
     static func parsing<Value>(_ step: () throws(TarFault) -> Value) throws(ArchiveError) -> Value {
         do { return try step() } catch {
             switch error {
-            case .checksum: throw Self("what comes is not a tar stream, or is damaged")
-            case .notOctal: throw Self("the tar stream has a number that is not octal")
-            case .numberOutOfRange: throw Self("the tar stream has a number that is negative or too large")
-            case .damagedPax, .invalidPaxSize: throw Self("the tar stream has a damaged pax header")
-            case .extensionTooLarge(let size): throw Self("the tar stream has a header of \(size) bytes")
-            case .nameTooLong(let count): throw Self("the tar stream has a name of \(count) bytes")
+            case .checksum: throw Self("the input is not a tar stream, or is corrupt")
+            case .notOctal: throw Self("invalid tar stream: a numeric header field is not octal")
+            case .numberOutOfRange: throw Self("invalid tar stream: a numeric header field is negative or too large")
+            case .damagedPax, .invalidPaxSize: throw Self("invalid tar stream: corrupt pax header")
+            case .extensionTooLarge(let size): throw Self("invalid tar stream: a header is too large (\(size) bytes)")
+            case .nameTooLong(let count): throw Self("invalid tar stream: a file name is too long (\(count) bytes)")
             }
         }
     }

@@ -24,7 +24,7 @@ extension TarReader {
     ) throws(ArchiveError) -> Set<String> {
         var magic: [UInt8] = [0, 0]
         guard pread(file, &magic, magic.count, lseek(file, 0, SEEK_CUR)) >= 0 else {
-            throw ArchiveError("the file cannot be read: \(String(cString: strerror(errno)))", errno: errno)
+            throw ArchiveError("cannot read the file: \(String(cString: strerror(errno)))", errno: errno)
         }
         return try unpacking(file, format(magic)) { (input) throws(ArchiveError) in
             let heard: Input = { (buffer) throws(ArchiveError) in
@@ -43,7 +43,7 @@ extension TarReader {
         guard let format else { return try work(input(of: socket)) }
         var pair: [Int32] = [-1, -1]
         guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &pair) == 0 else {
-            throw ArchiveError("the archive cannot be unpacked: \(String(cString: strerror(errno)))", errno: errno)
+            throw ArchiveError("cannot decompress the archive: \(String(cString: strerror(errno)))", errno: errno)
         }
         let (plain, unpacked) = (pair[0], pair[1])
         defer { close(plain) }
@@ -55,7 +55,8 @@ extension TarReader {
         }
         guard status == 0 else {
             close(unpacked)
-            throw ArchiveError("no thread to unpack the archive: \(String(cString: strerror(status)))", errno: status)
+            throw ArchiveError(
+                "cannot start a thread to decompress the archive: \(String(cString: strerror(status)))", errno: status)
         }
         do throws(ArchiveError) { return try work(input(of: plain)) } catch {
             // The thread must be through with the socket, which is its owner's again.
@@ -63,8 +64,8 @@ extension TarReader {
             var rest = [UInt8](repeating: 0, count: 1 << 16)
             while recv(plain, &rest, rest.count, 0) > 0 {}
             switch outcome.status.withLock({ $0 }) {
-            case EBADMSG: throw ArchiveError("the archive is damaged or cut off: it cannot be unpacked")
-            case ENOSYS: throw ArchiveError("the archive is packed with zstd, and there is no libzstd to unpack it")
+            case EBADMSG: throw ArchiveError("cannot decompress the archive: it is corrupt or truncated")
+            case ENOSYS: throw ArchiveError("the archive is compressed with zstd, but libzstd is not installed")
             default: throw error
             }
         }
@@ -77,7 +78,7 @@ extension TarReader {
             while true {
                 let count = Glibc.read(source, buffer.baseAddress, buffer.count)
                 if count < 0, errno == EINTR { continue }
-                guard count >= 0 else { throw ArchiveError("the copy broke off", errno: errno) }
+                guard count >= 0 else { throw ArchiveError("the copy was interrupted", errno: errno) }
                 return count
             }
         }

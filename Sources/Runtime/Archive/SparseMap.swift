@@ -10,7 +10,7 @@ struct SparseMap: Hashable {
 
     /// Bounds the memory that one map takes.
     private static let extentsMax = 1 << 20
-    private static let damaged = ArchiveError("the tar stream has a damaged map of a sparse file")
+    private static let damaged = ArchiveError("invalid tar stream: corrupt sparse file map")
 
     /// The map of a file without holes.
     init(dense length: Int64) { (extents, self.length) = ([0..<length], length) }
@@ -95,7 +95,8 @@ extension SparseMap {
 
         mutating func take(_ block: [UInt8]) throws(ArchiveError) {
             guard numbers.count <= 2 * SparseMap.extentsMax else {
-                throw ArchiveError("the tar stream has a sparse file with more than \(SparseMap.extentsMax) parts")
+                throw ArchiveError(
+                    "the tar stream contains a sparse file with more than \(SparseMap.extentsMax) extents")
             }
             guard awaited == .text else { return try takeOld(block[..<505]) }
             dataBytes -= Int64(block.count)

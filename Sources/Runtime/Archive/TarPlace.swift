@@ -27,7 +27,7 @@ public struct TarPlace: Hashable, Sendable {
             }
             let content = position + Int64(TarBlock.byteCount)
             let size = block.contentSize(more)
-            guard size <= end - content else { throw ArchiveError("the archive is cut off") }
+            guard size <= end - content else { throw ArchiveError("the archive is truncated") }
             position = content + size + Int64(TarBlock.padding(size))
             if block.isExtension {
                 let records = try read(file, at: content, count: Int(size))
@@ -35,7 +35,7 @@ public struct TarPlace: Hashable, Sendable {
                 continue
             }
             if let header = try ArchiveError.parsing({ () throws(TarFault) in try TarHeader(block, more) }) {
-                guard places.count < countMax else { throw ArchiveError("the archive has too many members") }
+                guard places.count < countMax else { throw ArchiveError("the archive has too many entries") }
                 places.append(
                     Self(
                         path: header.path.text, isFile: header.kind == .file, content: content..<(content + size),
@@ -48,7 +48,7 @@ public struct TarPlace: Hashable, Sendable {
 
     private static func read(_ file: Int32, at offset: Int64, count: Int) throws(ArchiveError) -> [UInt8] {
         var bytes = [UInt8](repeating: 0, count: count)
-        guard pread(file, &bytes, count, off_t(offset)) == count else { throw ArchiveError("the archive is cut off") }
+        guard pread(file, &bytes, count, off_t(offset)) == count else { throw ArchiveError("the archive is truncated") }
         return bytes
     }
 }

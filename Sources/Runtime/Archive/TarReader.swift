@@ -85,7 +85,7 @@ public struct TarReader {
     /// - Throws: when it begins neither like a tar file nor like one that is packed.
     public static func check(start: [UInt8]) throws(ArchiveError) {
         if start.starts(with: [0x1f, 0x8b]) || start.starts(with: [0x28, 0xb5, 0x2f, 0xfd]) { return }
-        guard start.count == 512 else { throw ArchiveError("it is too short for a tar file") }
+        guard start.count == 512 else { throw ArchiveError("the input is too short to be a tar file") }
         _ = try ArchiveError.parsing({ () throws(TarFault) in try TarBlock(start) })
     }
 
@@ -125,7 +125,7 @@ public struct TarReader {
     ) throws(ArchiveError) -> Int32 {
         let name = path.parts.last ?? FilePath(".")
         let isNew = mkdirat(parent, name.c, 0o755) == 0
-        guard isNew || errno == EEXIST else { throw .system("make", path.text) }
+        guard isNew || errno == EEXIST else { throw .system("create", path.text) }
         let made = path.open(in: root, O_RDONLY | O_DIRECTORY)
         guard made >= 0 else { throw .system("copy to", path.text, -made) }
         // Some file systems keep no modes.
@@ -167,8 +167,8 @@ public struct TarReader {
             }
             more = TarExtension()
         }
-        guard hasBegun || hasEnded else { throw ArchiveError("nothing came") }
-        guard hasEnded else { throw ArchiveError("the tar stream is cut off") }
+        guard hasBegun || hasEnded else { throw ArchiveError("no data was received") }
+        guard hasEnded else { throw ArchiveError("the tar stream is truncated") }
         for entry in directories.reversed() { try finish(entry.path, entry.header) }
         // The writer must not find its reader gone.
         var count = 1
@@ -199,7 +199,7 @@ public struct TarReader {
                 Result { () throws(ArchiveError) in try input(UnsafeMutableRawBufferPointer(rebasing: all[done...])) }
             }
             let got = try result.get()
-            guard got > 0 else { throw ArchiveError("the tar stream is cut off") }
+            guard got > 0 else { throw ArchiveError("the tar stream is truncated") }
             done += got
         }
         return bytes
@@ -228,10 +228,10 @@ public struct TarReader {
     private mutating func target(_ path: FilePath) throws(ArchiveError) -> FilePath {
         var parts = path.parts
         guard !parts.contains(FilePath("..")), !path.bytes.contains(0) else {
-            throw ArchiveError("the tar stream has a name that leads out of it: `\(path.text)`")
+            throw ArchiveError("the tar stream contains a path outside the target directory: `\(path.text)`")
         }
         guard parts.count <= Self.depthMax else {
-            throw ArchiveError("the tar stream has a name that is nested deeper than \(Self.depthMax) directories")
+            throw ArchiveError("the tar stream contains a path that is more than \(Self.depthMax) directories deep")
         }
         if let name, let own = parts.first {
             if first == nil { first = own }
@@ -280,13 +280,15 @@ public struct TarReader {
         let isThere = fstatat(parent, name.c, &old, AT_SYMLINK_NOFOLLOW) == 0
         let isDirectory = isThere && old.st_mode & S_IFMT == S_IFDIR
         if header.kind == .directory {
-            if isThere, !isDirectory { throw ArchiveError("`\(full(path).text)` is there and is not a directory") }
-            if !isThere, mkdirat(parent, name.c, 0o700) != 0 { throw fault("make", path) }
+            if isThere, !isDirectory {
+                throw ArchiveError("`\(full(path).text)` already exists and is not a directory")
+            }
+            if !isThere, mkdirat(parent, name.c, 0o700) != 0 { throw fault("create", path) }
             if !isThere || options.keepsOwner { try own(parent, name, header, path) }
             if !isThere || options.isScratch { directories.append((path, header)) }
             return
         }
-        guard !isDirectory else { throw ArchiveError("`\(full(path).text)` is there and is a directory") }
+        guard !isDirectory else { throw ArchiveError("`\(full(path).text)` already exists and is a directory") }
         // Only root may make them, and a copy keeps its owner only where that is wanted.
         if !options.keepsOwner, [.characterDevice, .blockDevice].contains(header.kind) { return }
         guard isThere else { return try create(parent, name, header, path) }
@@ -308,9 +310,9 @@ public struct TarReader {
         case .file: return try makeFile(parent, name, header, path)
         case .hardLink: return try makeLink(parent, name, header, path)
         case .symbolicLink:
-            guard symlinkat(header.target.c, parent, name.c) == 0 else { throw fault("make", path) }
+            guard symlinkat(header.target.c, parent, name.c) == 0 else { throw fault("create", path) }
         case .pipe:
-            guard mknodat(parent, name.c, S_IFIFO | 0o600, 0) == 0 else { throw fault("make", path) }
+            guard mknodat(parent, name.c, S_IFIFO | 0o600, 0) == 0 else { throw fault("create", path) }
         case .characterDevice, .blockDevice: try makeDevice(parent, name, header, path)
         case .directory: return
         }
@@ -355,7 +357,7 @@ public struct TarReader {
         guard file >= 0 else { throw fault("write", path) }
         defer { close(file) }
         try refill(file, fromTargetOf: header, path)
-        guard fchmod(file, header.mode) == 0 else { throw fault("set the mode of", path) }
+        guard fchmod(file, header.mode) == 0 else { throw fault("set the permissions of", path) }
     }
 
     private func makeDevice(
@@ -364,7 +366,7 @@ public struct TarReader {
         let type = header.kind == .characterDevice ? S_IFCHR : S_IFBLK
         let (major, minor) = (dev_t(header.device.major), dev_t(header.device.minor))
         let device = (major & 0xfff) << 8 | (major & ~0xfff) << 32 | minor & 0xff | (minor & ~0xff) << 12
-        guard mknodat(parent, name.c, type | 0o600, device) == 0 else { throw fault("make", path) }
+        guard mknodat(parent, name.c, type | 0o600, device) == 0 else { throw fault("create", path) }
     }
 
     /// What was made gets owner, attributes, mode and times.
@@ -372,7 +374,7 @@ public struct TarReader {
         try own(parent, name, header, path)
         try setAttributes(parent, name, header, path)
         if header.kind != .symbolicLink, fchmodat(parent, name.c, header.mode, 0) != 0 {
-            throw fault("set the mode of", path)
+            throw fault("set the permissions of", path)
         }
         // Some file systems keep no times of links.
         _ = utimensat(parent, name.c, header.modifiedAt.pair, AT_SYMLINK_NOFOLLOW)
@@ -402,7 +404,7 @@ public struct TarReader {
             try take(header, into: file, path)
             try own(file, header, path)
             try setAttributes(parent, name, header, path)
-            guard fchmod(file, header.mode) == 0 else { throw fault("set the mode of", path) }
+            guard fchmod(file, header.mode) == 0 else { throw fault("set the permissions of", path) }
         } catch {
             // A part of a file looks like all of it.
             unlinkat(parent, name.c, 0)
@@ -524,7 +526,7 @@ public struct TarReader {
                         }
                     }
                     let got = try result.get()
-                    guard got > 0 else { throw ArchiveError("the tar stream is cut off in `\(path.text)`") }
+                    guard got > 0 else { throw ArchiveError("the tar stream is truncated in file `\(path.text)`") }
                     done += got
                 }
                 try writeChunk(count, to: file, at: offset, path)
@@ -571,10 +573,10 @@ public struct TarReader {
 
     private func finish(_ path: FilePath, _ header: TarHeader) throws(ArchiveError) {
         let directory = full(path).open(in: root, O_RDONLY | O_DIRECTORY)
-        guard directory >= 0 else { throw fault("set the mode of", path, -directory) }
+        guard directory >= 0 else { throw fault("set the permissions of", path, -directory) }
         defer { close(directory) }
         try setAttributes(directory, FilePath("."), header, path)
-        guard fchmod(directory, header.mode) == 0 else { throw fault("set the mode of", path) }
+        guard fchmod(directory, header.mode) == 0 else { throw fault("set the permissions of", path) }
         setTime(of: directory, header)
     }
 }

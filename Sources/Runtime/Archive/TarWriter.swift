@@ -65,7 +65,8 @@ public struct TarWriter {
         }
         try writer.put([UInt8](repeating: 0, count: 2 * TarBlock.byteCount))
         if let file = writer.shortened, !writer.isFirstPass {
-            throw ArchiveError("`\(file.text)` became shorter while it was read: zeros stand for what is gone")
+            throw ArchiveError(
+                "`\(file.text)` shrank while it was being read: the missing bytes were filled with zeros")
         }
     }
 
@@ -84,14 +85,14 @@ public struct TarWriter {
     private mutating func add(
         _ name: FilePath, from directory: Int32, as path: FilePath, depth: Int
     ) throws(ArchiveError) {
-        guard depth < Self.depthMax else { throw ArchiveError("`\(path.text)` is nested too deep") }
+        guard depth < Self.depthMax else { throw ArchiveError("`\(path.text)` is nested too deeply") }
         var info = stat()
         guard fstatat(directory, name.c, &info, AT_SYMLINK_NOFOLLOW) == 0 else {
             if errno == ENOENT, isFirstPass { return }
             throw .system("read", path.text)
         }
         if let pass, depth == 1, name == pass.directory {
-            throw ArchiveError("`\(name.text)` is in the way: the copy needs that name for itself")
+            throw ArchiveError("cannot copy `\(name.text)`: the name is reserved for the copy's own use")
         }
         var header = TarHeader(
             kind: .file, path: path, mode: info.st_mode & 0o7777, user: info.st_uid, group: info.st_gid,
@@ -243,7 +244,7 @@ public struct TarWriter {
         var info = stat()
         // One that a program has filled meanwhile is copied as it was at some moment.
         guard fstat(file, &info) == 0, info.st_size > 0 else {
-            throw ArchiveError("`\(path.text)` does not say how long it is, and is longer than 16 MiB")
+            throw ArchiveError("`\(path.text)` does not report its size and is larger than 16 MiB")
         }
         return content
     }

@@ -51,7 +51,7 @@ extension TarWriter {
         while done < bytes.count {
             let count = Glibc.send(socket, bytes.baseAddress.map { $0 + done }, bytes.count - done, Int32(MSG_NOSIGNAL))
             if count < 0, errno == EINTR { continue }
-            guard count >= 0 else { throw ArchiveError("nobody reads any more", errno: errno) }
+            guard count >= 0 else { throw ArchiveError("the receiver stopped reading the copy", errno: errno) }
             done += count
         }
     }

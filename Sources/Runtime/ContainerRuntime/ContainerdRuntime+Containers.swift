@@ -61,7 +61,8 @@ extension ContainerdRuntime {
     private func launch(_ given: ContainerSpec) async throws -> StartedContainer {
         let reference = given.service.image
         guard let digest = given.service.imageDigest else {
-            throw RuntimeError(.imageInvalid, "image `\(reference)` was not resolved to a digest before its start")
+            throw RuntimeError(
+                .imageInvalid, "image `\(reference)` was not resolved to a digest before the container started")
         }
         let image = try await images.unpacked(image: reference, digest: digest)
         let (whole, exports) = try await nfs.mount(for: given)
@@ -117,7 +118,8 @@ extension ContainerdRuntime {
                     if container.attempt == 0 { try await deleteSnapshot(container.task.raw) }
                 } catch {
                     log.warning(
-                        "container left half made", metadata: ["container": "\(container.id)", "error": "\(error)"])
+                        "cannot clean up partially created container",
+                        metadata: ["container": "\(container.id)", "error": "\(error)"])
                 }
             }.value
             throw error
@@ -245,7 +247,10 @@ extension ContainerdRuntime {
             let result = await Blocking.run { Result { () throws(RuntimeError) in try delivery.run(for: user) } }
             for path in try result.get() {
                 log.warning(
-                    "a file that a container changed was kept; its new version ends in \(FileDelivery.conflictSuffix)",
+                    """
+                    kept a file that a container modified; the new version has the suffix \
+                    \(FileDelivery.conflictSuffix)
+                    """,
                     metadata: ["app": "\(container.app)", "file": "\(delivery.directory)/\(path)"])
             }
         }
@@ -261,7 +266,9 @@ extension ContainerdRuntime {
     /// For output that containerd does not hand to the log program.
     /// - Parameter terminal: whose output it is, as in `logURI`; nil for pipes.
     func logWriter(of id: ContainerID, terminal: String?) throws(RuntimeError) -> TaskLogWriter {
-        guard let (task, attempt) = id.parts else { throw RuntimeError(.internal, "container `\(id)` has no task") }
+        guard let (task, attempt) = id.parts else {
+            throw RuntimeError(.internal, "container `\(id)` has no process in containerd")
+        }
         var arguments = ["path", logStore.path(task: task, attempt: attempt)]
         let size = files.logSize(of: id)
         arguments += ["max_bytes", "\(size.fileBytes)", "files", "\(size.files)"]
@@ -291,7 +298,7 @@ extension ContainerdRuntime {
 
     public func signal(_ id: ContainerID, _ name: String) async throws -> Bool {
         try await explaining("send \(name) to container `\(id)`") {
-            guard let number = Signal.number(name) else { throw RuntimeError(.internal, "`\(name)` is not a signal") }
+            guard let number = Signal.number(name) else { throw RuntimeError(.internal, "unknown signal `\(name)`") }
             return try await send(number, to: id)
         }
     }
@@ -307,7 +314,8 @@ extension ContainerdRuntime {
         }
         guard let text else { return Signal.terminate }
         if let number = Signal.number(text) { return number }
-        log.warning("unknown stop signal, SIGTERM is sent", metadata: ["container": "\(id)", "signal": "\(text)"])
+        log.warning(
+            "unknown stop signal, sending SIGTERM instead", metadata: ["container": "\(id)", "signal": "\(text)"])
         return Signal.terminate
     }
 
@@ -358,8 +366,8 @@ extension ContainerdRuntime {
     private func requireExit(_ id: ContainerID) async throws {
         guard try await hasExited(id, within: .seconds(30)) else {
             throw RuntimeError(
-                .deadlineExceeded, "container `\(id)` still runs 30 s after SIGKILL",
-                hint: "a process of it may hang in the kernel: see `ps -eo pid,stat,wchan:30,cmd`")
+                .deadlineExceeded, "container `\(id)` is still running 30 s after SIGKILL",
+                hint: "check for a process that is stuck in the kernel: `ps -eo pid,stat,wchan:30,cmd`")
         }
     }
 
@@ -387,7 +395,7 @@ extension ContainerdRuntime {
     }
 
     public func tasksWithFiles() async throws -> [TaskID] {
-        try await explaining("list the files of tasks") {
+        try await explaining("list task files") {
             let tasks = try await snapshotKeys().filter { !$0.contains(".") }.map { TaskID($0) }
             return Set(tasks).union(emptyDirectories.tasks()).sorted()
         }
@@ -479,11 +487,11 @@ extension ContainerdRuntime {
     /// Removes what a crash left between a record and the snapshot or files that go with it. Before any start: files
     /// are written ahead of their record.
     func removeOrphans() async throws {
-        try await explaining("remove what a crash left") {
+        try await explaining("clean up after a crash") {
             let records = try await client.unary.containers.list(.init()).containers
             let ids = Set(records.map(\.id))
             for id in try files.all() where !ids.contains(id.raw) {
-                log.info("files without a container removed", metadata: ["container": "\(id)"])
+                log.info("removed orphaned container files", metadata: ["container": "\(id)"])
                 try files.remove(id)
             }
             nfs.removeOrphans()
@@ -491,7 +499,7 @@ extension ContainerdRuntime {
             // Those of a task, without a dot in their name, wait for its next container.
             let known = Set(records.map(\.snapshotKey))
             for key in try await snapshotKeys() where key.contains(".") && !known.contains(key) {
-                log.info("snapshot without a container removed", metadata: ["snapshot": "\(key)"])
+                log.info("removed orphaned container snapshot", metadata: ["snapshot": "\(key)"])
                 try await deleteSnapshot(key)
             }
         }

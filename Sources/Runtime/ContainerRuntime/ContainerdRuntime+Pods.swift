@@ -79,8 +79,8 @@ extension ContainerdRuntime {
             return SessionSpec(container: container.id, pid: pid, address: session.address, purpose: session.purpose)
         }
         throw RuntimeError(
-            .mountSourceMissing, "that container of task `\(task.pod)` is not running",
-            hint: "see why: hivemind why task \(task.pod)")
+            .mountSourceMissing, "the selected container of task `\(task.pod)` is not running",
+            hint: "find the cause: hivemind why task \(task.pod)")
     }
 }
 

@@ -146,7 +146,7 @@ public final class ContainerdRuntime: Runtime {
         log = logger
         self.host = host
         for condition in host.conditions {
-            logger.warning("this machine limits containers", metadata: ["why": "\(condition)"])
+            logger.warning("container support is limited on this machine", metadata: ["reason": "\(condition)"])
         }
         images = ImageStore(
             client: client, registries: configuration.registries,
@@ -212,7 +212,8 @@ public final class ContainerdRuntime: Runtime {
         guard access(path, X_OK) == 0 else {
             throw RuntimeError(
                 .runtimeUnavailable, "the log program `\(path)` is missing",
-                hint: "install hivemind-log beside hivemind; containers write their output through it")
+                hint: "install hivemind-log in the same directory as hivemind; containers write their logs through "
+                    + "it")
         }
         return path
     }
@@ -225,7 +226,7 @@ public final class ContainerdRuntime: Runtime {
         return try await withDeadline(
             .seconds(50),
             ImageError(
-                .registryUnreachable, "nobody said within 50 s what \(reference) is",
+                .registryUnreachable, "cannot resolve image \(reference): no response within 50 s",
                 hint: "check the network, or import the image from an archive", isTransient: true)
         ) {
             var resolved = try await images.resolve(image: reference)
@@ -240,8 +241,8 @@ public final class ContainerdRuntime: Runtime {
         return try await withDeadline(
             .seconds(50),
             ImageError(
-                .registryUnreachable, "the nodes did not say within 50 s what \(reference) is",
-                hint: "`hivemind node ls` shows which of them answer", isTransient: true)
+                .registryUnreachable, "cannot resolve image \(reference): the nodes did not respond within 50 s",
+                hint: "run `hivemind node ls` to see which nodes are reachable", isTransient: true)
         ) { () async throws -> ResolvedImage? in
             guard var resolved = try await images.resolve(stored: reference) else { return nil }
             let declared = try await images.declarations(of: reference, digest: resolved.digest)
@@ -297,8 +298,8 @@ public final class ContainerdRuntime: Runtime {
         try await withDeadline(
             .seconds(50),
             ImageError(
-                .registryUnreachable, "registry \(registry) did not answer within 50 s",
-                hint: "check its name and the network", isTransient: true)
+                .registryUnreachable, "registry \(registry) did not respond within 50 s",
+                hint: "check the registry name and the network", isTransient: true)
         ) { try await client.check(login, for: registry) }
     }
 

@@ -30,13 +30,13 @@ public struct RuntimeError: ReasonError, Sendable {
         switch error.code {
         case .unavailable:
             return RuntimeError(
-                .runtimeUnavailable, "cannot \(doing): containerd does not answer",
-                hint: "it is started again on its own; its log is containerd/containerd.log in the data directory",
+                .runtimeUnavailable, "cannot \(doing): containerd is not responding",
+                hint: "containerd restarts automatically; see containerd/containerd.log in the data directory",
                 status: error.code)
         case .deadlineExceeded:
             return RuntimeError(
-                .deadlineExceeded, "cannot \(doing): containerd did not answer in time",
-                hint: "look at the load of this node",
+                .deadlineExceeded, "cannot \(doing): containerd did not respond in time",
+                hint: "check the load on this node",
                 status: error.code)
         case .resourceExhausted:
             return RuntimeError(
@@ -46,7 +46,7 @@ public struct RuntimeError: ReasonError, Sendable {
             if isNoSpace(error.message) {
                 return RuntimeError(
                     .noSpace, "cannot \(doing): no space left on the node's disk",
-                    hint: "remove unused images (`hivemind image rm`) or grow the disk", status: error.code)
+                    hint: "remove unused images (`hivemind image rm`) or enlarge the disk", status: error.code)
             }
             return RuntimeError(.internal, "cannot \(doing): \(detail)", status: error.code)
         }

@@ -6,8 +6,8 @@ internal import Glibc
 enum CurlErrors {
     static func libraryMissing(_ reason: String) -> HTTPError {
         HTTPError(
-            code: .libraryMissing, message: "libcurl cannot be used: \(reason)",
-            hint: "install its package: libcurl4, or libcurl4t64 from Debian 13 and Ubuntu 24.04 on")
+            code: .libraryMissing, message: "cannot use libcurl: \(reason)",
+            hint: "install the package libcurl4 (libcurl4t64 on Debian 13, Ubuntu 24.04 and later)")
     }
 
     static func error(_ code: CURLcode, detail: String, request: HTTPRequest, source: UploadSource?) -> HTTPError {
@@ -20,26 +20,27 @@ enum CurlErrors {
         case CURLE_COULDNT_CONNECT, CURLE_COULDNT_RESOLVE_HOST, CURLE_COULDNT_RESOLVE_PROXY:
             return make(
                 .couldNotConnect, "cannot connect to \(address): \(text)",
-                hint: "check that it runs and that the address is right")
+                hint: "check that the server is running and that the address is correct")
         case CURLE_OPERATION_TIMEDOUT:
             return make(
-                .timeout, "\(request.method) \(address): \(text)", hint: "try again; the other side is slow or away")
+                .timeout, "\(request.method) \(address): \(text)", hint: "try again; the server is slow or unreachable")
         case CURLE_SSL_CONNECT_ERROR, CURLE_PEER_FAILED_VERIFICATION, CURLE_SSL_CERTPROBLEM, CURLE_SSL_CACERT_BADFILE,
             CURLE_SSL_ISSUER_ERROR, CURLE_SSL_CIPHER, CURLE_SSL_ENGINE_INITFAILED, CURLE_SSL_CRL_BADFILE,
             CURLE_SSL_INVALIDCERTSTATUS:
             return make(
-                .tls, "no secure connection to \(address): \(text)",
-                hint: "check the certificate; SSL_CERT_FILE names a bundle of authorities to trust")
-        case CURLE_TOO_MANY_REDIRECTS: return make(.tooManyRedirects, "\(address) redirects in circles")
+                .tls, "cannot establish a TLS connection to \(address): \(text)",
+                hint: "check the certificate, or set SSL_CERT_FILE to a bundle of trusted CA certificates")
+        case CURLE_TOO_MANY_REDIRECTS: return make(.tooManyRedirects, "too many redirects from \(address)")
         case CURLE_URL_MALFORMAT, CURLE_UNSUPPORTED_PROTOCOL, CURLE_BAD_FUNCTION_ARGUMENT:
-            return make(.badRequest, "`\(request.url)` cannot be used: \(text)")
+            return make(.badRequest, "invalid URL `\(request.url)`: \(text)")
         case CURLE_ABORTED_BY_CALLBACK, CURLE_READ_ERROR:
             guard let source, source.failure != 0 else { return .cancelled }
-            return make(.badRequest, "cannot read the body to send: \(String(cString: strerror(source.failure)))")
+            return make(.badRequest, "cannot read the request body: \(String(cString: strerror(source.failure)))")
         case CURLE_OUT_OF_MEMORY: return make(.libraryMissing, "libcurl ran out of memory")
         default:
             return make(
-                .connectionLost, "\(request.method) \(address): \(text)", hint: "try again; the connection broke off")
+                .connectionLost, "\(request.method) \(address): \(text)",
+                hint: "try again; the connection was interrupted")
         }
     }
 

@@ -60,7 +60,7 @@ final class Exchange {
             do throws(HTTPError) {
                 try configure(easy, url: url)
                 _ = hm_easy_set_pointer(easy, CURLOPT_ERRORBUFFER, text.baseAddress)
-                try check(hm_multi_add(multi, easy) == CURLM_OK, "libcurl takes no request")
+                try check(hm_multi_add(multi, easy) == CURLM_OK, "libcurl rejected the request")
                 defer { _ = hm_multi_remove(multi, easy) }
                 let code = try loop(easy: easy, multi: multi)
                 if code == CURLE_OK {
@@ -71,7 +71,8 @@ final class Exchange {
                     return .failure(
                         HTTPError(
                             code: .badRequest,
-                            message: "\(request.url) leads to a loopback or link-local address, which is not allowed"))
+                            message: "\(request.url) resolves to a loopback or link-local address, which is not "
+                                + "allowed"))
                 }
                 let detail = text.baseAddress.map { String(cString: $0) } ?? ""
                 return .failure(CurlErrors.error(code, detail: detail, request: request, source: source))
@@ -104,8 +105,8 @@ final class Exchange {
                 guard left > .zero else {
                     throw HTTPError(
                         code: .timeout,
-                        message: "\(request.method) \(request.url): no byte came or went for \(stall)",
-                        hint: "check the network and the other side, then try again")
+                        message: "\(request.method) \(request.url): no data was transferred for \(stall)",
+                        hint: "check the network and the server, then try again")
                 }
                 wait = min(wait, Int32(clamping: left.milliseconds + 1))
             }
@@ -121,7 +122,7 @@ final class Exchange {
         func set(_ option: CURLoption, _ value: String) { _ = hm_easy_set_string(easy, option, value) }
         set(CURLOPT_URL, url)
         set(CURLOPT_NOSIGNAL, 1)
-        try check(hm_easy_set_protocols(easy) == CURLE_OK, "libcurl cannot be kept to http and https")
+        try check(hm_easy_set_protocols(easy) == CURLE_OK, "cannot restrict libcurl to http and https")
         set(CURLOPT_USERAGENT, settings.userAgent)
         set(CURLOPT_SUPPRESS_CONNECT_HEADERS, 1)
         set(CURLOPT_BUFFERSIZE, 256 << 10)
@@ -153,7 +154,9 @@ final class Exchange {
         proxy = settings.proxies.proxy(for: url)
         if let socket = request.unixSocket {
             // The kernel's limit of a socket address; libcurl says only "bad argument".
-            try check(!socket.isEmpty && socket.utf8.count < 108, "`\(socket)` is not a socket path of 1 to 107 bytes")
+            try check(
+                !socket.isEmpty && socket.utf8.count < 108,
+                "invalid socket path `\(socket)`: it must be 1 to 107 bytes long")
             set(CURLOPT_UNIX_SOCKET_PATH, socket)
             set(CURLOPT_PROXY, "")
         } else if let proxy {
@@ -213,7 +216,7 @@ final class Exchange {
         let code = hm_easy_set_authorities(
             easy, bytes, bytes.count, settings.keepsAuthoritiesInFile ? 1 : 0, &authorityFile)
         // Without them the system's authorities would be believed, and any name.
-        try check(code == CURLE_OK, "libcurl does not take the authority to believe")
+        try check(code == CURLE_OK, "libcurl rejected the CA certificate")
     }
 
     private func setHeaders(_ easy: UnsafeMutableRawPointer) throws(HTTPError) {

@@ -22,12 +22,12 @@ public struct HTTPBody: AsyncSequence, Sendable {
     public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(guardian: guardian) }
 
     /// All of it; throws `.tooLarge` above the bound.
-    public func collect(bytesMax: Int, of url: String = "the response") async throws(HTTPError) -> [UInt8] {
+    public func collect(bytesMax: Int, of url: String = "the server") async throws(HTTPError) -> [UInt8] {
         var all: [UInt8] = []
         while let bytes = try await guardian.transfer.next() {
             guard all.count + bytes.count <= bytesMax else {
                 guardian.transfer.abort()
-                throw HTTPError(code: .tooLarge, message: "the answer of \(url) is longer than \(bytesMax) bytes")
+                throw HTTPError(code: .tooLarge, message: "the response from \(url) is larger than \(bytesMax) bytes")
             }
             if all.isEmpty { all = bytes } else { all += bytes }
         }
@@ -73,7 +73,8 @@ actor LineReader {
                 guardianAbort()
                 throw HTTPError(
                     code: .tooLarge,
-                    message: "a line of \(request.url) is longer than \(request.limits.bodyBytesMax) bytes")
+                    message: "a line in the response from \(request.url) is longer than "
+                        + "\(request.limits.bodyBytesMax) bytes")
             }
             let bytes = try await iterator.next()
             buffer.removeFirst(start)
@@ -89,7 +90,7 @@ actor LineReader {
         let body = try await stream.body.collect(bytesMax: request.limits.bodyBytesMax, of: request.url)
         let response = HTTPResponse(status: stream.status, headers: stream.headers, body: body, url: stream.url)
         throw HTTPError(
-            code: .status, message: "\(request.method) \(request.url) was answered with status \(stream.status)",
+            code: .status, message: "\(request.method) \(request.url) returned status \(stream.status)",
             response: response)
     }
 

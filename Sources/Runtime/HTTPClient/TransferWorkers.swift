@@ -53,8 +53,8 @@ final class TransferWorkers: Sendable {
             transfer.finish(
                 .failure(
                     HTTPError(
-                        code: .timeout, message: "\(Self.pendingMax) requests are waiting already",
-                        hint: "try again when some of them have finished")))
+                        code: .timeout, message: "too many pending requests (the limit is \(Self.pendingMax))",
+                        hint: "try again when some requests have finished")))
         case .startWorker: startWorker()
         }
     }
@@ -62,8 +62,8 @@ final class TransferWorkers: Sendable {
     private func startWorker() {
         let status = PlainThread.start { [self] in work() }
         guard status != 0 else { return }
-        let message = "no thread for a request: \(String(cString: strerror(status)))"
-        failAll(HTTPError(code: .couldNotConnect, message: message, hint: "raise the limit of processes"))
+        let message = "cannot start a thread for the request: \(String(cString: strerror(status)))"
+        failAll(HTTPError(code: .couldNotConnect, message: message, hint: "raise the process limit"))
     }
 
     /// What goes wrong here is found again, and told, by the first request.

@@ -25,7 +25,9 @@ final class UploadSource {
         descriptor = own.map { fcntl($0, F_DUPFD_CLOEXEC, 0) } ?? open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else {
             let reason = String(cString: strerror(errno))
-            throw HTTPError(code: .badRequest, message: "cannot read \(path): \(reason)", hint: "check path and rights")
+            throw HTTPError(
+                code: .badRequest, message: "cannot read \(path): \(reason)", hint: "check the path and its permissions"
+            )
         }
         var status = stat()
         let kind = fstat(descriptor, &status) == 0 ? status.st_mode & S_IFMT : 0
@@ -33,7 +35,7 @@ final class UploadSource {
             close(descriptor)
             throw HTTPError(
                 code: .badRequest, message: "\(path) is neither a regular file nor a pipe",
-                hint: "store it as a file first")
+                hint: "save the data to a file first")
         }
         count = kind == S_IFREG ? Int64(status.st_size) : -1
     }

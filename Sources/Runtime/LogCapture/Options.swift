@@ -14,7 +14,7 @@ struct Options {
     struct Problem: Error { var message: String }
 
     static func parse(_ arguments: [String]) -> Result<Options, Problem> {
-        guard arguments.count % 2 == 0 else { return .failure(Problem(message: "arguments must come as `key value`")) }
+        guard arguments.count % 2 == 0 else { return .failure(Problem(message: "arguments must be `key value` pairs")) }
         var options = Options(path: "", bytesMax: 10 << 20, filesMax: 3)
         for index in stride(from: 0, to: arguments.count, by: 2) {
             let (key, value) = (arguments[index], arguments[index + 1])
@@ -22,18 +22,19 @@ struct Options {
             case "path": options.path = value
             case "max_bytes":
                 guard let number = Int(value), number >= 4096 else {
-                    return .failure(Problem(message: "max_bytes `\(value)` is not a number of at least 4096"))
+                    return .failure(
+                        Problem(message: "invalid max_bytes `\(value)`: expected a number of at least 4096"))
                 }
                 options.bytesMax = number
             case "files":
                 guard let number = Int(value), (1...100).contains(number) else {
-                    return .failure(Problem(message: "files `\(value)` is not a number from 1 to 100"))
+                    return .failure(Problem(message: "invalid files `\(value)`: expected a number from 1 to 100"))
                 }
                 options.filesMax = number
             case "terminal": options.terminal = value
             default:
                 return .failure(
-                    Problem(message: "unknown key `\(key)`: path, max_bytes, files and terminal are known"))
+                    Problem(message: "unknown key `\(key)`: expected path, max_bytes, files or terminal"))
             }
         }
         guard options.path.hasPrefix("/") else {

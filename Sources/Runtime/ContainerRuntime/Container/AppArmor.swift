@@ -38,7 +38,7 @@ enum AppArmor {
         let pid: Int32
         do throws(ProgramFault) { pid = try start.begin() } catch { return .failed("cannot run \(parser): \(error)") }
         return ProgramStart.wait(for: pid) == 0
-            ? .loaded : .failed("\(parser) refused the profile; its words are in the daemon's log")
+            ? .loaded : .failed("\(parser) rejected the profile; see the daemon's log for its output")
     }
 
     static let text = """

@@ -36,8 +36,8 @@ enum Capabilities {
         for name in added where name != "ALL" {
             guard available.contains(name) else {
                 throw RuntimeError(
-                    .startFailed, "capability `\(name)` cannot be granted: this node's daemon does not have it",
-                    hint: "run the daemon with it, or leave it out of --cap-add")
+                    .startFailed, "cannot grant capability `\(name)`: the daemon on this node does not have it",
+                    hint: "run the daemon with this capability, or remove it from --cap-add")
             }
             set.insert(name)
         }
@@ -52,7 +52,7 @@ enum Capabilities {
             guard name == "ALL" || known.contains(name) else {
                 throw RuntimeError(
                     .startFailed, "unknown capability `\(text)`",
-                    hint: "names are those of capabilities(7), e.g. NET_ADMIN")
+                    hint: "use a name from capabilities(7), for example NET_ADMIN")
             }
             result.insert(name)
         }

@@ -58,16 +58,16 @@ struct CgroupFacts: Hashable, Sendable {
     var conditions: [String] {
         guard isMounted else {
             return [
-                "no control groups are mounted at \(Self.root): containers cannot start"
-                    + " (`ip netns exec` hides them from what it starts, `nsenter --net=/run/netns/NAME` does not)"
+                "no cgroups are mounted at \(Self.root), so containers cannot start (`ip netns exec` hides cgroups "
+                    + "from the programs it starts; use `nsenter --net=/run/netns/NAME` instead)"
             ]
         }
         var list = missing.sorted().map { name in
-            "the kernel has no control group for \(name): such limits of containers are not kept"
-                + (name == "memory" ? " (boot it with cgroup_enable=memory)" : "")
+            "the kernel has no \(name) cgroup controller: \(name) limits of containers are not enforced"
+                + (name == "memory" ? " (boot with cgroup_enable=memory)" : "")
         }
         if !limitsSwap, !missing.contains("memory") {
-            list.append("the kernel does not account swap: memory limits do not cover swap")
+            list.append("swap accounting is disabled in the kernel: memory limits do not include swap")
         }
         return list
     }

@@ -31,7 +31,7 @@ enum DeviceFiles {
             throw RuntimeError(
                 .mountSourceMissing,
                 isThere ? "`\(device.source)` is not a device" : "this node has no device `\(device.source)`",
-                hint: "place the service where there is one: --constraint 'node.labels.NAME == VALUE'")
+                hint: "place the service on a node that has the device: --constraint 'node.labels.NAME == VALUE'")
         }
         // The last of a path wins.
         var seen: Set<String> = []

@@ -55,8 +55,8 @@ final class DeviceInventory: Sendable {
         let names = hidden.map { $0.value }.joined(separator: ", ")
         return Reason(
             .deviceShort,
-            "containers cannot have \(names): no CDI specification names \(hidden.count == 1 ? "it" : "them")",
-            hint: "make one on that node: nvidia-ctk cdi generate --output=/etc/cdi/nvidia.yaml")
+            "containers cannot use \(names): no CDI specification lists \(hidden.count == 1 ? "it" : "them")",
+            hint: "generate a specification on that node: nvidia-ctk cdi generate --output=/etc/cdi/nvidia.yaml")
     }
 
     private func look() -> [Found] {

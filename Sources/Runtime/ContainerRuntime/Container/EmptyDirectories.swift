@@ -16,7 +16,7 @@ struct EmptyDirectories: Sendable {
         let parent = "\(root)/\(task.raw)", path = "\(parent)/\(directory.name)"
         // Other users of the node must not reach directories that everybody may write.
         for step in [root, parent] where mkdir(step, 0o700) != 0 && errno != EEXIST {
-            throw TaskFiles.failure("make directory", step)
+            throw TaskFiles.failure("create directory", step)
         }
         let mode: mode_t = group == nil ? 0o777 : 0o2777
         if access(path, F_OK) != 0 {
@@ -24,16 +24,16 @@ struct EmptyDirectories: Sendable {
             let draft = "\(path).new"
             guard mkdir(draft, 0o700) == 0 || errno == EEXIST, chown(draft, 0, group ?? 0) == 0,
                 chmod(draft, mode) == 0, rename(draft, path) == 0
-            else { throw TaskFiles.failure("make directory", path) }
+            else { throw TaskFiles.failure("create directory", path) }
         }
         guard directory.isInMemory else { return path }
         var (own, above) = (stat(), stat())
-        guard stat(path, &own) == 0, stat(parent, &above) == 0 else { throw TaskFiles.failure("look at", path) }
+        guard stat(path, &own) == 0, stat(parent, &above) == 0 else { throw TaskFiles.failure("inspect", path) }
         guard own.st_dev == above.st_dev else { return path }
         let size = directory.sizeBytes.map { ",size=\($0)" } ?? ""
         let options = "mode=\(String(mode, radix: 8)),gid=\(group ?? 0)\(size)"
         guard mount("tmpfs", path, "tmpfs", UInt(MS_NOSUID | MS_NODEV), options) == 0 else {
-            throw TaskFiles.failure("mount memory on", path)
+            throw TaskFiles.failure("mount a tmpfs on", path)
         }
         return path
     }

@@ -37,7 +37,7 @@ enum FileTree {
         var info = stat()
         guard fstat(source, &info) == 0, unlinkat(volume, marker, 0) == 0,
             futimens(volume, [info.st_atim, info.st_mtim]) == 0
-        else { throw failure("set times of", path) }
+        else { throw failure("set the timestamps of", path) }
     }
 
     /// `lost+found` of a fresh file system does not count.
@@ -73,7 +73,7 @@ enum FileTree {
     static func failure(_ message: String, number: Int32) -> RuntimeError {
         let full = number == ENOSPC || number == EDQUOT
         return RuntimeError(
-            full ? .noSpace : .volumeFailed, "cannot fill the volume: \(message)",
-            hint: full ? "free space on the node's disk" : nil)
+            full ? .noSpace : .volumeFailed, "cannot populate the volume: \(message)",
+            hint: full ? "free up disk space on the node" : nil)
     }
 }

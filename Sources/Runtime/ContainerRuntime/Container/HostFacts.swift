@@ -77,7 +77,7 @@ struct HostFacts: Hashable, Sendable {
     var conditions: [String] {
         var list: [String] = []
         if !capabilities.contains("CAP_SYS_RESOURCE") {
-            list.append("no CAP_SYS_RESOURCE: containers get at most \(openFilesMax) open files")
+            list.append("the daemon lacks CAP_SYS_RESOURCE: containers are limited to \(openFilesMax) open files")
         }
         if let appArmorFault { list.append("containers run without an AppArmor profile: \(appArmorFault)") }
         return list + cgroups.conditions

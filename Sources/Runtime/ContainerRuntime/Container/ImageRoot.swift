@@ -63,12 +63,12 @@ struct ImageRoot: Sendable {
         try FileTree.seed(volume, from: source, path: seed.target, otherwise: user)
         // It will count as filled, and be so after a power cut.
         errno = -hm_sync_filesystem(volume)
-        guard errno == 0 else { throw TaskFiles.failure("write to the disk what fills", seed.target) }
+        guard errno == 0 else { throw TaskFiles.failure("sync the initial contents of", seed.target) }
     }
 
     private func enter() throws(RuntimeError) {
         guard let last = mounts.last, mounts.count == 1 else {
-            throw RuntimeError(.internal, "the snapshotter gave \(mounts.count) mounts, one was expected")
+            throw RuntimeError(.internal, "the snapshotter returned \(mounts.count) mounts, expected 1")
         }
         let plan = Self.readOnly(last)
         if let directory = plan.workingDirectory, chdir(directory) != 0 { throw TaskFiles.failure("enter", directory) }

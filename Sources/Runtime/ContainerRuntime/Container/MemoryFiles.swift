@@ -30,7 +30,7 @@ final class MemoryFiles: Sendable {
         // Left by a start that a crash interrupted.
         try remove(container.id)
         let directory = directory(container.id)
-        guard mkdir(directory, 0o700) == 0 else { throw TaskFiles.failure("make directory", directory) }
+        guard mkdir(directory, 0o700) == 0 else { throw TaskFiles.failure("create directory", directory) }
         for (place, file) in files {
             let isOfUser = file.kind == .secret || file.spec.mode != nil
             try Self.write(
@@ -62,7 +62,7 @@ final class MemoryFiles: Sendable {
     private func mount() throws(RuntimeError) {
         try TaskFiles.makeDirectories(root)
         var (own, parent) = (stat(), stat())
-        guard stat(root, &own) == 0, stat("\(root)/..", &parent) == 0 else { throw TaskFiles.failure("look at", root) }
+        guard stat(root, &own) == 0, stat("\(root)/..", &parent) == 0 else { throw TaskFiles.failure("inspect", root) }
         // It is mounted: a directory is on the device of its parent.
         if own.st_dev != parent.st_dev { return }
         let flags = UInt(MS_NOSUID | MS_NODEV | MS_NOEXEC)
@@ -70,7 +70,7 @@ final class MemoryFiles: Sendable {
         for options in ["mode=700,noswap", "mode=700"] where Glibc.mount("tmpfs", root, "tmpfs", flags, options) == 0 {
             return
         }
-        throw TaskFiles.failure("mount memory on", root)
+        throw TaskFiles.failure("mount a tmpfs on", root)
     }
 
     private static func write(
@@ -89,7 +89,7 @@ final class MemoryFiles: Sendable {
             rest = rest.dropFirst(count)
         }
         guard fchown(file, owner.user, owner.group) == 0, fchmod(file, mode) == 0 else {
-            throw TaskFiles.failure("give away", path)
+            throw TaskFiles.failure("set the owner and permissions of", path)
         }
     }
 

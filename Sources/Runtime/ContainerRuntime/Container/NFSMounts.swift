@@ -149,12 +149,12 @@ final class NFSMounts: Sendable {
         guard let address = Self.address(of: request.export.server) else {
             return .failure(
                 request.failure(
-                    "this node finds no IPv4 address of the server",
-                    "name it as the nodes know it, or by its address; names of services do not count"))
+                    "this node cannot resolve the server's name to an IPv4 address",
+                    "use a host name that the nodes can resolve, or an IP address; service names do not work here"))
         }
         let point = "\(root)/\(prefix)\(String(UInt64.random(in: 0...UInt64.max), radix: 16))"
         guard mkdir(root, 0o700) == 0 || errno == EEXIST, mkdir(point, 0o700) == 0 else {
-            return .failure(TaskFiles.failure("make directory", point))
+            return .failure(TaskFiles.failure("create directory", point))
         }
         var numbers: [Int32] = []
         for options in request.tries(address: address) {

@@ -47,19 +47,29 @@ struct NFSRequest: Sendable {
     func failure(_ number: Int32) -> RuntimeError {
         switch number {
         case ENODEV:
-            failure("the kernel of this node has no NFS", "install its modules, and see that `modprobe nfs` works")
+            failure(
+                "the kernel on this node does not support NFS",
+                "install the NFS kernel modules and check that `modprobe nfs` works")
         case EACCES, EPERM:
-            failure("access is denied", "export it to the address of every node: /etc/exports of the server")
+            failure("access denied", "export the directory to every node's address in /etc/exports on the server")
         case ENOENT, ENOTDIR:
-            failure("the server exports no such directory to this node", "`exportfs -v` there lists what it exports")
+            failure(
+                "the server does not export this directory to this node",
+                "run `exportfs -v` on the server to list its exports")
         case ETIMEDOUT, ECONNREFUSED, EHOSTUNREACH, ENETUNREACH, EHOSTDOWN:
             failure(
-                "the server does not answer",
-                "see that it runs and that nodes reach its port 2049; without nfsvers=4 also 111 and that of mountd")
+                "the server is not responding",
+                "check that the server is running and that the nodes can reach its port 2049; without nfsvers=4 they "
+                    + "also need port 111 and the mountd port")
         case EPROTONOSUPPORT, EPFNOSUPPORT, EOPNOTSUPP:
-            failure("server and node do not share that version of NFS", "name another one: nfsvers=3, nfsvers=4")
-        case EINVAL: failure("the kernel does not take these options", "`dmesg` on the node says which; see nfs(5)")
-        default: failure(String(cString: strerror(number)), "`dmesg` on the node may say more")
+            failure(
+                "the server or the node does not support this NFS version",
+                "try another version: nfsvers=3 or nfsvers=4")
+        case EINVAL:
+            failure(
+                "the kernel rejected the mount options",
+                "run `dmesg` on the node to see which option is invalid; see nfs(5)")
+        default: failure(String(cString: strerror(number)), "run `dmesg` on the node for details")
         }
     }
 

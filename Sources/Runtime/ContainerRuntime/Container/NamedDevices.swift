@@ -79,8 +79,9 @@ enum NamedDevices {
                 throw RuntimeError(
                     .mountSourceMissing, "this node has no device `\(name)`",
                     hint: known.isEmpty
-                        ? "make its specification there: nvidia-ctk cdi generate --output=/etc/cdi/nvidia.yaml"
-                        : "it has \(known.prefix(10).joined(separator: ", "))")
+                        ? "generate a CDI specification on that node: nvidia-ctk cdi generate "
+                            + "--output=/etc/cdi/nvidia.yaml"
+                        : "available devices: \(known.prefix(10).joined(separator: ", "))")
             }
             if begun.insert(number).inserted, let common = catalogue.files[number].containerEdits {
                 try add(common, of: name, for: user, to: &edits)
@@ -170,7 +171,8 @@ enum NamedDevices {
                 .mountSourceMissing,
                 "device `\(name)` needs the device file `\(source)`, which this node does not have",
                 hint:
-                    "load its driver, or generate the CDI specification again: nvidia-ctk cdi generate --output=/etc/cdi/nvidia.yaml"
+                    "load the device's driver, or regenerate the CDI specification: nvidia-ctk cdi generate "
+                    + "--output=/etc/cdi/nvidia.yaml"
             )
         }
         for index in found.indices {

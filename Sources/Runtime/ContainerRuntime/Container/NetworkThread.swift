@@ -16,9 +16,9 @@ enum NetworkThread {
 
     private static func enter(_ pid: pid_t) throws(RuntimeError) {
         let namespace = open("/proc/\(pid)/ns/net", O_RDONLY | O_CLOEXEC)
-        guard namespace >= 0 else { throw TaskFiles.failure("enter the network of process", "\(pid)") }
+        guard namespace >= 0 else { throw TaskFiles.failure("enter the network namespace of process", "\(pid)") }
         defer { close(namespace) }
         errno = -hm_setns_net(namespace)
-        guard errno == 0 else { throw TaskFiles.failure("enter the network of process", "\(pid)") }
+        guard errno == 0 else { throw TaskFiles.failure("enter the network namespace of process", "\(pid)") }
     }
 }

@@ -78,8 +78,8 @@ struct OCISpec {
         let arguments = entrypoint + command
         guard !arguments.isEmpty else {
             throw RuntimeError(
-                .commandNotFound, "neither image `\(service.image)` nor service `\(service.name)` names a command",
-                hint: "give one after `--`")
+                .commandNotFound, "neither image `\(service.image)` nor service `\(service.name)` specifies a command",
+                hint: "specify a command after `--`")
         }
         guard let names = service.options?.expand else { return arguments }
         return arguments.map(VariableReferences(names, environment: environment()).expand)
@@ -93,8 +93,8 @@ struct OCISpec {
         guard container.service.options?.initProcess == true else { return [] }
         guard host.initProgram != nil else {
             throw RuntimeError(
-                .mountSourceMissing, "this node has no program that could be the first process",
-                hint: "install one there (apt install tini), or leave --init out")
+                .mountSourceMissing, "no init program is installed on this node",
+                hint: "install tini on the node (apt install tini), or omit --init")
         }
         return [Self.initPath, "--"]
     }
@@ -150,7 +150,8 @@ struct OCISpec {
         if path.isEmpty { return "/" }
         guard path.hasPrefix("/") else {
             throw RuntimeError(
-                .commandNotExecutable, "working directory `\(path)` is not absolute", hint: "start it with `/`")
+                .commandNotExecutable, "working directory `\(path)` is not absolute",
+                hint: "use a path that starts with `/`")
         }
         return path
     }

@@ -15,7 +15,7 @@ enum PrivateThread {
                 let status = hm_unshare_mounts()
                 guard status == 0 else {
                     throw RuntimeError(
-                        .internal, "cannot make a mount namespace: \(String(cString: strerror(-status)))",
+                        .internal, "cannot create a mount namespace: \(String(cString: strerror(-status)))",
                         hint: "run the daemon as root")
                 }
             }, work)

@@ -22,15 +22,15 @@ struct ProgramCheck: Hashable, Sendable {
             if isThere ? info.st_mode & S_IFMT != S_IFDIR : errno == ENOTDIR {
                 return Reason(
                     .commandNotExecutable,
-                    "working directory `\(workingDirectory)` is or lies below a file of the image",
-                    hint: "name a directory with --workdir")
+                    "working directory `\(workingDirectory)` or one of its parents is a file in the image",
+                    hint: "specify a directory with --workdir")
             }
         }
         guard let file = find(program) else { return nil }
         if file.isDirectory {
             return Reason(
                 .commandNotExecutable, "command `\(program)` is a directory in the image",
-                hint: "name the program in it")
+                hint: "specify the path of a program, not of its directory")
         }
         let head = Self.read(file.path, at: 0, count: 4096)
         if head.starts(with: [0x7f, 0x45, 0x4c, 0x46]) { return loaderFault(file.path, head) }
@@ -46,8 +46,8 @@ struct ProgramCheck: Hashable, Sendable {
         let line = String(decoding: head[..<end], as: UTF8.self)
         if head[end - 1] == UInt8(ascii: "\r") {
             return Reason(
-                .commandNotExecutable, "\(script) begins with `\(line.dropLast())\\r`: it has Windows line ends",
-                hint: "save it with Unix line ends, as `sed -i 's/\\r$//'` does, and build the image again")
+                .commandNotExecutable, "\(script) has Windows line endings: its first line is `\(line.dropLast())\\r`",
+                hint: "convert it to Unix line endings, for example with `sed -i 's/\\r$//'`, and rebuild the image")
         }
         let words = line.dropFirst(2).split(whereSeparator: { $0 == " " || $0 == "\t" }).map(String.init)
         guard let interpreter = words.first else { return nil }
@@ -60,8 +60,8 @@ struct ProgramCheck: Hashable, Sendable {
         }
         guard let missing else { return nil }
         return Reason(
-            .commandNotFound, "\(script) begins with `\(line)`, and the image has no `\(missing)`",
-            hint: "install it in the image, or begin the script with what it has, as `#!/bin/sh`")
+            .commandNotFound, "\(script) starts with `\(line)`, but the image has no `\(missing)`",
+            hint: "install the interpreter in the image, or use one that the image has, such as `#!/bin/sh`")
     }
 
     /// Text that the kernel takes for no program.
@@ -72,9 +72,10 @@ struct ProgramCheck: Hashable, Sendable {
         let isMarked = head.starts(with: [0xef, 0xbb, 0xbf])
         return Reason(
             .commandNotExecutable,
-            "\(script) is a text that \(isMarked ? "begins with a byte order mark" : "does not begin with `#!`")",
+            "\(script) is a text file that \(isMarked ? "starts with a byte order mark" : "does not start with `#!`")",
             hint: isMarked
-                ? "save it as UTF-8 without one" : "begin it with `#!/bin/sh`, or run it with a shell: -- sh \(script)")
+                ? "save it as UTF-8 without a byte order mark"
+                : "add `#!/bin/sh` as its first line, or run it with a shell: -- sh \(script)")
     }
 
     // MARK: Programs
@@ -102,7 +103,8 @@ struct ProgramCheck: Hashable, Sendable {
             guard loader.hasPrefix("/"), isMissing(loader) else { return nil }
             return Reason(
                 .commandNotFound, "\(program) needs `\(loader)`, which the image does not have",
-                hint: "it is built for another C library: link it statically, or build it on the image's own base")
+                hint: "the program was built for another C library: link it statically, or build it on the same "
+                    + "base image")
         }
         return nil
     }

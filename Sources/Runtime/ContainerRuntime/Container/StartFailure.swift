@@ -27,68 +27,68 @@ enum StartFailure {
         if RuntimeError.isNoSpace(text) {
             return Reason(
                 .noSpace, "no space left on the node's disk: \(detail)",
-                hint: "remove unused images (`hivemind image rm`) or grow the disk")
+                hint: "remove unused images (`hivemind image rm`) or enlarge the disk")
         }
         // Mounts first: their text also ends in "no such file or directory".
         if lower.contains("error mounting") || lower.contains("failed to fulfil mount request") {
             if lower.contains("no such file or directory"), let source = quoted(text, after: "mounting") {
                 return Reason(
                     .mountSourceMissing, "mount source `\(source)` does not exist on the node",
-                    hint: "create it there, or use a named volume")
+                    hint: "create the path on the node, or use a named volume")
             }
             if lower.contains("not a directory") {
                 return Reason(
                     .mountSourceMissing, "cannot mount a directory on a file, or a file on a directory: \(detail)",
-                    hint: "mount it on a path of its own kind")
+                    hint: "mount a file on a file, or a directory on a directory")
             }
-            return Reason(.startFailed, "cannot mount: \(detail)", hint: "look at the mounts of the service")
+            return Reason(.startFailed, "cannot mount: \(detail)", hint: "check the service's mounts")
         }
         if lower.contains("chdir to cwd") || lower.contains("mkdir") && lower.contains("not a directory") {
             return Reason(
-                .commandNotExecutable, "the working directory cannot be entered: \(detail)",
-                hint: "name a directory with --workdir that the container's user may enter")
+                .commandNotExecutable, "cannot change to the working directory: \(detail)",
+                hint: "use --workdir to specify a directory that the container's user can access")
         }
         if lower.contains("failed to create shim") && lower.contains("network") && lower.contains("namespace")
             || lower.contains("lstat /run/netns") || lower.contains("open /run/netns")
         {
-            return Reason(.networkFailed, "the container's network namespace is gone: \(detail)")
+            return Reason(.networkFailed, "the container's network namespace no longer exists: \(detail)")
         }
         if lower.contains("argument list too long") {
             return Reason(
                 .startFailed,
-                "the command and the variables, those of the image among them, are longer than Linux takes",
-                hint: "give the longest as files: `hivemind config set`, then --config NAME:/path")
+                "the command and environment variables, including those of the image, exceed the Linux size limit",
+                hint: "pass the longest values as files: `hivemind config set`, then --config NAME:/path")
         }
         if let command = quoted(text, after: "exec:") {
             if lower.contains("executable file not found") || lower.contains("no such file or directory") {
                 return Reason(
                     .commandNotFound, "the image has no command `\(command)`",
                     hint: command.hasPrefix("-")
-                        ? "flags go before the image: what follows it is its command"
-                        : "give one of the image's programs after `--`, by name in PATH or by absolute path")
+                        ? "put flags before the image: everything after the image is the container's command"
+                        : "specify a program of the image after `--`, by its name in PATH or by absolute path")
             }
             if lower.contains("permission denied") || lower.contains("is a directory") {
                 return Reason(
                     .commandNotExecutable, "command `\(command)` is not executable in the image",
-                    hint: "it needs mode x for the container's user, and must be a file")
+                    hint: "the command must be a file that the container's user has permission to execute")
             }
             if lower.contains("exec format error") { return wrongFormat(command) }
         }
         if lower.contains("exec format error") { return wrongFormat("of the container") }
         if lower.contains("unable to find user") || lower.contains("no matching entries in passwd file") {
             return Reason(
-                .userNotFound, "the image has no such user: \(detail)", hint: "use a number: --user 1000:1000")
+                .userNotFound, "the image has no such user: \(detail)", hint: "use a numeric id: --user 1000:1000")
         }
         if lower.contains("exec: \"") == false, lower.contains("runc"), lower.contains("executable file not found") {
-            return Reason(.runtimeUnavailable, "runc is missing on the node", hint: "apt-get install runc")
+            return Reason(.runtimeUnavailable, "runc is not installed on the node", hint: "apt-get install runc")
         }
         return Reason(.startFailed, "the container did not start: \(detail)")
     }
 
     private static func wrongFormat(_ command: String) -> Reason {
         Reason(
-            .commandNotExecutable, "command `\(command)` is not a program for this machine",
-            hint: "the image may be for another architecture, or a script without `#!`")
+            .commandNotExecutable, "command `\(command)` cannot run on this machine (wrong executable format)",
+            hint: "check that the image is built for this architecture and that a script starts with `#!`")
     }
 
     /// What stands in the first quotation marks after `marker`.

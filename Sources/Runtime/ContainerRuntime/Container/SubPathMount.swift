@@ -68,7 +68,7 @@ enum SubPathMount {
             return RuntimeError(code, "cannot open \(name) in its volume: \(String(cString: strerror(number)))")
         }
         return RuntimeError(
-            .mountSourceMissing, "\(name) leads out of its volume through a symbolic link",
-            hint: "remove the link, or make it a relative one that stays in the volume")
+            .mountSourceMissing, "\(name) points outside its volume through a symbolic link",
+            hint: "remove the link, or replace it with a relative link that stays inside the volume")
     }
 }

@@ -38,7 +38,7 @@ struct TaskFiles: Sendable {
             let mode = container.mode(of: mount)
             let path = Self.modeDirectory(mode, in: directory)
             guard mkdir(path, 0o700) == 0 || errno == EEXIST, chmod(path, mode_t(mode, radix: 8) ?? 0o1777) == 0 else {
-                throw Self.failure("make directory", path)
+                throw Self.failure("create directory", path)
             }
         }
     }
@@ -139,7 +139,7 @@ struct TaskFiles: Sendable {
         var partial = ""
         for part in path.split(separator: "/") {
             partial += "/\(part)"
-            if mkdir(partial, 0o755) != 0 && errno != EEXIST { throw failure("make directory", partial) }
+            if mkdir(partial, 0o755) != 0 && errno != EEXIST { throw failure("create directory", partial) }
         }
     }
 
@@ -166,7 +166,7 @@ struct TaskFiles: Sendable {
         let noSpace = number == ENOSPC || number == EDQUOT
         return RuntimeError(
             noSpace ? .noSpace : .internal, "cannot \(doing) `\(path)`: \(text)",
-            hint: noSpace ? "free space on the node's disk" : nil)
+            hint: noSpace ? "free up disk space on the node" : nil)
     }
 }
 

@@ -47,7 +47,7 @@ struct UserDatabase: Hashable, Sendable {
         guard let uid = entry?.uid ?? number else {
             throw RuntimeError(
                 .userNotFound, "the image has no user `\(userText)` in /etc/passwd",
-                hint: "use a name the image has, or a number: --user 1000:1000")
+                hint: "use a user name that exists in the image, or a numeric id: --user 1000:1000")
         }
         if let groupText {
             let gid = try group(groupText)
@@ -67,7 +67,7 @@ struct UserDatabase: Hashable, Sendable {
         guard let gid = groups.first(where: { $0.name == text })?.gid ?? UInt32(text) else {
             throw RuntimeError(
                 .userNotFound, "the image has no group `\(text)` in /etc/group",
-                hint: "use a name the image has, or a number: --user 1000:1000")
+                hint: "use a user name that exists in the image, or a numeric id: --user 1000:1000")
         }
         return gid
     }

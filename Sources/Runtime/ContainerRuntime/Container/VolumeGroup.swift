@@ -27,7 +27,9 @@ enum VolumeGroup {
         let path = "/proc/self/fd/\(file)"
         if info.st_mode & S_IFMT == S_IFDIR {
             guard depth < depthMax else {
-                throw RuntimeError(.volumeFailed, "cannot give a volume to group \(group): it is nested too deeply")
+                throw RuntimeError(
+                    .volumeFailed,
+                    "cannot change the group of a volume to \(group): its directories are nested too deeply")
             }
             guard let stream = opendir(path) else { throw failure(group) }
             defer { closedir(stream) }
@@ -50,6 +52,7 @@ enum VolumeGroup {
     }
 
     private static func failure(_ group: UInt32) -> RuntimeError {
-        RuntimeError(.volumeFailed, "cannot give a volume to group \(group): \(String(cString: strerror(errno)))")
+        RuntimeError(
+            .volumeFailed, "cannot change the group of a volume to \(group): \(String(cString: strerror(errno)))")
     }
 }

@@ -93,7 +93,7 @@ struct ContainerRemains: Sendable {
         do { try FileManager.default.removeItem(atPath: path) } catch {
             guard access(path, F_OK) == 0 else { return }
             throw RuntimeError(
-                .internal, "cannot remove `\(path)`, which a crash left: \(error)", hint: "remove it by hand")
+                .internal, "cannot remove `\(path)`, left over from a crash: \(error)", hint: "remove it manually")
         }
     }
 

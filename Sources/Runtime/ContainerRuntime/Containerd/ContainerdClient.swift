@@ -81,8 +81,8 @@ public final class ContainerdClient: Sendable {
         guard try await slots.acquire(timeout: timeout) else {
             throw RuntimeError(
                 .runtimeUnavailable,
-                "containerd has \(Self.streamsMax) streams of this daemon open and none ended in \(timeout)",
-                hint: "fewer image transfers at a time, or try again"
+                "all \(Self.streamsMax) streams to containerd are in use, and none became free within \(timeout)",
+                hint: "transfer fewer images at a time, or try again"
             )
         }
         defer { slots.release() }
@@ -98,7 +98,7 @@ public final class ContainerdClient: Sendable {
         guard path.utf8.count > socketPathBytesMax else { return }
         throw RuntimeError(
             .runtimeUnavailable,
-            "the socket path `\(path)` has \(path.utf8.count) bytes, a unix socket allows \(socketPathBytesMax)",
+            "socket path `\(path)` is too long: \(path.utf8.count) bytes, the limit is \(socketPathBytesMax)",
             hint: "choose a shorter --data-dir"
         )
     }

@@ -20,7 +20,8 @@ struct ContainerdConfigFile: Hashable, Sendable {
         else {
             throw RuntimeError(
                 .runtimeUnavailable,
-                "data directory `\(dataDirectory)` is not an absolute path without quote, backslash, colon and comma",
+                "invalid data directory `\(dataDirectory)`: it must be an absolute path without quotes, backslashes, "
+                    + "colons or commas",
                 hint: "choose another --data-dir")
         }
         // containerd adds a suffix for its second socket.

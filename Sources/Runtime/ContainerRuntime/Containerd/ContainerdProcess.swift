@@ -46,11 +46,11 @@ actor ContainerdProcess {
         if let found = findRunning() {
             process = found
             if await waitForSocket(timeout: .seconds(10)) {
-                log.info("containerd adopted", metadata: ["pid": "\(found.pid)"])
+                log.info("reconnected to running containerd", metadata: ["pid": "\(found.pid)"])
                 supervise()
                 return
             }
-            log.warning("containerd runs but does not answer, ending it", metadata: ["pid": "\(found.pid)"])
+            log.warning("containerd is running but not responding, stopping it", metadata: ["pid": "\(found.pid)"])
             await end(found, politely: false)
         }
         try await launch()
@@ -88,11 +88,13 @@ actor ContainerdProcess {
         do {
             let dead = try await remains.clear()
             if !dead.isEmpty {
-                log.info("containers that ended with the machine cleared", metadata: ["count": "\(dead.count)"])
+                log.info(
+                    "cleaned up containers that stopped when the machine shut down",
+                    metadata: ["count": "\(dead.count)"])
             }
         } catch {
             // The others start all the same.
-            log.warning("what is left of a container stays", metadata: ["error": "\(error)"])
+            log.warning("cannot clean up a leftover container", metadata: ["error": "\(error)"])
         }
         try group.prepare()
         let pid = try spawn(program)
@@ -106,7 +108,8 @@ actor ContainerdProcess {
             process = nil
             if gone { throw died() }
             throw RuntimeError(
-                .runtimeUnavailable, "containerd was not ready after \(readyTimeout)", hint: "its log is \(files.log)")
+                .runtimeUnavailable, "containerd was not ready after \(readyTimeout)", hint: "see its log: \(files.log)"
+            )
         }
         log.info("containerd started", metadata: ["pid": "\(pid)", "socket": "\(files.socket)"])
     }
@@ -115,8 +118,8 @@ actor ContainerdProcess {
         let lines = (HostFacts.text(files.log) ?? "").split(separator: "\n")
         return RuntimeError(
             .runtimeUnavailable,
-            "containerd ended at once: \(RuntimeError.shortened(lines.last.map(String.init) ?? "it said nothing"))",
-            hint: "its log is \(files.log)")
+            "containerd exited immediately: \(RuntimeError.shortened(lines.last.map(String.init) ?? "no output"))",
+            hint: "see its log: \(files.log)")
     }
 
     private static func find(_ name: String, package: String) throws(RuntimeError) -> String {
@@ -125,7 +128,7 @@ actor ContainerdProcess {
         }
         throw RuntimeError(
             .runtimeUnavailable, "`\(name)` is not installed (\(package) is missing)",
-            hint: "apt-get install containerd runc, or give a running one with --containerd")
+            hint: "run `apt-get install containerd runc`, or specify a running containerd with --containerd")
     }
 
     private static func pathDirectories() -> [String] {
@@ -152,7 +155,7 @@ actor ContainerdProcess {
             files: [1: log, 2: .same(as: 1)], company: .session)
         do throws(ProgramFault) { return try start.begin() } catch {
             throw RuntimeError(
-                .runtimeUnavailable, "cannot start `\(program)` by `\(shell)`: \(error)",
+                .runtimeUnavailable, "cannot start `\(program)` through `\(shell)`: \(error)",
                 hint: "run the daemon as root")
         }
     }
@@ -232,7 +235,7 @@ actor ContainerdProcess {
             reap(current)
             if ContinuousClock.now - startedAt > .seconds(60) { delay = .milliseconds(100) }
             log.warning(
-                "containerd ended, starting it again", metadata: ["pid": "\(current.pid)", "delay": "\(delay)"])
+                "containerd exited, restarting it", metadata: ["pid": "\(current.pid)", "delay": "\(delay)"])
             repeat {
                 do { try await Task.sleep(for: delay) } catch { return }
                 delay = min(delay * 2, .seconds(10))

@@ -24,9 +24,9 @@ struct EventStream: Sendable {
             let started = ContinuousClock.now
             do {
                 try await follow()
-                log.debug("event stream ended")
+                log.debug("containerd event stream ended")
             } catch {
-                log.debug("event stream broke", metadata: ["error": "\(error)"])
+                log.debug("containerd event stream failed", metadata: ["error": "\(error)"])
             }
             if ContinuousClock.now - started > .seconds(10) { delay = .milliseconds(20) }
             do { try await Task.sleep(for: delay) } catch { return }
@@ -73,7 +73,7 @@ struct EventStream: Sendable {
                 var delay = Duration.milliseconds(2)
                 while !Task.isCancelled {
                     do { _ = try await client.unary.events.publish(request) } catch {
-                        log.debug("marker not published", metadata: ["error": "\(error)"])
+                        log.debug("cannot publish marker event to containerd", metadata: ["error": "\(error)"])
                     }
                     do { try await Task.sleep(for: delay) } catch { return }
                     delay = min(delay * 2, .seconds(1))

@@ -24,7 +24,7 @@ struct ContentStore: Sendable {
             where error.code == .notFound
         {
             return nil
-        } catch { throw RuntimeError.make(error, doing: "look for blob \(digest)") }
+        } catch { throw RuntimeError.make(error, doing: "look up blob \(digest)") }
     }
 
     /// A document as a whole, checked; nil when it is not there.
@@ -39,7 +39,7 @@ struct ContentStore: Sendable {
                     for try await message in response.messages {
                         bytes += message.data
                         guard bytes.count <= bytesMax else {
-                            throw ImageError(.imageInvalid, "blob \(digest) has more than \(bytesMax) bytes")
+                            throw ImageError(.imageInvalid, "blob \(digest) is larger than \(bytesMax) bytes")
                         }
                     }
                     return bytes
@@ -47,7 +47,7 @@ struct ContentStore: Sendable {
             }
             guard Digest.of(bytes) == digest else {
                 throw ImageError(
-                    .digestMismatch, "the stored blob \(digest) is damaged", hint: "remove the image and pull it again")
+                    .digestMismatch, "the stored blob \(digest) is corrupt", hint: "remove the image and pull it again")
             }
             return bytes
         } catch let error as RPCError where error.code == .notFound {
@@ -169,7 +169,7 @@ struct ContentStore: Sendable {
             }
         } catch let error as RPCError where error.code == .alreadyExists {
             return true
-        } catch { throw RuntimeError.make(error, doing: "hold blob \(descriptor.digest)") }
+        } catch { throw RuntimeError.make(error, doing: "lease blob \(descriptor.digest)") }
         try await abort(reference)
         return false
     }
@@ -196,7 +196,7 @@ struct ContentStore: Sendable {
                 return
             } catch let error as RPCError where error.code == .unavailable && attempt < 5 {
                 try await Task.sleep(for: .milliseconds(200))
-            } catch { throw RuntimeError.make(error, doing: "discard a half written blob") }
+            } catch { throw RuntimeError.make(error, doing: "discard a partially written blob") }
         }
     }
 
@@ -248,8 +248,8 @@ struct ContentStore: Sendable {
             guard offset == descriptor.size, digest == descriptor.digest else {
                 throw ImageError(
                     .digestMismatch,
-                    "blob \(descriptor.digest) arrived with \(offset) of \(descriptor.size) bytes and "
-                        + "digest \(digest)", hint: "the image is damaged where it comes from; push or save it again")
+                    "blob \(descriptor.digest) failed verification: received \(offset) of \(descriptor.size) bytes, "
+                        + "with digest \(digest)", hint: "the image is corrupt at its source; push or save it again")
             }
         }
     }

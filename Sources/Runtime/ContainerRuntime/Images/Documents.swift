@@ -13,31 +13,31 @@ enum Documents {
         let manifest: Manifest
         do { manifest = try JSON.decode(Manifest.self, from: Data(bytes)) } catch {
             throw ImageError(
-                .imageInvalid, "the manifest of \(image) cannot be understood",
-                hint: "build it again with a current tool")
+                .imageInvalid, "cannot parse the manifest of \(image)",
+                hint: "rebuild the image with an up-to-date tool")
         }
         guard manifest.layers.count <= ImageLimits.layersMax else {
             throw ImageError(
                 .imageInvalid,
-                "\(image) has \(manifest.layers.count) layers; at most "
-                    + "\(ImageLimits.layersMax) are accepted", hint: "squash the image")
+                "\(image) has \(manifest.layers.count) layers; the limit is \(ImageLimits.layersMax)",
+                hint: "squash the image")
         }
         guard manifest.config.size <= ImageLimits.configBytesMax else {
             throw ImageError(
                 .imageInvalid,
-                "the config of \(image) has \(manifest.config.size) bytes; at most "
-                    + "\(ImageLimits.configBytesMax) are accepted")
+                "the config of \(image) is \(manifest.config.size) bytes; the limit is \(ImageLimits.configBytesMax)")
         }
         for blob in [manifest.config] + manifest.layers {
             guard Digest.isValid(blob.digest), (0...ImageLimits.layerBytesMax).contains(blob.size) else {
                 throw ImageError(
                     .imageInvalid,
-                    "the manifest of \(image) has a blob with digest `\(blob.digest.prefix(80))` and "
-                        + "\(blob.size) bytes", hint: "only sha256 digests and sizes up to 64 GiB are accepted")
+                    "the manifest of \(image) lists an invalid blob: digest `\(blob.digest.prefix(80))`, size "
+                        + "\(blob.size)", hint: "only sha256 digests and sizes up to 64 GiB are accepted")
             }
             guard !MediaType.isForeign(blob.mediaType) else {
                 throw ImageError(
-                    .imageInvalid, "\(image) has a layer its registry does not hold (\(blob.mediaType))",
+                    .imageInvalid,
+                    "\(image) has a foreign layer that is not stored in its registry (\(blob.mediaType))",
                     hint: "push the image with its foreign layers")
             }
         }
@@ -60,13 +60,15 @@ enum Documents {
             config = try ImageConfig(document: Data(bytes))
         } catch {
             throw ImageError(
-                .imageInvalid, "the config of \(image) cannot be understood", hint: "is it a container image?")
+                .imageInvalid, "cannot parse the config of \(image)", hint: "check that it is a container image")
         }
         let diffIDs = document.rootfs.diffIds
         guard diffIDs.count == layers, layers > 0, diffIDs.allSatisfy(Digest.isValid) else {
             throw ImageError(
-                .imageInvalid, "\(image) has \(layers) layers but its config lists \(diffIDs.count)",
-                hint: "the image is damaged; build and push it again")
+                .imageInvalid,
+                "the manifest and config of \(image) list different numbers of layers: \(layers) and "
+                    + "\(diffIDs.count)",
+                hint: "the image is corrupt; build and push it again")
         }
         // Some tools say nothing of it, or leave it empty.
         let (os, architecture) = (document.os ?? "", Platform.common(document.architecture ?? ""))

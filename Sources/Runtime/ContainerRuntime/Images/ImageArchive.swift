@@ -116,14 +116,14 @@ struct ImageArchive: Sendable {
 
     private static func blob(_ tar: TarArchive, _ descriptor: Descriptor) throws(ImageError) -> Blob {
         guard Digest.isValid(descriptor.digest) else {
-            throw TarArchive.invalid("has a digest that is not sha256: `\(descriptor.digest.prefix(80))`")
+            throw TarArchive.invalid("contains a digest that is not sha256: `\(descriptor.digest.prefix(80))`")
         }
         let entry = try tar.file("blobs/sha256/\(descriptor.digest.dropFirst(7))")
         guard entry.size == descriptor.size else {
             throw ImageError(
                 .digestMismatch,
-                "blob \(descriptor.digest) of the archive has \(entry.size) bytes instead of "
-                    + "\(descriptor.size)", hint: "the archive is damaged: save it again")
+                "blob \(descriptor.digest) in the archive has size \(entry.size), expected \(descriptor.size)",
+                hint: "the archive is corrupt: save it again")
         }
         return Blob(descriptor: descriptor, source: .entry(entry))
     }
@@ -136,8 +136,9 @@ struct ImageArchive: Sendable {
         }
         guard Digest.of(bytes) == blob.descriptor.digest else {
             throw ImageError(
-                .digestMismatch, "the archive's blob \(blob.descriptor.digest) has another content than its name says",
-                hint: "the archive is damaged: save it again")
+                .digestMismatch,
+                "the content of blob \(blob.descriptor.digest) in the archive does not match its digest",
+                hint: "the archive is corrupt: save it again")
         }
         return bytes
     }
@@ -149,7 +150,7 @@ struct ImageArchive: Sendable {
         var images: [Image] = []
         for item in try decode([LegacyImage].self, bytes, "manifest.json") {
             guard item.Layers.count <= ImageLimits.layersMax else {
-                throw TarArchive.invalid("has an image of \(item.Layers.count) layers")
+                throw TarArchive.invalid("contains an image with too many layers (\(item.Layers.count))")
             }
             let config = try tar.readAll(try tar.file(item.Config), bytesMax: ImageLimits.configBytesMax)
             let configBlob = Blob(
@@ -209,7 +210,7 @@ struct ImageArchive: Sendable {
         _ type: Value.Type, _ bytes: [UInt8], _ name: String
     ) throws(ImageError) -> Value {
         do { return try JSON.decode(type, from: Data(bytes)) } catch {
-            throw TarArchive.invalid("has a `\(name)` that cannot be understood")
+            throw TarArchive.invalid("contains an invalid `\(name)`")
         }
     }
 
@@ -218,7 +219,7 @@ struct ImageArchive: Sendable {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
         do { return Array(try encoder.encode(manifest)) } catch {
-            throw TarArchive.invalid("gives no manifest: \(error)")
+            throw TarArchive.invalid("cannot be converted to an image manifest: \(error)")
         }
     }
 }

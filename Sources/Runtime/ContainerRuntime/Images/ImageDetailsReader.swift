@@ -38,7 +38,8 @@ extension ImageDetails {
             config = try ImageConfig(document: Data(image.configBytes))
         } catch {
             throw ImageError(
-                .imageInvalid, "the config of \(image.reference) cannot be understood", hint: "is it a container image?"
+                .imageInvalid, "cannot parse the config of \(image.reference)",
+                hint: "check that it is a container image"
             )
         }
         // Each step that changed files has made the next layer.

@@ -40,8 +40,9 @@ struct ImageMeaning {
         if image.importedAt == nil, !survey.silent.isEmpty {
             resolved.doubt = Reason(
                 .digestMismatch,
-                "nodes that may have a later `\(name)` do not answer: \(survey.silent.sorted().joined(separator: ", "))",
-                hint: "to have the one of its registry: hivemind up --pull always")
+                "nodes that may have a newer `\(name)` are not responding: "
+                    + "\(survey.silent.sorted().joined(separator: ", "))",
+                hint: "to use the image from the registry: hivemind up --pull always")
         }
         return resolved
     }
@@ -53,9 +54,9 @@ struct ImageMeaning {
             let source = survey.sources.first { $0.image == imported }?.name
             resolved.doubt = Reason(
                 .digestMismatch,
-                "`\(name)` is the one of its registry; another one was imported"
+                "using `\(name)` from its registry; a different image of that name was imported"
                     + (source.map { " on node `\($0)`" } ?? " on another node"),
-                hint: "to run that one, deploy \(repository)@\(imported.digest)")
+                hint: "to run the imported image, deploy \(repository)@\(imported.digest)")
         }
         return resolved
     }
@@ -68,7 +69,7 @@ struct ImageMeaning {
             var resolved = taken(imported)
             if error.reason.code != .imageNotFound {
                 resolved.doubt = Reason(
-                    .registryUnreachable, "`\(name)` is the one that was imported: \(error.reason.message)",
+                    .registryUnreachable, "using the imported image `\(name)`: \(error.reason.message)",
                     hint: error.reason.hint)
             }
             return resolved
@@ -81,8 +82,9 @@ struct ImageMeaning {
         var resolved = taken(image)
         let source = own == nil ? latest.map { "node `\($0.name)`" } : nil
         resolved.doubt = Reason(
-            .registryUnreachable, "`\(name)` is the one stored on \(source ?? "this node"): \(error.reason.message)",
-            hint: "deploy again when the registry answers, to have a newer one")
+            .registryUnreachable,
+            "using the copy of `\(name)` stored on \(source ?? "this node"): \(error.reason.message)",
+            hint: "deploy again when the registry is reachable to get a newer image")
         return resolved
     }
 
@@ -103,9 +105,11 @@ extension ImageError {
     func unless(_ sources: [String]) -> ImageError {
         guard isWithoutAnswer, !sources.isEmpty else { return self }
         var error = self
-        error.reason.message += "; nodes that may have it do not give it: \(sources.sorted().joined(separator: ", "))"
+        error.reason.message +=
+            "; these nodes may have the image but did not send it: \(sources.sorted().joined(separator: ", "))"
         // A busy node is late with its answer, and the registry's hint alone leads away from that.
-        error.reason.hint = "try again if it is on such a node" + (reason.hint.map { "; else: \($0)" } ?? "")
+        error.reason.hint =
+            "try again if the image is on one of these nodes" + (reason.hint.map { "; otherwise: \($0)" } ?? "")
         return error
     }
 }

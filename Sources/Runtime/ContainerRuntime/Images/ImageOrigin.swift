@@ -105,8 +105,8 @@ final class ImageOrigin: Sendable {
         }
         guard isFirst else { return }
         log.warning(
-            "a node does not give an image it has, others are asked",
-            metadata: ["image": "\(reference)", "node": "\(source.name)", "why": "\(error.reason.message)"])
+            "cannot pull image from a node, trying other sources",
+            metadata: ["image": "\(reference)", "node": "\(source.name)", "reason": "\(error.reason.message)"])
     }
 
     /// What no registry has may be on a node that is away for a moment: then it is worth trying again.
@@ -155,12 +155,13 @@ extension ImageSource {
 
     private func piece(of blob: Descriptor, at start: Int64) async throws -> [UInt8] {
         guard let bytes = try await bytes(of: blob.digest, at: start) else {
-            throw ImageError(.imageNotFound, "it has no blob \(blob.digest)")
+            throw ImageError(.imageNotFound, "the node does not have blob \(blob.digest)")
         }
         guard Int64(bytes.count) == min(Int64(Self.pieceBytes), blob.size - start) else {
             throw ImageError(
                 .digestMismatch,
-                "it gives \(bytes.count) bytes at \(start) of blob \(blob.digest), which has \(blob.size)")
+                "the node sent \(bytes.count) bytes at offset \(start) of blob \(blob.digest), whose size is "
+                    + "\(blob.size)")
         }
         return bytes
     }
@@ -173,13 +174,13 @@ extension ImageSource {
             guard let bytes = try await bytes(of: digest, at: Int64(document.count)) else { return nil }
             document += bytes
             guard document.count <= bytesMax else {
-                throw ImageError(.imageInvalid, "its blob \(digest) has more than \(bytesMax) bytes")
+                throw ImageError(.imageInvalid, "blob \(digest) on the node is larger than \(bytesMax) bytes")
             }
             if bytes.count < Self.pieceBytes { break }
         }
         let found = Digest.of(document)
         guard found == digest else {
-            throw ImageError(.digestMismatch, "it gives content with digest \(found) for \(digest)")
+            throw ImageError(.digestMismatch, "the node sent content with digest \(found), expected \(digest)")
         }
         return document
     }
@@ -188,7 +189,7 @@ extension ImageSource {
     private func bytes(of digest: String, at start: Int64) async throws -> [UInt8]? {
         do { return try await read(digest, start, Self.pieceBytes) } catch {
             try Task.checkCancellation()
-            throw ImageError(.nodeDown, "it gives nothing now: \(error)", isTransient: true)
+            throw ImageError(.nodeDown, "the node is unavailable: \(error)", isTransient: true)
         }
     }
 }

@@ -12,8 +12,8 @@ extension ImageStore {
         let reference = try target.map { (text) throws(ImageError) in try ImageReference(text) } ?? image.reference
         guard reference.digest == nil else {
             throw ImageError(
-                .imageInvalid, "`\(reference)` names a digest: what is pushed gets a tag",
-                hint: "say which: hivemind image push \(text) \(reference.name):1")
+                .imageInvalid, "cannot push to `\(reference)`: the target must be a tag, not a digest",
+                hint: "specify a tag: hivemind image push \(text) \(reference.name):1")
         }
         let turn = departures.begin(text, digest: image.manifestDescriptor.digest, now: ContainerdRuntime.now())
         defer { departures.end(turn) }
@@ -50,7 +50,7 @@ extension ImageStore {
         let count = Int(min(Int64(Self.chunkBytes), blob.size - offset))
         guard let bytes = try await content.read(blob.digest, at: offset, count: count), bytes.count == count else {
             throw ImageError(
-                .imageNotFound, "blob \(blob.digest) is not stored on this node any more",
+                .imageNotFound, "blob \(blob.digest) is no longer stored on this node",
                 hint: "pull the image again, then push it")
         }
         return bytes

@@ -84,7 +84,7 @@ public final class ImageStore: Sendable {
                     limit,
                     ImageError(
                         .registryUnreachable,
-                        "registry \(reference.registry) did not say within \(limit) what \(name) is",
+                        "cannot resolve image \(name): registry \(reference.registry) did not respond within \(limit)",
                         hint: "check the network, or import the image from an archive", isTransient: true)
                 ) { try await registry.digest(of: reference) })
         } catch let error as ImageError {
@@ -122,7 +122,8 @@ public final class ImageStore: Sendable {
     public func pull(image text: String, digest: String) async throws {
         let reference = try ImageReference(text)
         guard Digest.isValid(digest) else {
-            throw ImageError(.imageInvalid, "`\(digest)` is not a digest", hint: "use what resolving the image gave")
+            throw ImageError(
+                .imageInvalid, "`\(digest)` is not a digest", hint: "use the digest that the image was resolved to")
         }
         if try await isComplete(reference, digest) { return }
         try await flights.run("\(reference) \(digest)") { [self] in
@@ -190,7 +191,8 @@ public final class ImageStore: Sendable {
         let reference = try ImageReference(text)
         guard let stored = try await image(named: reference.description) else {
             throw ImageError(
-                .imageNotFound, "image \(reference) is not stored on this node", hint: "see `hivemind image ls`")
+                .imageNotFound, "image \(reference) is not stored on this node",
+                hint: "run `hivemind image ls` to list the images")
         }
         var names = [reference.description]
         let twin = Self.twin(reference, stored.target.digest)
@@ -227,13 +229,14 @@ public final class ImageStore: Sendable {
         let nameless = archive.images.count { $0.name == nil }
         guard nameless < 2 else {
             throw TarArchive.invalid(
-                "has \(nameless) images without a name", hint: "save them one by one, or with names")
+                "contains \(nameless) images without a name",
+                hint: "save each image to its own archive, or save them with names")
         }
         for image in archive.images {
             guard let name = image.name ?? given else {
                 throw TarArchive.invalid(
-                    "does not name its image",
-                    hint: "give it one with --name, for example --name web:1")
+                    "does not include a name for its image",
+                    hint: "specify a name with --name, for example --name web:1")
             }
             names.append(try ImageReference(name))
         }
@@ -247,7 +250,7 @@ public final class ImageStore: Sendable {
             where error.code == .notFound
         {
             return nil
-        } catch { throw RuntimeError.make(error, doing: "look for image \(name)") }
+        } catch { throw RuntimeError.make(error, doing: "look up image \(name)") }
     }
 
     /// Makes both names stand for the target, the tag unless `ImportLabel` has it stay.
@@ -275,8 +278,8 @@ public final class ImageStore: Sendable {
                 var update = Containerd_Services_Images_V1_UpdateImageRequest()
                 update.image = image
                 let call = update
-                _ = try await explaining("name image \(name)") { try await client.unary.images.update(call) }
-            } catch { throw RuntimeError.make(error, doing: "name image \(name)") }
+                _ = try await explaining("tag image \(name)") { try await client.unary.images.update(call) }
+            } catch { throw RuntimeError.make(error, doing: "tag image \(name)") }
         }
     }
 
@@ -303,7 +306,7 @@ public final class ImageStore: Sendable {
         if let known = details.withLock({ $0[digest] }) { return known }
         func missing() -> ImageError {
             ImageError(
-                .imageNotFound, "image \(image) (\(digest)) is not stored on this node", hint: "pull it first")
+                .imageNotFound, "image \(image) (\(digest)) is not stored on this node", hint: "pull the image first")
         }
         guard var bytes = try await content.read(digest, bytesMax: ImageLimits.manifestBytesMax) else {
             throw missing()

@@ -76,13 +76,13 @@ extension ImageStore {
         let index: ManifestIndex
         do { index = try JSON.decode(ManifestIndex.self, from: Data(target.bytes)) } catch {
             throw ImageError(
-                .imageInvalid, "the index of \(reference) cannot be understood", hint: "push the image again")
+                .imageInvalid, "cannot parse the image index of \(reference)", hint: "push the image again")
         }
         let names = Platform.names(of: index.manifests)
         var fault = ImageError(
             .platformUnavailable,
             "\(reference) has no image for \(platform); it has "
-                + (names.isEmpty ? "none with a platform" : names.joined(separator: ", ")),
+                + (names.isEmpty ? "no image that specifies a platform" : names.joined(separator: ", ")),
             hint: "push an image for \(platform)")
         for candidate in platform.candidates(from: index.manifests) where Digest.isValid(candidate.digest) {
             do {
@@ -103,7 +103,9 @@ extension ImageStore {
     ) async throws -> Parts {
         let name = reference.description
         guard MediaType.isManifest(fetched.descriptor.mediaType) else {
-            throw ImageError(.imageInvalid, "\(name) is an index of indexes", hint: "push it as one index")
+            throw ImageError(
+                .imageInvalid, "\(name) has a nested image index, which is not supported",
+                hint: "push the image with a single index")
         }
         let manifest = try Documents.manifest(fetched.bytes, of: name)
         let config = try await origin.config(manifest.config)
@@ -133,7 +135,7 @@ extension ImageStore {
             try await store(parts, as: reference, labels: labels) { [content] layer in
                 guard let blob = image.layers.first(where: { $0.descriptor.digest == layer.digest }),
                     case .entry(let entry) = blob.source
-                else { throw ImageError(.imageInvalid, "the archive lacks layer \(layer.digest)") }
+                else { throw ImageError(.imageInvalid, "the archive is missing layer \(layer.digest)") }
                 try await content.write(layer, labels: [:]) { sink in
                     var offset: Int64 = 0
                     while offset < entry.size {
@@ -153,7 +155,7 @@ extension ImageStore {
         case .bytes(let bytes): return bytes
         case .entry(let entry):
             guard entry.size <= bytesMax else {
-                throw TarArchive.invalid("has a document of \(entry.size) bytes")
+                throw TarArchive.invalid("contains a metadata file that is too large (\(entry.size) bytes)")
             }
             return try await read(tar, entry, at: 0, count: bytesMax)
         }
@@ -259,7 +261,7 @@ extension ImageStore {
         request.id = "hivemind-\(UInt64.random(in: 0 ... .max))"
         request.labels = ["containerd.io/gc.expire": expiry.description]
         let call = request
-        let lease = try await explaining("lease space for an image") {
+        let lease = try await explaining("create a containerd lease for an image") {
             try await client.unary.leases.create(call).lease.id
         }
         var delete = Containerd_Services_Leases_V1_DeleteRequest()

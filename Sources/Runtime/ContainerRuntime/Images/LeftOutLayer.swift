@@ -16,14 +16,14 @@ struct LeftOutLayer: Hashable, Decodable, Sendable {
 
     static func all(_ list: [UInt8]) throws(ImageError) -> [Self] {
         do { return try JSON.decodeExact([Self].self, from: Data(list)) } catch {
-            throw TarArchive.invalid("has a `\(Self.list)` that cannot be understood")
+            throw TarArchive.invalid("contains an invalid `\(Self.list)`")
         }
     }
 
     /// For whoever wants to read it.
     var absence: ImageError {
         ImageError(
-            .imageNotFound, "layer \(digest) was left out of the archive, and this node does not have it any more",
+            .imageNotFound, "layer \(digest) was omitted from the archive, and this node no longer has it",
             hint: "send the archive with all layers")
     }
 }

@@ -44,7 +44,7 @@ extension ImageStore {
         let others = await otherTags(of: reference)
         return ImageError(
             .imageNotFound, "image \(reference) is not stored on this node",
-            hint: others.map { "this node has \($0)" } ?? "fetch it: hivemind image pull \(reference)")
+            hint: others.map { "this node has \($0)" } ?? "pull it: hivemind image pull \(reference)")
     }
 
     /// What is here of the same repository helps whoever took the wrong tag; nil when there is none.
@@ -63,8 +63,8 @@ extension ImageStore {
 
     private static func incomplete(_ name: String) -> ImageError {
         ImageError(
-            .imageNotFound, "not all of image \(name) is stored on this node",
-            hint: "fetch it again: hivemind image pull \(name)")
+            .imageNotFound, "image \(name) is only partly stored on this node",
+            hint: "pull it again: hivemind image pull \(name)")
     }
 
     /// The manifest itself, or the one of an index that was chosen when the image came.
@@ -93,8 +93,10 @@ extension ImageStore {
         let new = try ImageReference(target)
         guard new.digest == nil else {
             throw ImageError(
-                .imageInvalid, "`\(target)` has a digest, which says what an image is and cannot be given to another",
-                hint: "name a tag, for example \(new.name):1")
+                .imageInvalid,
+                "invalid new name `\(target)`: it must not contain a digest, which identifies an image's "
+                    + "content",
+                hint: "specify a tag, for example \(new.name):1")
         }
         let stored = try await stored(text)
         let now = ContainerdRuntime.now()

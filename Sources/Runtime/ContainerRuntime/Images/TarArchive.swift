@@ -44,7 +44,8 @@ final class TarArchive: Sendable {
     init(path: String) throws(ImageError) {
         var descriptor = open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else {
-            throw Self.invalid("cannot be read: \(String(cString: strerror(errno)))", hint: "check path and rights")
+            throw Self.invalid(
+                "cannot be read: \(String(cString: strerror(errno)))", hint: "check the path and its permissions")
         }
         do throws(ImageError) {
             if let format = try Self.format(descriptor) {
@@ -71,17 +72,17 @@ final class TarArchive: Sendable {
             }
             switch entry.kind {
             case .file: return entry
-            case .directory: throw Self.invalid("has a directory where a file belongs: `\(name)`")
+            case .directory: throw Self.invalid("contains a directory where a file is expected: `\(name)`")
             case .link(let target, let isHard):
                 guard !target.hasBytePrefix("/") else {
-                    throw Self.invalid("has a link out of the archive: `\(name)` -> `\(target)`")
+                    throw Self.invalid("contains a link that points outside the archive: `\(name)` -> `\(target)`")
                 }
                 let parent = name.splitBytes(at: "/").dropLast().joined(separator: "/")
                 name = try Self.normalise(
                     isHard || parent.isEmpty ? target : "\(parent)/\(target)", allowsParent: true)
             }
         }
-        throw Self.invalid("has a circle of links at `\(name)`")
+        throw Self.invalid("contains a link loop at `\(name)`")
     }
 
     /// Up to `count` bytes of a file; empty at its end.
@@ -94,7 +95,7 @@ final class TarArchive: Sendable {
 
     func readAll(_ entry: Entry, bytesMax: Int) throws(ImageError) -> [UInt8] {
         guard entry.size <= bytesMax else {
-            throw Self.invalid("has a document of \(entry.size) bytes; at most \(bytesMax) are accepted")
+            throw Self.invalid("contains a metadata file of \(entry.size) bytes; the limit is \(bytesMax)")
         }
         return try read(entry, at: 0, count: bytesMax)
     }
@@ -111,7 +112,7 @@ final class TarArchive: Sendable {
             ([0xfd, 0x37, 0x7a, 0x58, 0x5a], "xz", "unxz"), ([0x42, 0x5a, 0x68], "bzip2", "bunzip2"),
         ]
         guard let other = others.first(where: { magic.starts(with: $0.magic) }) else { return nil }
-        throw invalid("is compressed with \(other.name)", hint: "unpack it first with \(other.tool)")
+        throw invalid("is compressed with \(other.name)", hint: "decompress it first with \(other.tool)")
     }
 
     /// - Returns: a file without a name, gone when it is closed.
@@ -125,7 +126,7 @@ final class TarArchive: Sendable {
         guard file >= 0, fstatvfs(file, &disk) == 0 else {
             let why = String(cString: strerror(errno))
             if file >= 0 { close(file) }
-            throw invalid("cannot be unpacked: \(why)", hint: "unpack it before")
+            throw invalid("cannot be decompressed: \(why)", hint: "decompress it first")
         }
         let free = Int64(clamping: disk.f_bavail).multipliedReportingOverflow(by: Int64(clamping: disk.f_frsize))
         let room = (free.overflow ? .max : free.partialValue) - reserveBytes
@@ -133,15 +134,17 @@ final class TarArchive: Sendable {
         if status == 0 { return file }
         close(file)
         switch status {
-        case EBADMSG: throw invalid("is damaged or cut off: it cannot be unpacked", hint: "save it again")
+        case EBADMSG: throw invalid("is corrupt or truncated and cannot be decompressed", hint: "save the image again")
         case ENOSYS:
-            throw invalid("is compressed with zstd, and this node has no libzstd", hint: "unpack it with unzstd")
-        case EFBIG where room >= bytesMax: throw invalid("has more than \(bytesMax) bytes when it is unpacked")
+            throw invalid(
+                "is compressed with zstd, but libzstd is not installed on this node",
+                hint: "decompress it first with unzstd")
+        case EFBIG where room >= bytesMax: throw invalid("is larger than \(bytesMax) bytes when decompressed")
         case EFBIG, ENOSPC, EDQUOT:
             throw ImageError(
-                .noSpace, "the archive does not fit on the disk when it is unpacked",
-                hint: "make room in the data directory")
-        default: throw invalid("cannot be unpacked: \(String(cString: strerror(status)))")
+                .noSpace, "the archive does not fit on the disk when decompressed",
+                hint: "free up disk space in the data directory")
+        default: throw invalid("cannot be decompressed: \(String(cString: strerror(status)))")
         }
     }
 
@@ -149,7 +152,9 @@ final class TarArchive: Sendable {
 
     private static func readHeaders(_ descriptor: Int32) throws(ImageError) -> [String: Entry] {
         let end = Int64(lseek(descriptor, 0, SEEK_END))
-        guard end >= 512 else { throw invalid("is not a tar archive: it has \(max(0, end)) bytes") }
+        guard end >= 512 else {
+            throw invalid("is not a tar archive: its size is only \(plural(Int(max(0, end)), "byte"))")
+        }
         var entries: [String: Entry] = [:]
         var position: Int64 = 0
         var count = 0
@@ -163,7 +168,7 @@ final class TarArchive: Sendable {
             count += 1
             guard count <= entriesMax else { throw invalid("has more than \(entriesMax) entries") }
             let (content, size) = (position + 512, block.contentSize(more))
-            guard size <= end - content else { throw invalid("is cut off at byte \(end)") }
+            guard size <= end - content else { throw invalid("is truncated at byte \(end)") }
             if block.isExtension {
                 let records = try read(descriptor, at: content, count: Int(size))
                 try parsing { () throws(TarFault) in try more.take(block, content: records) }
@@ -187,7 +192,7 @@ final class TarArchive: Sendable {
     ) throws(ImageError) -> [String: Entry] {
         guard let list = entries[LeftOutLayer.list], list.kind == .file else { return entries }
         guard list.size <= leftOutListBytesMax else {
-            throw invalid("has a `\(LeftOutLayer.list)` of \(list.size) bytes")
+            throw invalid("contains a `\(LeftOutLayer.list)` that is too large (\(list.size) bytes)")
         }
         var all = entries
         for layer in try LeftOutLayer.all(try read(descriptor, at: list.offset, count: Int(list.size))) {
@@ -210,13 +215,13 @@ final class TarArchive: Sendable {
 
     private static func invalid(_ fault: TarFault, at position: Int64) -> ImageError {
         switch fault {
-        case .checksum: invalid(position == 0 ? "is not a tar archive" : "is damaged at byte \(position)")
-        case .notOctal: invalid("has a number that is not octal")
-        case .numberOutOfRange: invalid("has a file of impossible size")
-        case .damagedPax: invalid("has a damaged pax header")
-        case .invalidPaxSize(let text): invalid("has a size that is not a number: `\(text)`")
+        case .checksum: invalid(position == 0 ? "is not a tar archive" : "is corrupt at byte \(position)")
+        case .notOctal: invalid("has a numeric header field that is not octal")
+        case .numberOutOfRange: invalid("contains a file with an invalid size")
+        case .damagedPax: invalid("has a corrupt pax header")
+        case .invalidPaxSize(let text): invalid("has a file size that is not a number: `\(text)`")
         case .extensionTooLarge: invalid("has an oversized header at byte \(position)")
-        case .nameTooLong(let count): invalid("has a name of \(count) bytes")
+        case .nameTooLong(let count): invalid("contains a file name that is too long (\(count) bytes)")
         }
     }
 
@@ -224,12 +229,13 @@ final class TarArchive: Sendable {
     private static func normalise(
         _ name: String, allowsParent: Bool = false
     ) throws(ImageError) -> String {
-        guard !name.utf8.contains(0) else { throw invalid("has a name with a zero byte") }
+        guard !name.utf8.contains(0) else { throw invalid("contains a file name with a NUL byte") }
         var parts: [String] = []
         for part in name.splitBytes(at: "/") where part != "." {
             if part == ".." {
                 guard allowsParent, !parts.isEmpty else {
-                    throw invalid("has a name that leads out of it: `\(name)`", hint: "do not trust this archive")
+                    throw invalid(
+                        "contains a path that points outside the archive: `\(name)`", hint: "do not trust this archive")
                 }
                 parts.removeLast()
             } else {
@@ -257,12 +263,14 @@ final class TarArchive: Sendable {
             initialized = done
         }
         guard done == count else {
-            throw invalid(failure == 0 ? "is cut off" : "cannot be read: \(String(cString: strerror(failure)))")
+            throw invalid(failure == 0 ? "is truncated" : "cannot be read: \(String(cString: strerror(failure)))")
         }
         return bytes
     }
 
     static func invalid(_ what: String, hint: String? = nil) -> ImageError {
-        ImageError(.imageInvalid, "the archive \(what)", hint: hint ?? "make it with `docker save` or `skopeo copy`")
+        ImageError(
+            .imageInvalid, "the archive \(what)", hint: hint ?? "create the archive with `docker save` or `skopeo copy`"
+        )
     }
 }

@@ -74,7 +74,7 @@ struct Unpacker: Sendable {
             return try await client.unary.snapshots.stat(request).info.kind == .committed
         } catch let error as RPCError where error.code == .notFound {
             return false
-        } catch { throw RuntimeError.make(error, doing: "look for a snapshot") }
+        } catch { throw RuntimeError.make(error, doing: "look up a snapshot") }
     }
 
     private func apply(
@@ -102,7 +102,7 @@ struct Unpacker: Sendable {
                 throw ImageError(
                     .digestMismatch,
                     "layer \(layer.digest) of \(image) unpacks to \(applied.digest) instead of \(diffID)",
-                    hint: "the image is damaged; build and push it again")
+                    hint: "the image is corrupt; build and push it again")
             }
             try await Self.sync(mounts)
             var commit = Containerd_Services_Snapshots_V1_CommitSnapshotRequest()
@@ -148,7 +148,7 @@ struct Unpacker: Sendable {
             guard file >= 0 else { return .failure(TaskFiles.failure("open", path)) }
             defer { close(file) }
             errno = -hm_sync_filesystem(file)
-            return errno == 0 ? .success(()) : .failure(TaskFiles.failure("write to the disk", path))
+            return errno == 0 ? .success(()) : .failure(TaskFiles.failure("sync the filesystem of", path))
         }.get()
     }
 
@@ -163,7 +163,8 @@ struct Unpacker: Sendable {
         return ImageError(
             .imageInvalid, reason.message,
             hint: isZstd
-                ? "this containerd cannot read zstd layers: build the image with gzip" : "build the image again")
+                ? "this version of containerd cannot read zstd layers: build the image with gzip compression"
+                : "rebuild the image")
     }
 
     /// Best effort: the garbage collector takes what stays once the lease ends.

@@ -20,7 +20,7 @@ extension ContainerdRuntime {
         try Task.checkCancellation()
         guard result.outcome != .passed else { return }
         guard container.service.restart == .no else {
-            throw RuntimeError(.startFailed, "its post-start command failed: \(result.detail)")
+            throw RuntimeError(.startFailed, "the post-start command failed: \(result.detail)")
         }
         // A failed start is tried again, and this program must not run twice.
         log.warning("post-start command failed", metadata: ["container": "\(container.id)"])

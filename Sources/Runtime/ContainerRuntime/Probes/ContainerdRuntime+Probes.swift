@@ -52,14 +52,15 @@ extension ContainerdRuntime {
             }
             if isFirst {
                 log.warning(
-                    "websockets are not waited for when a task stops", metadata: ["error": "\(error.reason.message)"])
+                    "cannot wait for WebSocket connections when a task stops",
+                    metadata: ["error": "\(error.reason.message)"])
             }
             return nil
         }
     }
 
     private static let noPort = ProbeResult(
-        .failed, "neither its service nor its image names a port to ask: add one to the health check")
+        .failed, "no port to check: neither the service nor its image specifies a port; add one to the health check")
 
     /// The first that takes connections, for a check that names none.
     private func portToAsk(_ named: UInt16?, of request: ProbeRequest) async -> UInt16? {
@@ -81,7 +82,7 @@ extension ContainerdRuntime {
                     limits: HTTPLimits(connect: limit, total: limit, stall: nil, bodyBytesMax: 0),
                     followsRedirects: false, trust: https ? .unverified : .system))
             return (200..<400).contains(answer.status)
-                ? ProbeResult(.passed) : ProbeResult(.failed, "GET \(path) was answered with \(answer.status)")
+                ? ProbeResult(.passed) : ProbeResult(.failed, "GET \(path) returned status \(answer.status)")
         } catch {
             return ProbeResult(.failed, "GET \(path): \(error.message)")
         }
@@ -120,12 +121,12 @@ extension ContainerdRuntime {
         case .failure(let error as RPCError) where error.code == .unknown:
             // runc's own words end with what went wrong.
             let why = error.message.split(separator: "process: ").last.map(String.init) ?? error.message
-            return ProbeResult(.failed, "the check cannot be run: \(why)")
+            return ProbeResult(.failed, "cannot run the check: \(why)")
         case .failure(let error): throw error
         case .success(0): return ProbeResult(.passed, said)
         case .success(nil):
             return ProbeResult(
-                .failed, "no answer within \(DurationText.text(milliseconds: timeoutMilliseconds))")
+                .failed, "no response within \(DurationText.text(milliseconds: timeoutMilliseconds))")
         case .success(let code?): return ProbeResult(.failed, "exit code \(code)\(said.isEmpty ? "" : ": \(said)")")
         }
     }
@@ -191,7 +192,7 @@ private final class OutputPipe: Sendable {
 
     init(path: String) throws(RuntimeError) {
         self.path = path
-        guard mkfifo(path, 0o600) == 0 else { throw TaskFiles.failure("make", path) }
+        guard mkfifo(path, 0o600) == 0 else { throw TaskFiles.failure("create", path) }
         // Open at both ends: nobody waits for the other, and the pipe ends with the last byte that was written by then.
         file = open(path, O_RDWR | O_NONBLOCK | O_CLOEXEC)
         guard file >= 0 else {

@@ -25,19 +25,19 @@ enum GRPCHealthCheck {
             let status = try await status(address, port, service, .milliseconds(timeoutMilliseconds))
             let name = statuses.indices.contains(status) ? statuses[status] : "status \(status)"
             return name == "SERVING"
-                ? ProbeResult(.passed) : ProbeResult(.failed, "the gRPC health service at port \(port) reports \(name)")
+                ? ProbeResult(.passed) : ProbeResult(.failed, "the gRPC health service on port \(port) reports \(name)")
         } catch let error as RPCError {
             let cause =
                 switch error.code {
                 case .unimplemented: "the server does not implement grpc.health.v1"
-                case .notFound: "the server does not know the service `\(service)`"
-                case .deadlineExceeded: "no answer within \(DurationText.text(milliseconds: timeoutMilliseconds))"
-                case .unavailable: "no gRPC server accepts the connection"
+                case .notFound: "the server has no service `\(service)`"
+                case .deadlineExceeded: "no response within \(DurationText.text(milliseconds: timeoutMilliseconds))"
+                case .unavailable: "cannot connect to a gRPC server"
                 default: error.message
                 }
-            return ProbeResult(.failed, "gRPC health check at port \(port): \(cause)")
+            return ProbeResult(.failed, "gRPC health check on port \(port): \(cause)")
         } catch {
-            return ProbeResult(.failed, "gRPC health check at port \(port): \(error)")
+            return ProbeResult(.failed, "gRPC health check on port \(port): \(error)")
         }
     }
 

@@ -80,15 +80,17 @@ struct ListeningPorts: Hashable, Sendable {
         if missing.isEmpty { return ProbeResult(.passed) }
         let said = missing.map { port in
             loopback.contains(port)
-                ? "its program listens at port \(port) of 127.0.0.1 only, where nobody else reaches it: let it listen at 0.0.0.0"
-                : "nothing listens at port \(port) yet"
+                ? "the container listens on port \(port) of 127.0.0.1 only, which is unreachable from outside the "
+                    + "container: listen on 0.0.0.0 instead"
+                : "nothing is listening on port \(port) yet"
         }.joined(separator: "; ")
         let isPartly = missing.count < ports.count
         let others = elsewhere(than: ports, missing)
         guard !others.isEmpty else { return ProbeResult(isPartly ? .partly : .failed, said) }
         return ProbeResult(
-            isPartly ? .partly : .elsewhere, "\(said); its program listens at \(others)",
-            hint: "publish the port it listens at, or let it listen at the published one")
+            isPartly ? .partly : .elsewhere, "\(said); the container listens on \(others)",
+            hint: "publish the port that the container listens on, or configure the app to listen on the published "
+                + "port")
     }
 
     /// Where it listens instead, which is mostly the port that was meant; empty when nowhere.

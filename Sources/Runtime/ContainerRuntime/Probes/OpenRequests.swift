@@ -79,7 +79,7 @@ final class OpenRequests: Sendable {
             }
             guard ContinuousClock.now < deadline else {
                 return open.isEmpty
-                    ? ProbeResult(.passed) : ProbeResult(.failed, "\(open.count) requests had no whole answer")
+                    ? ProbeResult(.passed) : ProbeResult(.failed, "\(plural(open.count, "request")) did not complete")
             }
             do { try await Task.sleep(for: min(pause, deadline - .now)) } catch { return ProbeResult(.passed) }
             pause = min(pause * 3 / 2, .milliseconds(100))

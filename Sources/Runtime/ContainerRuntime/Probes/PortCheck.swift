@@ -23,7 +23,7 @@ enum PortCheck {
             guard errno == EINPROGRESS else { return failure(port) }
             var event = pollfd(fd: file, events: Int16(POLLOUT), revents: 0)
             guard poll(&event, 1, Int32(min(timeoutMilliseconds, 3_600_000))) > 0 else {
-                return ProbeResult(.failed, "port \(port) took no connection in time")
+                return ProbeResult(.failed, "connection to port \(port) timed out")
             }
             var fault: Int32 = 0
             var size = socklen_t(MemoryLayout<Int32>.size)
@@ -34,6 +34,6 @@ enum PortCheck {
     }
 
     private static func failure(_ port: UInt16) -> ProbeResult {
-        ProbeResult(.failed, "port \(port) took no connection: \(String(cString: strerror(errno)))")
+        ProbeResult(.failed, "cannot connect to port \(port): \(String(cString: strerror(errno)))")
     }
 }

@@ -29,7 +29,7 @@ final class WebSocketFrames: Sendable {
             let file = socket(AF_PACKET, Int32(SOCK_DGRAM.rawValue) | O_CLOEXEC | O_NONBLOCK, everyProtocol)
             guard file >= 0 else {
                 let text: String = String(cString: strerror(errno))
-                throw RuntimeError(.networkFailed, "the kernel gives no socket for packets: \(text)")
+                throw RuntimeError(.networkFailed, "cannot open a packet socket: \(text)")
             }
             Self.filter.withUnsafeBytes { (steps: UnsafeRawBufferPointer) in
                 // A sock_fprog, for SO_ATTACH_FILTER.

@@ -19,8 +19,8 @@ public struct ImageReference: Hashable, Sendable, CustomStringConvertible {
     public init(_ text: String) throws(ImageError) {
         func invalid(_ what: String, _ hint: String? = nil) -> ImageError {
             ImageError(
-                .imageInvalid, "`\(text)` is not an image reference: \(what)",
-                hint: hint ?? "write [registry[:port]/]name[:tag] or name@sha256:…, for example nginx:1.27")
+                .imageInvalid, "invalid image reference `\(text)`: \(what)",
+                hint: hint ?? "use [registry[:port]/]name[:tag] or name@sha256:…, for example nginx:1.27")
         }
         guard !text.isEmpty else { throw invalid("it is empty") }
         guard text.utf8.count <= 512 else { throw invalid("it is longer than 512 bytes") }
@@ -30,7 +30,7 @@ public struct ImageReference: Hashable, Sendable, CustomStringConvertible {
         if let at = rest.firstIndex(of: "@") {
             let digest = String(rest[rest.index(after: at)...])
             guard Digest.isValid(digest) else {
-                throw invalid("`\(digest)` is not a digest", "digests look like sha256: and 64 hexadecimal digits")
+                throw invalid("`\(digest)` is not a digest", "a digest is sha256: followed by 64 hexadecimal digits")
             }
             self.digest = digest
             rest = rest[..<at]
@@ -41,7 +41,9 @@ public struct ImageReference: Hashable, Sendable, CustomStringConvertible {
         if let colon = rest[lastPart...].lastIndex(of: ":") {
             let tag = String(rest[rest.index(after: colon)...])
             guard Self.isTag(tag) else {
-                throw invalid("`\(tag)` is not a tag", "tags have letters, digits, `_`, `.`, `-`, at most 128")
+                throw invalid(
+                    "`\(tag)` is not a valid tag", "a tag has at most 128 characters: letters, digits, `_`, `.` and `-`"
+                )
             }
             self.tag = tag
             rest = rest[..<colon]
@@ -51,19 +53,19 @@ public struct ImageReference: Hashable, Sendable, CustomStringConvertible {
         var registry = RegistryName.hub
         let parted = RegistryName.split(rest)
         if let first = parted.registry {
-            guard RegistryName.isValid(first) else { throw invalid("`\(first)` is not a registry's host[:port]") }
+            guard RegistryName.isValid(first) else { throw invalid("`\(first)` is not a valid registry host[:port]") }
             registry = first == "index.docker.io" ? RegistryName.hub : String(first)
             rest = parted.rest
         }
         let isBareID = rest.utf8.count == 64 && rest.utf8.allSatisfy(Digest.isHex)
-        guard !isBareID else { throw invalid("64 hexadecimal digits are an id, not a name") }
+        guard !isBareID else { throw invalid("64 hexadecimal digits are an image id, not a name") }
         var repository = String(rest)
         if registry == RegistryName.hub, !repository.contains("/") { repository = "library/" + repository }
         if repository.contains(where: \.isUppercase) {
-            throw invalid("`\(rest)` has upper-case letters", "names are lower case: \(rest.lowercased())")
+            throw invalid("`\(rest)` has upper-case letters", "use lower case: \(rest.lowercased())")
         }
         let parts = repository.split(separator: "/", omittingEmptySubsequences: false)
-        guard !rest.isEmpty, parts.allSatisfy(Self.isNamePart) else { throw invalid("`\(rest)` is not a name") }
+        guard !rest.isEmpty, parts.allSatisfy(Self.isNamePart) else { throw invalid("`\(rest)` is not a valid name") }
         guard registry.utf8.count + repository.utf8.count < 255 else { throw invalid("the name is too long") }
         self.registry = registry
         self.repository = repository

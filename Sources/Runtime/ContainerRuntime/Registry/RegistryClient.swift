@@ -73,7 +73,7 @@ final class RegistryClient: Sendable {
                 .digestMismatch,
                 "registry \(source.host) sent a manifest of \(reference) with digest \(digest) "
                     + "instead of \(promised)",
-                hint: "the registry or something between is broken; do not trust this image")
+                hint: "do not trust this image: the registry or a proxy in front of it is faulty")
         }
         let type = try Self.mediaType(of: response.body, header: response.headers["Content-Type"], reference)
         return Fetched(
@@ -87,8 +87,8 @@ final class RegistryClient: Sendable {
         guard descriptor.size >= 0, descriptor.size <= bytesMax else {
             throw ImageError(
                 .imageInvalid,
-                "blob \(descriptor.digest) of \(reference) says it has \(descriptor.size) bytes; "
-                    + "at most \(bytesMax) are accepted")
+                "blob \(descriptor.digest) of \(reference) declares a size of \(descriptor.size) bytes; the limit is "
+                    + "\(bytesMax)")
         }
         let collected = Mutex<[UInt8]>([])
         try await blob(descriptor, of: reference) { bytes throws(ImageError) in collected.withLock { $0 += bytes } }
@@ -148,7 +148,7 @@ final class RegistryClient: Sendable {
                     .digestMismatch,
                     "registry \(reference.registry) sent a blob of \(reference) with digest \(digest) instead of "
                         + descriptor.digest,
-                    hint: "the image or the registry is damaged; push the image again")
+                    hint: "the image or the registry's storage is corrupt; push the image again")
         }
     }
 
@@ -158,8 +158,8 @@ final class RegistryClient: Sendable {
         for mirror in mirrors { sources.rest(mirror) }
         let names = mirrors.map(\.host).sorted().joined(separator: ", ")
         return ImageError(
-            .registryUnreachable, "mirror \(names) gave a damaged blob of \(reference)",
-            hint: "it is left alone for a while", isTransient: true)
+            .registryUnreachable, "mirror \(names) sent a corrupt blob of \(reference)",
+            hint: "the mirror is skipped for a while", isTransient: true)
     }
 
     private func wrongSize(
@@ -169,8 +169,8 @@ final class RegistryClient: Sendable {
             ?? ImageError(
                 .digestMismatch,
                 "registry \(reference.registry) sent \(got) bytes or more for blob \(descriptor.digest) of "
-                    + "\(reference); the manifest says \(descriptor.size)",
-                hint: "the image or the registry is damaged; push the image again")
+                    + "\(reference); the manifest specifies \(descriptor.size)",
+                hint: "the image or the registry's storage is corrupt; push the image again")
     }
 
     // MARK: Logins
@@ -197,14 +197,16 @@ final class RegistryClient: Sendable {
         }
         if isTaken == false {
             throw ImageError(
-                .registryDenied, "registry \(source.host) does not take this login of `\(login.username)`",
+                .registryDenied, "registry \(source.host) rejected the credentials of `\(login.username)`",
                 hint:
-                    "check user and password; where two-factor login is on, an access token takes the password's place")
+                    "check the user name and password; with two-factor authentication, use an access token as the "
+                    + "password")
         }
         guard answer.isSuccess else {
             throw ImageError(
-                .registryUnreachable, "\(source.host) does not answer as a registry does (status \(answer.status))",
-                hint: "check name and port: nothing was stored", isTransient: answer.status >= 500)
+                .registryUnreachable,
+                "\(source.host) does not respond like an image registry (status \(answer.status))",
+                hint: "check the host name and port; the login was not saved", isTransient: answer.status >= 500)
         }
     }
 
@@ -333,7 +335,7 @@ final class RegistryClient: Sendable {
         var hint = error.hint
         if error.code == .tls {
             hint =
-                "if its certificate is of your own authority, name that: hivemind daemon --registry-ca "
+                "if the registry uses a private CA, specify its certificate: hivemind daemon --registry-ca "
                 + "\(source.host)=FILE"
         }
         var unreachable = ImageError(
@@ -369,7 +371,7 @@ final class RegistryClient: Sendable {
             if let type, MediaType.manifests.contains(type) { return type }
         }
         throw ImageError(
-            .imageInvalid, "\(reference) has a manifest of type `\(inside ?? outside ?? "unknown")`",
-            hint: "build it again with a current tool: only OCI and Docker schema 2 are understood")
+            .imageInvalid, "\(reference) has an unsupported manifest type `\(inside ?? outside ?? "unknown")`",
+            hint: "rebuild the image with an up-to-date tool: only OCI and Docker schema 2 are supported")
     }
 }

@@ -147,8 +147,9 @@ final class RegistryGate: Sendable {
         let isPlain = realm.lowercased().hasPrefix("http://")
         if login != nil, isPlain, !way.isPlain, !RegistryName.isLoopback(RegistryName.host(of: realm)) {
             throw ImageError(
-                .registryDenied, "registry \(host) is reached by TLS and wants its login sent in clear to \(realm)",
-                hint: "nothing was sent; tell whoever runs the registry")
+                .registryDenied,
+                "registry \(host) uses TLS but requires credentials to be sent unencrypted to \(realm)",
+                hint: "no credentials were sent; contact the registry's administrator")
         }
         var fields: [(String, String)] = []
         if let scope = challenge.parameters["scope"] ?? scope { fields.append(("scope", scope)) }
@@ -161,7 +162,7 @@ final class RegistryGate: Sendable {
                 hint: error.hint, isTransient: error.isTransient)
         }
         guard response.isSuccess else {
-            let said = "\(realm) gives no token (status \(response.status))"
+            let said = "\(realm) did not issue a token (status \(response.status))"
             if response.status >= 500 || response.status == 429 || response.status == 408 {
                 var error = ImageError(
                     .registryUnreachable, "registry \(host): \(said)", hint: "try again later", isTransient: true)
@@ -185,8 +186,8 @@ final class RegistryGate: Sendable {
             token.utf8.allSatisfy({ $0 > 32 && $0 < 127 })
         else {
             throw ImageError(
-                .registryDenied, "what \(realm) answers has no token for registry \(host)",
-                hint: "check the name of the registry: is it one?")
+                .registryDenied, "the response from \(realm) contains no token for registry \(host)",
+                hint: "check that the name refers to an image registry")
         }
         // Until a request that is sent at its end has arrived.
         let seconds = max(1, min(answer?.expiresIn ?? 60, 86_400) - 5)

@@ -120,8 +120,8 @@ extension RegistryClient {
             let place = UploadPlace(location, base: base, asked: asked)
         else {
             throw ImageError(
-                .registryUnreachable, "registry \(reference.registry) does not say where \(what) goes",
-                hint: "is it a registry that takes images?")
+                .registryUnreachable, "registry \(reference.registry) returned no upload location for \(what)",
+                hint: "check that the registry accepts pushes")
         }
         return place
     }

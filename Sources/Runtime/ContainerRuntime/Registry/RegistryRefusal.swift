@@ -39,21 +39,21 @@ struct RegistryRefusal {
         case 401, 403: error = denial(reference, detail)
         case 404:
             error = ImageError(
-                .imageNotFound, "image \(reference) is not in \(source) (\(what): \(detail))",
-                hint: "check name and tag, or push the image"
-                    + (visitor.user == nil ? "; some registries show private images only after \(login)" : ""))
+                .imageNotFound, "image \(reference) was not found in \(source) (\(what): \(detail))",
+                hint: "check the name and tag, or push the image"
+                    + (visitor.user == nil ? "; for a private image, log in first: \(login)" : ""))
         case 429:
             error = ImageError(
-                .registryUnreachable, "\(source) limits how much is pulled (\(detail))", hint: advice, isTransient: true
+                .registryUnreachable, "\(source) is rate-limiting pulls (\(detail))", hint: advice, isTransient: true
             )
         case 400..<500 where status != 408:
             error = ImageError(
-                .registryDenied, "\(source) does not understand the question for \(reference) (\(detail))",
-                hint: "check the name \(registry): is it a registry, and is the port right?")
+                .registryDenied, "\(source) rejected the request for \(reference) as invalid (\(detail))",
+                hint: "check that \(registry) is an image registry and that the port is correct")
         default:
             error = ImageError(
-                .registryUnreachable, "\(source) failed on \(what) of \(reference) (\(detail))",
-                hint: "the fault is there, not here: try again later", isTransient: true)
+                .registryUnreachable, "\(source) returned an error for \(what) of \(reference) (\(detail))",
+                hint: "try again later: the error is on the registry's side", isTransient: true)
         }
         error.retryAfterSeconds = retryAfterSeconds
         return error
@@ -65,16 +65,16 @@ struct RegistryRefusal {
         switch status {
         case 401, 403:
             var error = error(what, of: reference)
-            if visitor.user != nil { error.reason.hint = "log in as a user who may push there: \(login)" }
+            if visitor.user != nil { error.reason.hint = "log in as a user with push permission: \(login)" }
             return error
         case 404:
             return ImageError(
-                .imageNotFound, "\(source) has no place for \(reference.name) (\(words))",
-                hint: "some registries want a repository to be made before the first push")
+                .imageNotFound, "\(source) has no repository \(reference.name) (\(words))",
+                hint: "create the repository first: some registries require this before the first push")
         case 400..<500 where status != 408 && status != 429:
             return ImageError(
-                .registryDenied, "\(source) does not take \(what) of \(reference) (\(words))",
-                hint: "check name and tag; a proxy before the registry may limit how large a request is")
+                .registryDenied, "\(source) rejected \(what) of \(reference) (\(words))",
+                hint: "check the name and tag; a proxy in front of the registry may limit the request size")
         default: return error(what, of: reference)
         }
     }
@@ -83,17 +83,18 @@ struct RegistryRefusal {
         if let missing = visitor.missing {
             return ImageError(
                 .registryUnreachable,
-                "\(source) wants a login for \(reference.name), and the cluster's cannot be had: \(missing)",
-                hint: "it is tried again; to store it anew: \(login)", isTransient: true)
+                "\(source) requires a login for \(reference.name), and the cluster's login is unavailable: \(missing)",
+                hint: "the pull is retried automatically; to save the login again: \(login)", isTransient: true)
         }
         if let user = visitor.user ?? visitor.refusedUser {
             return ImageError(
-                .registryDenied, "\(source) refuses \(reference.name) to `\(user)` (\(detail))",
-                hint: "log in again if the password or token is another by now, or as a user who may read it: \(login)")
+                .registryDenied, "\(source) denied user `\(user)` access to \(reference.name) (\(detail))",
+                hint: "log in again if the password or token has changed, or log in as a user with pull "
+                    + "permission: \(login)")
         }
         var error = ImageError(
-            .registryDenied, "\(source) refuses \(reference.name) to whoever is not logged in (\(detail))",
-            hint: "check the name; if it is right, log in: \(login)")
+            .registryDenied, "\(source) denied anonymous access to \(reference.name) (\(detail))",
+            hint: "check the image name; if it is correct, log in: \(login)")
         error.registryWithoutLogin = RegistryName.canonical(registry)
         return error
     }
@@ -101,7 +102,7 @@ struct RegistryRefusal {
     /// Against a limit.
     private var advice: String {
         let wait = retryAfterSeconds.map { "wait \($0) s" } ?? "wait"
-        if isHub, visitor.user == nil { return "log in, which allows more: \(login); or \(wait) and try again" }
-        return "\(wait) and try again; a mirror takes load off it: hivemind daemon --registry-mirror"
+        if isHub, visitor.user == nil { return "log in for a higher limit: \(login); or \(wait) and try again" }
+        return "\(wait) and try again, or use a mirror: hivemind daemon --registry-mirror"
     }
 }

@@ -119,8 +119,8 @@ final class RegistrySources: Sendable {
         for file in [settings.authorities[host]].compactMap({ $0 }) + Self.authorities(in: "\(certificates)/\(host)") {
             guard let data = FileManager.default.contents(atPath: file) else {
                 throw ImageError(
-                    .registryUnreachable, "cannot read `\(file)`, the authority of registry \(host)",
-                    hint: "check the file and its rights; see --registry-ca of `hivemind daemon`")
+                    .registryUnreachable, "cannot read `\(file)`, the CA certificate of registry \(host)",
+                    hint: "check the file and its permissions; see --registry-ca of `hivemind daemon`")
             }
             own += String(decoding: data, as: UTF8.self) + "\n"
         }

@@ -14,8 +14,8 @@ final class UploadPipe: Sendable {
         var pair: [Int32] = [-1, -1]
         guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &pair) == 0 else {
             throw ImageError(
-                .internal, "no socket for an upload: \(String(cString: strerror(errno)))",
-                hint: "raise the limit of open files", isTransient: true)
+                .internal, "cannot create a socket for the upload: \(String(cString: strerror(errno)))",
+                hint: "raise the open file limit", isTransient: true)
         }
         (reader, writer) = (pair[0], pair[1])
         let work = Task { await fill(sizeBytes, next) }

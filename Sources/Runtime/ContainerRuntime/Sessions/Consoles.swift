@@ -10,8 +10,8 @@ final class Consoles: Sendable {
     /// So long after its removal, or the start of one that runs once, a container that has ended can still be attached to.
     static let patience = Duration.seconds(60)
     static let taken = RuntimeError(
-        .startFailed, "somebody is attached to the container already",
-        hint: "wait until they leave, or start a program beside it with `hivemind exec`")
+        .startFailed, "another session is already attached to the container",
+        hint: "wait until that session detaches, or run another command in the container with `hivemind exec`")
     private static let names = ["console.in", "console.out", "console.err"]
     private static let bytesMax: Int32 = 1 << 20
 
@@ -28,7 +28,7 @@ final class Consoles: Sendable {
         do throws(RuntimeError) {
             for path in hasTerminal ? Array(paths.dropLast()) : paths {
                 unlink(path)
-                guard mkfifo(path, 0o600) == 0 else { throw TaskFiles.failure("make", path) }
+                guard mkfifo(path, 0o600) == 0 else { throw TaskFiles.failure("create", path) }
                 let file = Glibc.open(path, O_RDWR | O_NONBLOCK | O_CLOEXEC)
                 guard file >= 0 else { throw TaskFiles.failure("open", path) }
                 _ = fcntl(file, 1031, Self.bytesMax)

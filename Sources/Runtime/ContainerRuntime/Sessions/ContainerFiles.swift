@@ -66,7 +66,7 @@ struct ContainerFiles: Sendable {
             }
             // What is deleted file by file looks like a smaller tree.
             guard !mustStay || isStill(root) else {
-                throw ArchiveError("`\(directory)` was deleted or replaced while it was read")
+                throw ArchiveError("`\(directory)` was deleted or replaced while it was being read")
             }
         }
     }
@@ -87,7 +87,7 @@ struct ContainerFiles: Sendable {
         do throws(ArchiveError) { try TarReader.check(target.path, of: root, options) } catch {
             close(root)
             throw RuntimeError(
-                .mountSourceMissing, error.message, hint: "the directory it is copied into must be there")
+                .mountSourceMissing, error.message, hint: "check that the destination directory exists")
         }
         return try copying(root) { (socket, root) throws(ArchiveError) in
             try TarReader.read(to: target.path, of: root, options, socket: socket)
@@ -97,8 +97,10 @@ struct ContainerFiles: Sendable {
     private static func missing(_ path: String, _ number: Int32) -> RuntimeError {
         let text = String(cString: strerror(number))
         return RuntimeError(
-            .mountSourceMissing, number == ENOENT ? "the container has no `\(path)`" : "cannot use `\(path)`: \(text)",
-            hint: number == ENOSYS ? "this takes Linux 5.6 or later" : "look around there with `hivemind shell`")
+            .mountSourceMissing,
+            number == ENOENT ? "`\(path)` does not exist in the container" : "cannot access `\(path)`: \(text)",
+            hint: number == ENOSYS
+                ? "this operation requires Linux 5.6 or later" : "browse the container's files with `hivemind shell`")
     }
 
     /// Runs `work` on a thread with one end of a pair of sockets; the session has the other. What goes wrong comes out of the
@@ -110,7 +112,7 @@ struct ContainerFiles: Sendable {
         var errors: [Int32] = [-1, -1]
         let flags = Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
         guard socketpair(AF_UNIX, flags, 0, &data) == 0, socketpair(AF_UNIX, flags, 0, &errors) == 0 else {
-            let failure = TaskFiles.failure("make", "a pair of sockets")
+            let failure = TaskFiles.failure("create", "a pair of sockets")
             for descriptor in data + errors + [root] where descriptor >= 0 { close(descriptor) }
             throw failure
         }
@@ -126,7 +128,7 @@ struct ContainerFiles: Sendable {
         }
         guard status == 0 else {
             for descriptor in data + errors + [root] { close(descriptor) }
-            throw RuntimeError(.internal, "no thread to copy files: \(String(cString: strerror(status)))")
+            throw RuntimeError(.internal, "cannot start a thread to copy files: \(String(cString: strerror(status)))")
         }
         return PipeSession(
             PipeSession.Ends(input: data[1], output: data[1], errors: errors[1], isSocket: true),

@@ -18,7 +18,7 @@ enum ContainerPort {
         let own = IPv4Address("127.0.0.1")
         for host in [own, address].compactMap({ $0 }) {
             let socket = Glibc.socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
-            guard socket >= 0 else { throw TaskFiles.failure("make", "a socket") }
+            guard socket >= 0 else { throw TaskFiles.failure("create", "a socket") }
             var limit = timeval(tv_sec: 5, tv_usec: 0)
             setsockopt(socket, SOL_SOCKET, SO_SNDTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))
             var one: Int32 = 1
@@ -37,7 +37,7 @@ enum ContainerPort {
             close(socket)
         }
         throw RuntimeError(
-            .startFailed, "nothing answers at port \(port) of the container: \(String(cString: strerror(failure)))",
-            hint: "name a TCP port it listens on")
+            .startFailed, "cannot connect to port \(port) of the container: \(String(cString: strerror(failure)))",
+            hint: "specify a TCP port that the container listens on")
     }
 }

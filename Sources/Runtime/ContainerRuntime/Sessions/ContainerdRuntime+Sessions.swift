@@ -40,8 +40,11 @@ extension ContainerdRuntime {
         if found == nil { found = try consoles.open(session.container, in: directory, keepsInput: isPassing) }
         guard var ends = found else {
             throw RuntimeError(
-                .startFailed, "the output of the container's own process is logged, and it has no input",
-                hint: "follow it with `hivemind logs -f`, or start a program in the container with `hivemind exec`")
+                .startFailed,
+                "cannot attach to the container: its main process has no input, and its output goes to the "
+                    + "log",
+                hint: "follow the log with `hivemind logs -f`, or run a command in the container with `hivemind "
+                    + "exec`")
         }
         ends.process = ExecutedProgram.end(of: session.pid)
         let (client, id) = (client, session.container)
@@ -66,7 +69,7 @@ extension ContainerdRuntime {
             let terminal = ends.errors < 0 ? OpenTerminal.path(in: directory) : nil
             return LoggedSession(attached, try logWriter(of: id, terminal: terminal))
         } catch {
-            log.warning("a container's output is not logged", metadata: ["container": "\(id)", "error": "\(error)"])
+            log.warning("cannot log container output", metadata: ["container": "\(id)", "error": "\(error)"])
             return attached
         }
     }

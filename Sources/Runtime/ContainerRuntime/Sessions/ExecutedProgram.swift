@@ -52,7 +52,7 @@ struct ExecutedProgram: Sendable {
 
     func signal(_ text: String) async throws {
         guard let number = Signal.number(text) else {
-            throw RuntimeError(.startFailed, "`\(text)` is not a signal", hint: "use a name like SIGINT, or a number")
+            throw RuntimeError(.startFailed, "unknown signal `\(text)`", hint: "use a name like SIGINT, or a number")
         }
         if Self.endings.contains(Int32(number)), signalAll(Int32(number)) { return }
         var kill = Containerd_Services_Tasks_V1_KillRequest()
@@ -253,7 +253,7 @@ private struct ProgramPipes {
     }
 
     private static func make(_ path: String, _ mode: Int32) throws(RuntimeError) -> Int32 {
-        guard mkfifo(path, 0o600) == 0 else { throw TaskFiles.failure("make", path) }
+        guard mkfifo(path, 0o600) == 0 else { throw TaskFiles.failure("create", path) }
         let file = open(path, mode | O_NONBLOCK | O_CLOEXEC)
         guard file >= 0 else { throw TaskFiles.failure("open", path) }
         // F_SETPIPE_SZ. Less is slower, no more.

@@ -13,7 +13,7 @@ enum OpenTerminal {
         let path = path(in: directory)
         for end in [".in", ".out"] {
             unlink(path + end)
-            guard mkfifo(path + end, 0o600) == 0 else { throw TaskFiles.failure("make", path + end) }
+            guard mkfifo(path + end, 0o600) == 0 else { throw TaskFiles.failure("create", path + end) }
         }
         return path + ".in"
     }

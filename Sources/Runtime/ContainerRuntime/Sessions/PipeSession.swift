@@ -218,8 +218,8 @@ final class PipeSession: ContainerSession {
             guard status != 0 else { return }
             continuation.resume(
                 throwing: RuntimeError(
-                    .internal, "no thread for a session: \(String(cString: strerror(status)))",
-                    hint: "end some sessions on this node"))
+                    .internal, "cannot start a thread for the session: \(String(cString: strerror(status)))",
+                    hint: "close some sessions on this node"))
         }
     }
 }

@@ -22,7 +22,7 @@ final class TaskLogWriter: Sendable {
         for _ in 0..<2 {
             var pair: [Int32] = [-1, -1]
             guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &pair) == 0 else {
-                let failure = TaskFiles.failure("make", "a pair of sockets")
+                let failure = TaskFiles.failure("create", "a pair of sockets")
                 for file in own { close(file) }
                 throw failure
             }

@@ -156,6 +156,7 @@ public struct TaskLogError: ReasonError, Sendable {
     init(path: String, errno number: Int32) {
         let text = String(cString: strerror(number))
         reason = Reason(
-            number == ENOSPC ? .noSpace : .internal, "log \(path): \(text)", hint: "check the rights of that directory")
+            number == ENOSPC ? .noSpace : .internal, "cannot access log \(path): \(text)",
+            hint: "check the permissions of the log directory")
     }
 }

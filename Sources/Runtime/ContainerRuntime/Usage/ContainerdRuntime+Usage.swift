@@ -93,7 +93,7 @@ extension ContainerdRuntime {
 
     public func disk() async throws -> [TaskDisk] {
         async let logs = Blocking.run { [logStore] in logStore.sizes() }
-        let files = try await explaining("measure the files of tasks") { try await fileSizes() }
+        let files = try await explaining("measure the disk usage of tasks") { try await fileSizes() }
         let sizes = await logs
         return Set(files.keys).union(sizes.keys).sorted().map {
             TaskDisk(task: $0, fileBytes: files[$0] ?? 0, logBytes: sizes[$0] ?? 0)
