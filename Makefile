@@ -10,7 +10,7 @@ SWIFT_FILES := git ls-files --cached --others --exclude-standard -z -- '*.swift'
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-setup: ## Install what is missing to build and test (apt)
+setup: ## Install missing build and test dependencies (apt)
 	@scripts/setup test
 
 build: ## Build the programs into .build/release
@@ -21,7 +21,7 @@ debug: ## Build programs and tests for debuggers into .build/debug (a separate b
 	@scripts/setup run build
 	@scripts/build debug
 
-test: ## Run the unit tests, a share of the simulation and an end-to-end test of every feature (as root)
+test: ## Run the unit tests, part of the simulation and an end-to-end test of every feature (as root)
 	@scripts/setup test
 	@scripts/test
 
@@ -38,7 +38,7 @@ simulate: ## Run SEEDS=300 simulated clusters and the simulated nodes (SEED=n re
 	@scripts/setup build
 	@scripts/test --all simulate
 
-planted-bugs: ## See that the simulation finds every planted bug within SEEDS=10000
+planted-bugs: ## Check that the simulation finds every planted bug within SEEDS=10000
 	@scripts/setup build
 	@scripts/simulate planted
 
@@ -46,7 +46,7 @@ integration: ## Run the tests against real containerd, registry and namespaces (
 	@scripts/setup test
 	@scripts/test --all effects integration clusters
 
-soak: ## Run for hours what `make test` runs a share of: SEEDS=10000 simulated clusters, ROUNDS=50 faults of real ones, JOBS=200 in each, SCHEDULES=1000
+soak: ## Run the soak tests, which take hours: SEEDS=10000 simulated clusters, ROUNDS=50 faults in real clusters, JOBS=200 in each, SCHEDULES=1000
 	@scripts/setup test
 	@scripts/simulate soak
 	@ROUNDS=$${ROUNDS:-50} JOBS=$${JOBS:-200} SCHEDULES=$${SCHEDULES:-1000} scripts/test --all integration clusters
@@ -55,7 +55,7 @@ soak: ## Run for hours what `make test` runs a share of: SEEDS=10000 simulated c
 # All parts together take hours; `Benchmarks/run` without arguments runs them.
 PARTS ?= start daemon pull logs run network writes loss dns routes jobs aims nomad
 
-bench: ## Measure the table of docs/explanation/performance.md (as root; PARTS="..." chooses other benchmarks)
+bench: ## Run the benchmarks for docs/explanation/performance.md (as root; PARTS="..." chooses other benchmarks)
 	@scripts/setup bench
 	@scripts/build tests
 	@Benchmarks/run $(PARTS)
@@ -69,7 +69,7 @@ check: ## Check format, imports, tidy rules, documents and scripts, without a bu
 	@scripts/setup check
 	@scripts/check
 
-docs: ## Rewrite the generated parts of the documents: the CLI reference and the table of modules
+docs: ## Regenerate the CLI reference and the table of modules
 	@scripts/check --write docs
 
 coverage: ## Run the unit tests in an instrumented build; print coverage by module and write out/coverage.lcov
@@ -87,20 +87,20 @@ demo: ## Install, build, start a node and deploy a three-replica app (KEEP=1 lea
 PREFIX ?= /usr/local
 programs = $(if $(HIVEMIND_BIN),$(HIVEMIND_BIN),.build/release)
 
-install: ## Put programs, service, completions and manual page below PREFIX=/usr/local (and DESTDIR)
+install: ## Install the programs, systemd service, completions and manual page under PREFIX=/usr/local (and DESTDIR)
 	@$(if $(HIVEMIND_BIN),,$(MAKE) --no-print-directory build)
 	@packaging/tree "$(programs)" "$(DESTDIR)" "$(PREFIX)" --strip
 
-package: ## Make .deb packages and archives in out/, for nodes and for the client alone
+package: ## Build .deb packages and archives in out/, for nodes and for the client alone
 	@scripts/setup package
 	@$(if $(HIVEMIND_BIN),,$(MAKE) --no-print-directory build)
 	@packaging/build "$(programs)" $(if $(HIVEMIND_BIN),--quick)
 
-vm-test: package ## Install the package in a virtual Debian and try boot, power cut, shutdown, removal (slow; CASES="...", SUITE=trixie)
+vm-test: package ## Install the package in a Debian VM and test boot, power loss, shutdown and removal (slow; CASES="...", SUITE=trixie)
 	@scripts/setup vm
 	@scripts/vm-test $(CASES)
 
-apps-test: ## Bring up, use, update, roll back and take down ten Compose applications (as root; CASES="...", NODES="1 3")
+apps-test: ## Deploy, use, update, roll back and delete ten Compose applications (as root; CASES="...", NODES="1 3")
 	@scripts/setup apps
 	@$(if $(HIVEMIND_BIN),,$(MAKE) --no-print-directory build)
 	@scripts/apps-test $(CASES)

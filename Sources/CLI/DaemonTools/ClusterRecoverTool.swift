@@ -49,7 +49,7 @@ extension ClusterRecover: DaemonTool {
         if report.uncertainEntries > 0 {
             block.add(
                 "uncertain",
-                "\(plural(Int(report.uncertainEntries), "entry", "entries")) that may not have been "
+                "\(plural(report.uncertainEntries, "entry", "entries")) that may not have been "
                     + "committed (kept)", .busy)
         }
         block.add("voters", report.voters.map { "\($0)" }.joined(separator: ", "))

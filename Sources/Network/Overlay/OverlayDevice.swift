@@ -61,6 +61,7 @@ struct OverlayDevice: Hashable, Sendable {
             )
             : NetworkError(
                 .invalid,
+                // Released wording: `doctor` of 0.2.0 looks for "is an address of `lo` only".
                 "\(address) is an address of `lo` only, so other nodes cannot reach it",
                 hint: "pass the address of another network interface to --advertise"
             )

@@ -32,7 +32,8 @@ enum ProxyBodyLimit {
             "    http-request set-var(txn.held) url,length,add(txn.held) if \(isHeld)",
             "    http-request set-var(txn.held) req.hdrs,length,add(txn.held) if \(isHeld)",
             "    http-request return status 411 content-type text/plain string "
-                + "\"a request of this size needs a Content-Length\\n\" if { var(txn.held) -m int gt \(heldBytesMax) }",
+                + "\"a request of this size requires a Content-Length header\\n\" "
+                + "if { var(txn.held) -m int gt \(heldBytesMax) }",
         ]
         return lines + judging
     }

@@ -167,7 +167,7 @@ struct ProxyConfiguration: Hashable, Sendable {
                 """, frontend,
                 """
                 backend none
-                    http-request return status 404 content-type text/plain string "there is no route for this address\\n"
+                    http-request return status 404 content-type text/plain string "no route is configured for this address\\n"
 
                 """,
                 ProxyKeeping.section, sleepers, logins.sections,
@@ -215,8 +215,8 @@ struct ProxyConfiguration: Hashable, Sendable {
         }
         lines += [
             "    http-request return status 431 content-type text/plain string "
-                + "\"the headers of this request have more than \(Self.headerBytesMax >> 10) KiB: most often cookies have grown\\n\" "
-                + "if { req.hdrs,length gt \(Self.headerBytesMax) }"
+                + "\"the request headers are larger than \(Self.headerBytesMax >> 10) KiB: "
+                + "try clearing your cookies for this site\\n\" if { req.hdrs,length gt \(Self.headerBytesMax) }"
         ]
         lines += ProxyPath.lines(for: choices.places)
         lines += [
@@ -309,7 +309,7 @@ struct ProxyConfiguration: Hashable, Sendable {
                     target.isOnNodes ? "    option redispatch 1" : "    no option redispatch",
                     "    retries \(Self.wakeSeconds)",
                     "    http-error status 503 content-type text/plain string "
-                        + "\"no replica of this app answers yet: try again soon\\n\" hdr Retry-After 10",
+                        + "\"this app is not ready yet: try again in a few seconds\\n\" hdr Retry-After 10",
                 ]
             }
         }
@@ -349,6 +349,6 @@ struct ProxyConfiguration: Hashable, Sendable {
     private static let maintenancePage = """
         <!doctype html><meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>Back soon</title>\
         <body style="font:1.2em system-ui;margin:20vh auto;max-width:30em;text-align:center">\
-        <h1>Back soon</h1><p>This site is being worked on.</p>
+        <h1>Back soon</h1><p>This site is down for maintenance.</p>
         """
 }

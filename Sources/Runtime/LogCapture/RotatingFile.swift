@@ -45,8 +45,9 @@ struct RotatingFile {
         }
         guard ensureOpen() else { return dropAll() }
         if dropped > 0 {
+            let lines: String = dropped == 1 ? "1 line was" : "\(dropped) lines were"
             let notice =
-                LineTime.now() + Array(" stderr F [\(dropped) \(dropped == 1 ? "line was" : "lines were") lost: ".utf8)
+                LineTime.now() + Array(" stderr F [\(lines) lost: ".utf8)
                 + Self.text(failure)
             guard write(whole: notice + Array("]\n".utf8)) else { return dropAll() }
             dropped = 0

@@ -72,9 +72,9 @@ enum StartFailure {
                     .commandNotExecutable, "command `\(command)` is not executable in the image",
                     hint: "the command must be a file that the container's user has permission to execute")
             }
-            if lower.contains("exec format error") { return wrongFormat(command) }
+            if lower.contains("exec format error") { return wrongFormat("command `\(command)`") }
         }
-        if lower.contains("exec format error") { return wrongFormat("of the container") }
+        if lower.contains("exec format error") { return wrongFormat("the container's command") }
         if lower.contains("unable to find user") || lower.contains("no matching entries in passwd file") {
             return Reason(
                 .userNotFound, "the image has no such user: \(detail)", hint: "use a numeric id: --user 1000:1000")
@@ -87,7 +87,7 @@ enum StartFailure {
 
     private static func wrongFormat(_ command: String) -> Reason {
         Reason(
-            .commandNotExecutable, "command `\(command)` cannot run on this machine (wrong executable format)",
+            .commandNotExecutable, "\(command) cannot run on this machine (wrong executable format)",
             hint: "check that the image is built for this architecture and that a script starts with `#!`")
     }
 

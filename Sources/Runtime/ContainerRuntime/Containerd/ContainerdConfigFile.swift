@@ -42,7 +42,7 @@ struct ContainerdConfigFile: Hashable, Sendable {
     /// Version 2 of the format: 1.x knows no newer one, 2.x reads it.
     var text: String {
         """
-        # Made anew at each start of hivemind.
+        # Regenerated each time hivemind starts.
         version = 2
         root = "\(directory)/root"
         state = "\(state)"

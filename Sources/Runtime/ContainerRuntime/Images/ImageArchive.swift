@@ -45,6 +45,7 @@ struct ImageArchive: Sendable {
         } else if tar.entries["manifest.json"] != nil {
             images = try Self.legacyImages(tar)
         } else {
+            // Released wording: `image import` of 0.2.0 looks for "the archive has neither ".
             throw TarArchive.invalid("has neither index.json (OCI layout) nor manifest.json (docker save)")
         }
         guard !images.isEmpty else { throw TarArchive.invalid("contains no image") }

@@ -153,7 +153,7 @@ final class TarArchive: Sendable {
     private static func readHeaders(_ descriptor: Int32) throws(ImageError) -> [String: Entry] {
         let end = Int64(lseek(descriptor, 0, SEEK_END))
         guard end >= 512 else {
-            throw invalid("is not a tar archive: its size is only \(plural(Int(max(0, end)), "byte"))")
+            throw invalid("is not a tar archive: its size is only \(plural(max(0, end), "byte"))")
         }
         var entries: [String: Entry] = [:]
         var position: Int64 = 0
@@ -269,8 +269,10 @@ final class TarArchive: Sendable {
     }
 
     static func invalid(_ what: String, hint: String? = nil) -> ImageError {
+        // Released wording: `image import` of 0.2.0 looks for the prefix "the archive ".
         ImageError(
-            .imageInvalid, "the archive \(what)", hint: hint ?? "create the archive with `docker save` or `skopeo copy`"
+            .imageInvalid, "the archive \(what)",
+            hint: hint ?? "create the archive with `docker save` or `skopeo copy`"
         )
     }
 }
