@@ -36,7 +36,8 @@ package struct ModelServeFile: Sendable {
             refuse(
                 "", documents.count > 1 ? "the file has \(documents.count) documents" : "the file defines no model",
                 at: documents.dropFirst().first?.place ?? start,
-                hint: documents.count > 1 ? "write one model a file" : "begin with `hivemind model init`")
+                hint: documents.count > 1
+                    ? "define one model per file" : "run `hivemind model init` to create a model file")
             return
         }
         for (key, value) in map.entries {
@@ -84,8 +85,8 @@ package struct ModelServeFile: Sendable {
     private mutating func refuseUnknown(_ key: String, among keys: [String], at place: Place) {
         let nearest = Suggestion.nearest(to: key, among: keys)
         refuse(
-            key, "does not exist", at: place,
-            hint: nearest.map { "did you mean `\($0)`?" } ?? "there are \(keys.joined(separator: ", "))")
+            key, "is not a valid key", at: place,
+            hint: nearest.map { "did you mean `\($0)`?" } ?? "use one of: \(keys.joined(separator: ", "))")
     }
 }
 
@@ -97,7 +98,11 @@ extension ModelServeFile {
         ServedModelReport(
             model: definition.name,
             items: faults.isEmpty
-                ? [.init("file", .pass, "says all that \(definition.profile?.title ?? definition.runtime) needs")]
+                ? [
+                    .init(
+                        "file", .pass,
+                        "has all the settings that \(definition.profile?.title ?? definition.runtime) needs")
+                ]
                 : faults.map { .init("file", .fail, $0.text, hint: $0.what.hint) })
     }
 
@@ -122,19 +127,19 @@ extension ModelServeFile {
         if let bool = value.bool { return bool ? "true" : "false" }
         // 1.10 would arrive as 1.1.
         let isScalar = value.list == nil && value.map == nil && !value.isNull
-        refuse(key, "is not a text", at: value.place, hint: isScalar ? "put the number in quotes" : nil)
+        refuse(key, "must be a string", at: value.place, hint: isScalar ? "put the number in quotes" : nil)
         return nil
     }
 
     private mutating func integer(_ key: String, _ value: Value) -> Int? {
         if let integer = value.integer { return integer }
-        refuse(key, "is not a whole number", at: value.place)
+        refuse(key, "must be an integer", at: value.place)
         return nil
     }
 
     private mutating func texts(_ key: String, _ value: Value) -> [String] {
         guard let list = value.list else {
-            refuse(key, "is not a list", at: value.place, hint: "write each word by itself: [one, two]")
+            refuse(key, "must be a list", at: value.place, hint: "list each item separately: [one, two]")
             return []
         }
         return list.compactMap { text(key, $0) }
@@ -142,7 +147,7 @@ extension ModelServeFile {
 
     private mutating func pairs(_ key: String, _ value: Value) -> [String: String] {
         guard let map = value.map else {
-            refuse(key, "is not a map", at: value.place, hint: "write NAME: value, a line each")
+            refuse(key, "must be a map", at: value.place, hint: "use one NAME: value per line")
             return [:]
         }
         var pairs: [String: String] = [:]
@@ -152,20 +157,20 @@ extension ModelServeFile {
 
     private mutating func readOrder(_ value: Value) {
         definition.order = value.text.flatMap { UpdateRules.Order(rawValue: $0) }
-        if definition.order == nil { refuse("order", "is neither start-first nor stop-first", at: value.place) }
+        if definition.order == nil { refuse("order", "must be start-first or stop-first", at: value.place) }
     }
 
     private mutating func readLoadTime(_ value: Value) {
         do throws(DurationText.Fault) {
             definition.loadMilliseconds = try DurationText.milliseconds(value.text ?? "")
         } catch {
-            refuse("load_time", error.why, at: value.place, hint: "write it as 30m")
+            refuse("load_time", error.why, at: value.place, hint: "use a duration such as 30m")
         }
     }
 
     private mutating func readResources(_ value: Value) {
         guard let map = value.map else {
-            return refuse("resources", "is not a map", at: value.place, hint: "write {cpus: 4, memory: 16g}")
+            return refuse("resources", "must be a map", at: value.place, hint: "use the format {cpus: 4, memory: 16g}")
         }
         for (key, value) in map.entries where !value.isNull {
             let name = "resources.\(key)"

@@ -19,14 +19,19 @@ struct BorrowedMounts: Sendable {
             let parts = text.split(separator: ":").map(String.init)
             guard !text.hasPrefix("container:"), let lender = project.services.first(where: { $0.name == parts.first })
             else {
-                result.verdicts.append((.refused, "`\(text)` is no service of this file: name the volumes in both"))
+                result.verdicts.append(
+                    (.refused, "`\(text)` is not a service in this file; mount the same named volumes in both instead"))
                 continue
             }
             var lent = of(lender, in: project, known: &known).mounts
             for mount in lender.mounts where mount.kind != .tmpfs { lent[mount.target] = (mount, lender.name) }
             if lent.isEmpty {
                 result.verdicts.append(
-                    (.changed, "volumes that only the image of `\(lender.name)` names are not shared: write them there")
+                    (
+                        .changed,
+                        "volumes declared only by the image of `\(lender.name)` are not shared; add them to that "
+                            + "service's `volumes`"
+                    )
                 )
             }
             for (target, entry) in lent {
@@ -37,7 +42,8 @@ struct BorrowedMounts: Sendable {
         }
         for mount in service.mounts { result.mounts[mount.target] = nil }
         if service["volumes_from"] != nil, result.verdicts.isEmpty {
-            result.verdicts.append((.honoured, "it has what the file mounts there, not what an image alone names"))
+            result.verdicts.append(
+                (.honoured, "shares the mounts listed in the file, but not volumes declared only by an image"))
         }
         known[service.name] = result
         return result

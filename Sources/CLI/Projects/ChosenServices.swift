@@ -20,7 +20,9 @@ package struct ChosenServices: Sendable {
         for text in scale {
             let parts = text.split(separator: "=", maxSplits: 1).map(String.init)
             guard parts.count == 2, let count = Int(parts[1]), (0...1000).contains(count) else {
-                throw .usage("--scale `\(text)` says no number of replicas", hint: "write it like --scale web=3")
+                throw .usage(
+                    "invalid --scale `\(text)`: expected SERVICE=NUMBER, with a number from 0 to 1000",
+                    hint: "use a value such as --scale web=3")
             }
             replicas[parts[0]] = count
         }
@@ -30,8 +32,8 @@ package struct ChosenServices: Sendable {
     package func plan(_ whole: ProjectPlan, of project: Project) throws(CLIError) -> ProjectPlan {
         for name in names + replicas.keys.sorted() where !project.services.contains(where: { $0.name == name }) {
             throw .usage(
-                "there is no service `\(name)` in the Compose file, and no directory of that name",
-                hint: "there are \(project.services.map(\.name).joined(separator: ", "))")
+                "`\(name)` is neither a service in the Compose file nor a directory",
+                hint: "use one of: \(project.services.map(\.name).joined(separator: ", "))")
         }
         var chosen = Set(names.isEmpty ? project.services.map(\.name) : names)
         var open = takesDependencies ? Array(chosen) : []
@@ -40,7 +42,9 @@ package struct ChosenServices: Sendable {
             open += needed.filter { chosen.insert($0).inserted }
         }
         if let name = replicas.keys.sorted().first(where: { !chosen.contains($0) }) {
-            throw .usage("--scale names `\(name)`, which is left as it is", hint: "name it among the services, too")
+            throw .usage(
+                "cannot scale `\(name)`: it is not among the selected services",
+                hint: "add it to the services in the command")
         }
         return whole.part(chosen, of: project, replicas: replicas)
     }

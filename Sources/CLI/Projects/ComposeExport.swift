@@ -23,7 +23,9 @@ package struct ComposeExport: Sendable {
     /// - Parameter configs: what they say, by name.
     package init(app: String, _ services: [ServiceSpec], routes: [ProjectRoute] = [], configs: [String: String] = [:]) {
         for spec in services {
-            for other in spec.otherContainers { losses.append("`\(spec.name)`: the container \(other.spec.name)") }
+            for other in spec.otherContainers {
+                losses.append("`\(spec.name)`: the additional container \(other.spec.name)")
+            }
             if spec.pod?.fileGroup != nil { losses.append("`\(spec.name)`: the group that owns its volumes") }
             for mount in spec.mainContainer.mounts where mount.subPath ?? mount.subPathExpression != nil {
                 losses.append("`\(spec.name)`: the subpath of \(mount.target)")
@@ -39,13 +41,14 @@ package struct ComposeExport: Sendable {
         var entries: [String: JSONValue] = [:]
         for spec in services {
             for file in spec[.secret] where file.variable != nil {
-                losses.append("`\(spec.name)`: secret \(file.name) as a variable")
+                losses.append("`\(spec.name)`: secret \(file.name) as an environment variable")
             }
             if spec.hasReplicaVolumes {
-                losses.append("`\(spec.name)`: a volume for each replica, whose name Docker refuses")
+                losses.append("`\(spec.name)`: per-replica volumes, whose names Docker rejects")
             }
             for name in (spec.options?.facts ?? [:]).keys.sorted() {
-                losses.append("`\(spec.name)`: the variable \(name), which says where it runs")
+                losses.append(
+                    "`\(spec.name)`: the environment variable \(name), which is set from task or node metadata")
             }
             if spec.health?.separate != nil { losses.append("`\(spec.name)`: separate liveness and startup probes") }
             if spec.discovery != nil { losses.append("`\(spec.name)`: headless names and forwarded ports") }
@@ -54,7 +57,7 @@ package struct ComposeExport: Sendable {
             }
             if spec.options?.ordinals != nil { losses.append("`\(spec.name)`: numbered host names") }
             for name in spec.options?.expand ?? [] { losses.append("`\(spec.name)`: the expansion of $(\(name))") }
-            if let role = spec.identity { losses.append("`\(spec.name)`: that it may use the API as \(role.rawValue)") }
+            if let role = spec.identity { losses.append("`\(spec.name)`: API access with the role \(role.rawValue)") }
             if spec.placement?.tolerations.isEmpty == false { losses.append("`\(spec.name)`: tolerations") }
             var entry = Self.service(spec, names).compactMapValues(\.self)
             let mine = routes.filter { route in
@@ -84,7 +87,7 @@ package struct ComposeExport: Sendable {
         if !networks.isEmpty {
             top["networks"] = .object(networks)
             for spec in services where spec.networks == nil && spec.isInCluster {
-                losses.append("`\(spec.name)`: that services of every network reach it")
+                losses.append("`\(spec.name)`: access from services on every network")
             }
         }
         file = .object(top)

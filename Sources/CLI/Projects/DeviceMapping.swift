@@ -14,7 +14,7 @@ enum DeviceMapping {
         if request.driver == "cdi" {
             let parts = request.ids.map { $0.split(separator: "=", maxSplits: 1).map(String.init) }
             guard !parts.isEmpty, parts.allSatisfy({ $0.count == 2 }) else {
-                return [.failure(Fault(message: "driver `cdi` takes device_ids like nvidia.com/gpu=0"))]
+                return [.failure(Fault(message: "driver `cdi` requires device_ids such as nvidia.com/gpu=0"))]
             }
             return Dictionary(grouping: parts, by: { $0[0] }).sorted { $0.key < $1.key }.map { kind, parts in
                 .success(reservation(kind, names: parts.map { $0[1] }, count: nil))
@@ -24,7 +24,8 @@ enum DeviceMapping {
             return [
                 .failure(
                     Fault(
-                        message: "driver `\(request.driver ?? "")` is not known; name it by CDI: driver: VENDOR/CLASS"))
+                        message: "unknown device driver `\(request.driver ?? "")`; use a CDI kind: driver: "
+                            + "VENDOR/CLASS"))
             ]
         }
         let isGPU = request.capabilities.isEmpty || request.capabilities.contains("gpu")
@@ -32,8 +33,9 @@ enum DeviceMapping {
             return [
                 .failure(
                     Fault(
-                        message: "nobody knows a device that can do \(request.capabilities.joined(separator: ", ")); "
-                            + "name it by CDI: driver: VENDOR/CLASS"))
+                        message: "no known device has the capabilities "
+                            + "\(request.capabilities.joined(separator: ", ")); use a CDI kind: driver: "
+                            + "VENDOR/CLASS"))
             ]
         }
         return [.success(reservation(kind, names: request.ids, count: request.count))]

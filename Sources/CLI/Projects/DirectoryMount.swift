@@ -44,7 +44,8 @@ extension DirectoryMount {
     /// Tells the user about a mount that stays as version 0.2.0 made it.
     var oldFormMessage: String {
         guard !isReadOnly else {
-            return "only its files are read-only; the directory will be too once the service is replaced"
+            return "only the files are read-only; the directory becomes read-only when the service's tasks are "
+                + "replaced"
         }
         return
             "files written here are LOST when the task is replaced, because an older version deployed the service; save them "

@@ -48,10 +48,10 @@ struct FileSources: Sendable {
                 return
             }
         case .variable(let name, let value):
-            guard let value else { return refuse("the variable `\(name)` is not set", remedy: .setVariable) }
+            guard let value else { return refuse("environment variable `\(name)` is not set", remedy: .setVariable) }
             content = Array(value.utf8)
         case .text(let text): content = Array(text.utf8)
-        case .driver(let driver): return refuse("there is no driver `\(driver)`")
+        case .driver(let driver): return refuse("driver `\(driver)` is not supported")
         }
         names[kind, default: [:]][source.name] = name
         // An exported file says what a config said then, for a cluster that lacks it.

@@ -28,7 +28,9 @@ package struct ImagePlatform: Hashable, Sendable {
             !part.isEmpty && part.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") }
         }
         guard isPlain, parts.count == 2 || parts.count == 3 else {
-            throw .usage("--platform `\(text)` is not a platform", hint: "write linux/amd64 or linux/arm64")
+            throw .usage(
+                "invalid --platform `\(text)`: expected OS/ARCH[/VARIANT]",
+                hint: "use a platform such as linux/amd64 or linux/arm64")
         }
         self.init(os: parts[0], architecture: parts[1], variant: parts.count == 3 ? parts[2] : nil)
     }

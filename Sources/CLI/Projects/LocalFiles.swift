@@ -19,11 +19,11 @@ package struct LocalFiles: Sendable {
 
     package func read(_ path: String) throws(CLIError) -> [UInt8] {
         switch kind(path) {
-        case .missing: throw CLIError(.notFound, "the file `\(path)` does not exist")
-        case .directory: throw CLIError.usage("`\(path)` is a directory, and a file is wanted")
+        case .missing: throw CLIError(.notFound, "file `\(path)` does not exist")
+        case .directory: throw CLIError.usage("`\(path)` is a directory, not a file")
         case .file:
             do { return try access.read(path) } catch {
-                throw CLIError(.general, "the file `\(path)` cannot be read: \(error.reason)")
+                throw CLIError(.general, "cannot read file `\(path)`: \(error.reason)")
             }
         }
     }

@@ -32,7 +32,7 @@ struct MountMapping: Sendable {
     private static let filesMax = 50
     private static let textBytesMax = 1 << 20
     private static let limits =
-        "which takes \(textBytesMax >> 10) KiB of text and \(Validation.secretBytesMax >> 10) KiB of other files"
+        "the limit is \(textBytesMax >> 10) KiB for text and \(Validation.secretBytesMax >> 10) KiB for other files"
     /// Where the node has its own of these, they mean the same everywhere.
     private static let common = [
         "/etc/localtime", "/etc/timezone", "/proc", "/sys", "/dev", "/lib/modules", "/etc/machine-id",
@@ -68,10 +68,18 @@ struct MountMapping: Sendable {
         case .bind:
             let word = mount.propagation ?? ""
             if word.hasSuffix("shared") || word.hasSuffix("slave") {
-                verdicts.append((.changed, "what is mounted below it later is not seen on the other side"))
+                verdicts.append(
+                    (
+                        .changed,
+                        "mount propagation is not supported: later mounts below this path are not shared between "
+                            + "host and container"
+                    ))
             }
         case .volume:
-            if mount.staysEmpty { verdicts.append((.changed, "a new volume gets what the image has there")) }
+            if mount.staysEmpty {
+                verdicts.append(
+                    (.changed, "`nocopy` has no effect: a new volume is filled with the image's files at this path"))
+            }
         case .tmpfs, .nfs, .emptyDirectory: break
         }
         return verdicts
@@ -87,7 +95,7 @@ struct MountMapping: Sendable {
                 mounts.append(MountSpec(source: .nfs(export), target: mount.target, readOnly: isReadOnly))
                 return nil
             }
-            if mount.subpath != nil { return (.refused, "a part of a volume cannot be mounted by itself") }
+            if mount.subpath != nil { return (.refused, "mounting a subpath of a volume is not supported") }
             if let source = mount.source, let path = known.bound[source] {
                 var mount = mount
                 mount.source = path.path
@@ -106,7 +114,7 @@ struct MountMapping: Sendable {
             volumes.append(name)
             append(.volume(name), mount)
             return replaced.map {
-                (.changed, "it gets a new anonymous volume, `\(name)`; the earlier data stays in volume `\($0)`")
+                (.changed, "a new anonymous volume `\(name)` is mounted; the previous data stays in volume `\($0)`")
             }
         case .tmpfs:
             append(.tmpfs(sizeBytes: mount.sizeBytes.map(Int64.init)), mount)
@@ -116,7 +124,7 @@ struct MountMapping: Sendable {
                 return nil
             } catch { return (.refused, error.message) }
         case .bind: return bind(mount)
-        case .image, .npipe, .cluster: return (.refused, "`\(mount.kind.rawValue)` cannot be mounted")
+        case .image, .npipe, .cluster: return (.refused, "mounts of type `\(mount.kind.rawValue)` are not supported")
         }
     }
 
@@ -125,9 +133,9 @@ struct MountMapping: Sendable {
     }
 
     private mutating func bind(_ mount: Project.Mount) -> Verdict? {
-        guard let source = mount.source else { return (.refused, "it has no source") }
+        guard let source = mount.source else { return (.refused, "the bind mount has no source") }
         if source.hasSuffix("/docker.sock") {
-            return (.changed, "there is no Docker on the nodes: what asks it for containers finds none")
+            return (.changed, "nodes do not run Docker, so programs that use the Docker socket find no containers")
         }
         if let absent = ground.absent { return bind(mount, source, without: absent) }
         let kind = ground.files.kind(source)
@@ -145,8 +153,9 @@ struct MountMapping: Sendable {
         if let name = known.name(ofPath: source), ground.files.isVoid(source) {
             volumes.append(name)
             append(.volume(name), mount)
-            let why = kind == .missing ? "the path does not exist here" : "there is nothing in it here"
-            return (.changed, "\(why): it is volume `\(name)`")
+            let why =
+                kind == .missing ? "the path does not exist on this machine" : "the directory is empty on this machine"
+            return (.changed, "\(why), so volume `\(name)` is mounted instead")
         }
         switch kind {
         case .missing: return (.refused, "`\(source)` does not exist")
@@ -154,12 +163,12 @@ struct MountMapping: Sendable {
             guard let file = try? ground.files.read(source), add(file, source, mount.target) else {
                 return (
                     .refused,
-                    "`\(source)` is too large to go to the nodes, \(Self.limits); mount its directory instead, and "
-                        + "copy that into a volume with `hivemind volume import`"
+                    "`\(source)` is too large to copy to the nodes (\(Self.limits)); mount its directory instead, "
+                        + "and copy the directory into a volume with `hivemind volume import`"
                 )
             }
-            let advice = mount.isReadOnly ? "" : ": writes to it fail; to keep them, mount its directory instead"
-            return (.changed, "the file goes to the nodes as it is now, read-only\(advice)")
+            let advice = mount.isReadOnly ? "" : "; writes to it fail, so mount its directory if you need them"
+            return (.changed, "the file is copied to the nodes and mounted read-only\(advice)")
         case .directory:
             var mount = mount
             mount.target = PathText.clean(mount.target)
@@ -187,8 +196,8 @@ struct MountMapping: Sendable {
         append(.volume(name), mount)
         return (
             .changed,
-            "it is volume `\(name)`; the directory is too large for a release, so its changes are not deployed. "
-                + "To replace all files of the volume: `\(command) --stop`"
+            "volume `\(name)` is mounted instead; the directory is too large for a release, so changes to it are not "
+                + "deployed. To replace all files in the volume, run `\(command) --stop`"
         )
     }
 
@@ -198,13 +207,13 @@ struct MountMapping: Sendable {
         // A mount inside this one hides the files below it.
         let inner = targets.filter { $0.hasBytePrefix("\(mount.target)/") }
         let found = all.filter { file in !inner.contains { "\(mount.target)/\(file.path)/".hasBytePrefix("\($0)/") } }
-        let count = found.count == 1 ? "its one file goes" : "\(found.count) files go"
+        let count = found.count == 1 ? "1 file is copied" : "\(found.count) files are copied"
         let holder = volume(holdingWritesTo: mount, files: found.map(\.path))
         let volume = holder == nil && !needsSeveralNodes ? known.name(ofPath: source) : nil
         let before = (configs: configs.count, secrets: secrets.count)
         for file in found { _ = add(file.content, "\(source)/\(file.path)", "\(mount.target)/\(file.path)") }
         if let holder {
-            return (.changed, "\(count) to the nodes read-only; new files are kept in volume `\(holder)`")
+            return (.changed, "\(count) to the nodes and mounted read-only; new files are stored in volume `\(holder)`")
         }
         let kept = imageVolumes(below: mount.target)
         directoryMounts.append(
@@ -214,21 +223,25 @@ struct MountMapping: Sendable {
             // The files are mounted one by one on top of it.
             mounts.append(MountSpec(source: .tmpfs(sizeBytes: nil), target: mount.target, readOnly: true, mode: "755"))
             let why =
-                needsSeveralNodes ? "its replicas must run on several nodes" : "not all nodes run version 0.3.0 yet"
-            let rest = mount.isReadOnly ? "" : ": writes fail, because \(why)"
+                needsSeveralNodes
+                ? "the service's replicas must run on several nodes" : "not all nodes run version 0.3.0 yet"
+            let rest = mount.isReadOnly ? "" : "; writes fail because \(why)"
             return (
-                .changed, "\(count) to the nodes as \(found.count == 1 ? "it is" : "they are") now, read-only\(rest)"
+                .changed, "\(count) to the nodes and mounted read-only\(rest)"
             )
         }
         for index in configs.indices.dropFirst(before.configs) { configs[index].copied = true }
         for index in secrets.indices.dropFirst(before.secrets) { secrets[index].copied = true }
         volumes.append(volume)
         append(.volume(volume), mount)
-        guard !mount.isReadOnly else { return (.changed, "it is volume `\(volume)`, which another mount writes to") }
+        guard !mount.isReadOnly else {
+            return (.changed, "volume `\(volume)` is mounted instead, because another mount writes to this directory")
+        }
         return (
             .changed,
-            "it is volume `\(volume)`, which keeps what is written; \(count) into it, unless a container has changed the file. "
-                + "All replicas run on that volume's node: if nothing writes here, add `:ro`"
+            "volume `\(volume)` is mounted instead and keeps the container's writes; \(count) into it, except files "
+                + "that a container has changed. All replicas run on that volume's node; add `:ro` if the service "
+                + "does not write here"
         )
     }
 
@@ -276,11 +289,12 @@ struct MountMapping: Sendable {
         guard source != absent, !source.hasPrefix("\(absent)/") else {
             return (
                 .refused,
-                "`\(source)` lies beside the Compose file, which was sent alone: name a volume, or use `hivemind up`"
+                "`\(source)` is in the project directory, but only the Compose file was uploaded; use a named "
+                    + "volume, or deploy with `hivemind up`"
             )
         }
         append(.bind(source), mount)
-        return Self.isCommon(source) ? nil : (.changed, "it is that path of each node that runs the service")
+        return Self.isCommon(source) ? nil : (.changed, "the path is mounted from each node that runs the service")
     }
 
     /// Whether a path is of this machine, and the service may run on another one.

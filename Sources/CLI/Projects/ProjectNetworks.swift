@@ -30,7 +30,7 @@ struct ProjectNetworks: Sendable {
     static func findings(of network: Project.Network) -> [KeyFinding] {
         let name = "networks.\(network.name)"
         if network.isExternal {
-            let message = "shared with apps of the namespace that name it; it need not exist"
+            let message = "shared with other apps in the namespace that use this network; it does not have to exist"
             return [KeyFinding(.honoured, nil, name, message, at: network.place)]
         }
         var findings: [KeyFinding] = []
@@ -43,13 +43,17 @@ struct ProjectNetworks: Sendable {
     }
 
     private static let words: [String: (verdict: KeyFinding.Verdict, message: String)] = [
-        "attachable": (.ignored, "apps of the namespace that name a network share it"),
-        "driver": (.changed, "containers have addresses of the cluster: publish ports, or write network_mode: host"),
-        "driver_opts": (.ignored, "the network of the cluster has none of them"),
-        "enable_ipv4": (.ignored, "the nodes say which addresses containers have"),
-        "enable_ipv6": (.ignored, "the nodes say which addresses containers have"),
-        "internal": (.honoured, "services on no other network reach containers alone; published ports stay open"),
-        "ipam": (.changed, "addresses are given by the cluster; use the names"),
-        "labels": (.ignored, "nobody reads them here"),
+        "attachable": (.ignored, "apps in the namespace that use the same network name always share it"),
+        "driver": (.changed, "containers always use the cluster network; publish ports, or use network_mode: host"),
+        "driver_opts": (.ignored, "the cluster network has no driver options"),
+        "enable_ipv4": (.ignored, "the nodes' configuration determines the IP versions that containers use"),
+        "enable_ipv6": (.ignored, "the nodes' configuration determines the IP versions that containers use"),
+        "internal": (
+            .honoured,
+            "services that are only on internal networks can reach only other containers; published ports stay "
+                + "open"
+        ),
+        "ipam": (.changed, "the cluster assigns IP addresses; connect by service name"),
+        "labels": (.ignored, "network labels are not used"),
     ]
 }

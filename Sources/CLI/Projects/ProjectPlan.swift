@@ -120,14 +120,15 @@ package struct ProjectPlan: Sendable {
         if let extra = project.extensions[RouteMapping.key], extra["routes"] != nil {
             findings.append(
                 KeyFinding(
-                    .refused, nil, "\(RouteMapping.key).routes", "write it in the service that the domains lead to",
+                    .refused, nil, "\(RouteMapping.key).routes",
+                    "move the routes into the service that should receive the requests",
                     at: extra.place))
         }
         for remark in project.remarks where remark.code == .droppedWords {
             guard let place = remark.place else { continue }
             findings.append(
                 KeyFinding(
-                    .refused, remark.service, "command", "\(remark.message); write it as: sh -c '…'", at: place))
+                    .refused, remark.service, "command", "\(remark.message); use the form sh -c '…'", at: place))
         }
     }
 
@@ -178,7 +179,7 @@ package struct ProjectPlan: Sendable {
         for route in web.routes where routes.contains(where: { $0.address == route.address }) {
             findings.append(
                 KeyFinding(
-                    .refused, service.name, RouteMapping.key, "`\(route.address)` leads to another service already",
+                    .refused, service.name, RouteMapping.key, "`\(route.address)` is already routed to another service",
                     at: service.place(of: RouteMapping.key)))
         }
         routes += web.routes

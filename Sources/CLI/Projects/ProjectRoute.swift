@@ -51,13 +51,13 @@ package struct RouteMapping: Sendable {
 
     private mutating func read(_ extra: Value) {
         guard let map = extra.map else {
-            return say(.refused, Self.key, "write `routes:` with a list below it", at: extra.place)
+            return say(.refused, Self.key, "expected a map, such as `routes:` followed by a list", at: extra.place)
         }
         for (key, value) in map.entries {
             if ReleaseMapping.keys.contains(key) { continue }
             guard key == "routes" else {
                 let known = (["routes"] + ReleaseMapping.keys).map { "`\($0)`" }.joined(separator: ", ")
-                say(.refused, "\(Self.key).\(key)", "there is no such key; there are \(known)", at: value.place)
+                say(.refused, "\(Self.key).\(key)", "unknown key; valid keys are \(known)", at: value.place)
                 continue
             }
             // One alone needs no list.
@@ -70,13 +70,13 @@ package struct RouteMapping: Sendable {
         do throws(CLIError) {
             let route = try RouteEntry(entry, standard, names).route
             guard !routes.contains(where: { $0.address == route.address }) else {
-                throw CLIError.usage("`\(route.address)` is there twice")
+                throw CLIError.usage("duplicate route `\(route.address)`")
             }
             routes.append(route)
             let port = route.spec.port.map { ":\($0)" } ?? ""
             say(
                 .honoured, "\(name)[\(route.address)]",
-                route.spec.redirect.map { "leads to \($0)" } ?? "leads to \(service.name)\(port)", at: entry.place)
+                route.spec.redirect.map { "redirects to \($0)" } ?? "routes to \(service.name)\(port)", at: entry.place)
         } catch {
             say(.refused, name, error.message + (error.hint.map { "; \($0)" } ?? ""), at: entry.place)
         }
@@ -91,18 +91,18 @@ package struct RouteMapping: Sendable {
             let key = "\(isOwn ? "labels" : "deploy.labels")[\(rule.label)]"
             let place = service.place(of: isOwn ? "labels" : "deploy")
             guard !rule.addresses.isEmpty else {
-                say(.changed, key, "no Traefik reads it here; see `hivemind route add`", at: place)
+                say(.changed, key, "Traefik labels have no effect; see `hivemind route add`", at: place)
                 continue
             }
             let missing = rule.addresses.filter { address in !routes.contains { $0.address.description == address } }
             guard !missing.isEmpty else {
-                say(.honoured, key, "\(Self.key) has it", at: place)
+                say(.honoured, key, "the route is defined in \(Self.key)", at: place)
                 continue
             }
             let port = rule.port.map { ", port: \($0)" } ?? ""
             let entries = missing.map { "{domain: \($0)\(port)}" }.joined(separator: ", ")
             say(
-                .changed, key, "no Traefik reads it here; write \(Self.key): {routes: [\(entries)]}", at: place)
+                .changed, key, "Traefik labels have no effect; use \(Self.key): {routes: [\(entries)]}", at: place)
         }
     }
 }
@@ -123,7 +123,7 @@ private struct RouteEntry {
         let map = entry.map
         let domain = map == nil ? entry : map?["domain"]
         guard let domain, let text = Self.text(domain) else {
-            throw .usage("a route has no domain", hint: "write it like `- shop.example.com`, or `- domain: …`")
+            throw .usage("a route needs a domain", hint: "use `- shop.example.com` or `- domain: …`")
         }
         do throws(Problem) { route = ProjectRoute(address: try WebAddress(text), spec: standard) } catch {
             throw .usage(error.detail, hint: error.hint)
@@ -153,25 +153,27 @@ private struct RouteEntry {
 
     private mutating func set(_ key: String, _ value: Value) throws(CLIError) {
         func word() throws(CLIError) -> String {
-            guard let text = Self.text(value) else { throw .usage("\(key) is no text") }
+            guard let text = Self.text(value) else { throw .usage("\(key) must be a string") }
             return text
         }
         func flag() throws(CLIError) -> Bool? {
             switch try word() {
             case "true": return true
             case "false": return nil
-            case let text: throw .usage("\(key) is `\(text)`", hint: "write true or false")
+            case let text: throw .usage("invalid \(key) `\(text)`", hint: "use true or false")
             }
         }
         func number<Number: FixedWidthInteger>(_ type: Number.Type) throws(CLIError) -> Number {
             let text = try word()
-            guard let number = Number(text) else { throw .usage("\(key) `\(text)` is no number that it may have") }
+            guard let number = Number(text) else {
+                throw .usage("invalid \(key) `\(text)`: not an integer, or out of range")
+            }
             return number
         }
         switch key {
         case "match_headers":
             guard let map = value.map else {
-                throw .usage("match_headers is no map", hint: "write it like {X-Canary: always}")
+                throw .usage("match_headers must be a map", hint: "use the format {X-Canary: always}")
             }
             do throws(Problem) {
                 let headers = map.entries.map { (name: $0.key, pattern: Self.text($0.value) ?? "") }
@@ -179,12 +181,12 @@ private struct RouteEntry {
             } catch { throw .usage("match_headers: \(error.detail)", hint: error.hint) }
         case "weights":
             guard let map = value.map else {
-                throw .usage("weights is no map", hint: "write it like {web: 80, web-next: 20}")
+                throw .usage("weights must be a map", hint: "use the format {web: 80, web-next: 20}")
             }
             var weights: [(goal: String, weight: Int)] = []
             for (name, value) in map.entries {
                 guard let weight = Self.text(value).flatMap({ Int($0) }) else {
-                    throw .usage("the weight of `\(name)` is no number")
+                    throw .usage("the weight of `\(name)` must be an integer")
                 }
                 weights.append((goal(name), weight))
             }
@@ -194,7 +196,7 @@ private struct RouteEntry {
             let text = try word()
             // Without quotes `off` is a text, and `false` is not.
             guard let mode = WebRouteSpec.HTTPS(rawValue: text == "false" ? "off" : text == "true" ? "auto" : text)
-            else { throw .usage("https is `\(text)`", hint: "write auto, only or off") }
+            else { throw .usage("invalid https `\(text)`", hint: "use auto, only or off") }
             route.spec.https = mode
         case "certificate": route.spec.certificate = try word()
         case "strip_path": route.spec.stripPath = try flag()
@@ -210,7 +212,8 @@ private struct RouteEntry {
                 let text = Self.text(entry) ?? ""
                 guard let subnet = IPSubnet(text) else {
                     throw .usage(
-                        "allow `\(text)` is no range of addresses", hint: "write it like 10.0.0.0/8 or 2001:db8::/32")
+                        "invalid address range `\(text)` in allow",
+                        hint: "use CIDR notation, such as 10.0.0.0/8 or 2001:db8::/32")
                 }
                 subnets.append(subnet)
             }
@@ -219,11 +222,13 @@ private struct RouteEntry {
         case "balance":
             let text = try word()
             guard let mode = WebRouteSpec.Balance(rawValue: text) else {
-                throw .usage("balance is `\(text)`", hint: "write least-connections or service")
+                throw .usage("invalid balance `\(text)`", hint: "use least-connections or service")
             }
             route.spec.balance = mode == .service ? nil : mode
         case "headers":
-            guard let map = value.map else { throw .usage("headers is no map", hint: "write it like {X-Team: shop}") }
+            guard let map = value.map else {
+                throw .usage("headers must be a map", hint: "use the format {X-Team: shop}")
+            }
             var headers: [String: String] = [:]
             for (name, value) in map.entries { headers[name] = Self.text(value) ?? "" }
             route.spec.headers = headers
@@ -231,7 +236,7 @@ private struct RouteEntry {
         case "proxy_protocol": route.spec.proxyProtocol = try flag()
         case "log_queries": route.spec.logQueries = try flag()
         default:
-            throw .usage("a route has no `\(key)`", hint: "there are \(Self.keys.joined(separator: ", "))")
+            throw .usage("unknown route key `\(key)`", hint: "use one of: \(Self.keys.joined(separator: ", "))")
         }
     }
 }

@@ -60,13 +60,13 @@ struct ProjectVolumes: Sendable {
         if let driver = volume.driver, driver != "local" {
             findings.append(
                 KeyFinding(
-                    .refused, nil, "\(key).driver", "there is no volume driver `\(driver)`",
+                    .refused, nil, "\(key).driver", "volume driver `\(driver)` is not supported",
                     at: volume.place(of: "driver")))
         } else if let path = Self.bound(volume.driverOptions, in: project.directory) {
             bound[volume.name] = path
             findings.append(
                 KeyFinding(
-                    .honoured, nil, "\(key).driver_opts", "it is the path `\(path.path)`",
+                    .honoured, nil, "\(key).driver_opts", "the volume is a bind mount of `\(path.path)`",
                     at: volume.place(of: "driver_opts")))
             return
         } else if !volume.driverOptions.isEmpty {
@@ -74,7 +74,9 @@ struct ProjectVolumes: Sendable {
             do throws(CLIError) {
                 let options = try DriverOptions(volume.driverOptions)
                 exports[volume.name] = options
-                let message = "it is NFS `\(options.export.source)` on every node, and gets nothing of the image"
+                let message =
+                    "NFS export `\(options.export.source)` is mounted on every node; the image's files are not "
+                    + "copied into it"
                 findings.append(KeyFinding(.honoured, nil, "\(key).driver_opts", message, at: place))
                 return
             } catch {

@@ -33,25 +33,26 @@ struct ReleaseMapping: Sendable {
                 case "keep_old": rules.keepOldMilliseconds = try Self.time(value, name)
                 case "reload_signal":
                     guard let signal = SignalName.normalised(Self.word(value) ?? "") else {
-                        throw CLIError.usage("there is no such signal", hint: "write a name like SIGHUP, or a number")
+                        throw CLIError.usage("unknown signal", hint: "use a signal name such as SIGHUP, or a number")
                     }
                     reloadSignal = signal
                 case "health_http", "health_tcp":
                     guard probe == nil else {
                         throw CLIError.usage(
-                            "there is one check for a service", hint: "write health_http or health_tcp")
+                            "a service can have only one health check", hint: "use either health_http or health_tcp")
                     }
                     probe = try Self.question(value, key)
                 case "balance":
                     guard let mode = BalanceMode(rawValue: value.text ?? "") else {
                         throw CLIError.usage(
-                            "there is no such mode",
-                            hint: "write round-robin, random or source; least-connections is the `balance` of a route")
+                            "unknown mode",
+                            hint: "use round-robin, random or source; least-connections is available only as the "
+                                + "`balance` of a route")
                     }
                     balance = mode == .roundRobin ? nil : mode
                 default:
                     guard let mode = UpdateRules.Mode(rawValue: value.text ?? "") else {
-                        throw CLIError.usage("there is no such mode", hint: "write rolling or blue-green")
+                        throw CLIError.usage("unknown mode", hint: "use rolling or blue-green")
                     }
                     rules.mode = mode
                 }
@@ -67,16 +68,18 @@ struct ReleaseMapping: Sendable {
         findings.append(
             KeyFinding(
                 .refused, service.name, "\(RouteMapping.key).before_release_timeout",
-                "it is of no command: write before_release, too", at: place))
+                "requires before_release", at: place))
     }
 
     private static let meanings = [
-        "before_release": "runs once before a release that replaces its tasks",
-        "before_release_timeout": "then the command has failed", "update_mode": "is how a release comes in",
-        "keep_old": "so long the old tasks run on", "balance": "is how a connection comes to a replica",
-        "reload_signal": "is sent when its files have new versions",
-        "health_http": "is asked by the node, in place of healthcheck.test",
-        "health_tcp": "is tried by the node, in place of healthcheck.test",
+        "before_release": "runs once before each release that replaces the service's tasks",
+        "before_release_timeout": "sets the timeout of the before_release command",
+        "update_mode": "sets the rollout strategy",
+        "keep_old": "sets how long the old tasks keep running",
+        "balance": "sets how connections are balanced across replicas",
+        "reload_signal": "is sent when the service's secrets or configs change",
+        "health_http": "sets an HTTP health check that the node runs instead of healthcheck.test",
+        "health_tcp": "sets a TCP health check that the node runs instead of healthcheck.test",
     ]
 
     /// As `--health-http` and `--health-tcp` have it; `true` is the port that a check without one takes.
@@ -84,12 +87,14 @@ struct ReleaseMapping: Sendable {
         let text: String = word(value) ?? ""
         if key == "health_http" {
             guard !text.isEmpty else {
-                throw CLIError.usage("it is no path", hint: "write it as /healthz or 8080/healthz")
+                throw CLIError.usage("expected a path", hint: "use a value such as /healthz or 8080/healthz")
             }
             return try HealthOptions.http(text, flag: key)
         }
         if case .bool(true) = value.content { return HealthCheck.Probe.tcp(port: nil) }
-        guard let port = UInt16(text), port > 0 else { throw CLIError.usage("it is no port", hint: "write it as 5432") }
+        guard let port = UInt16(text), port > 0 else {
+            throw CLIError.usage("expected a port number", hint: "use a value such as 5432")
+        }
         return HealthCheck.Probe.tcp(port: port)
     }
 
@@ -98,7 +103,8 @@ struct ReleaseMapping: Sendable {
         if let text = value.text { return try UpdateOptions.words(text, name) }
         let words = value.list?.compactMap(word) ?? []
         guard !words.isEmpty, words.count == value.list?.count else {
-            throw .usage("it is no command", hint: "write it as `python manage.py migrate`, or as a list of words")
+            throw .usage(
+                "expected a command", hint: "use a string such as `python manage.py migrate`, or a list of arguments")
         }
         return words
     }

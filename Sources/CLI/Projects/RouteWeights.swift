@@ -19,8 +19,8 @@ package enum RouteWeights {
         }
         guard let own else {
             throw .usage(
-                "how much is `\(spec.app)` itself to get? Its weight is missing",
-                hint: "name it, too: 80 beside 20 are four of five requests")
+                "the weight of the route's own app `\(spec.app)` is missing",
+                hint: "add a weight for it; weights of 80 and 20 split the requests four to one")
         }
         // Who is alone gets all.
         spec.weight = shares.isEmpty ? nil : own
@@ -32,7 +32,8 @@ package enum RouteWeights {
     package static func parsed(_ text: String) throws(CLIError) -> (goal: String, weight: Int) {
         let parts = text.split(separator: "=", omittingEmptySubsequences: false)
         guard parts.count == 2, let weight = Int(parts[1]) else {
-            throw .usage("--weight `\(text)` is no app with a number", hint: "--weight web=80 --weight web-next=20")
+            throw .usage(
+                "invalid --weight `\(text)`: expected APP=NUMBER", hint: "--weight web=80 --weight web-next=20")
         }
         return (String(parts[0]), weight)
     }
@@ -42,7 +43,7 @@ package enum RouteWeights {
         let names = halves[0].split(separator: "/", omittingEmptySubsequences: false).map(String.init)
         let port = halves.count == 2 ? UInt16(halves[1]) : nil
         guard (1...2).contains(names.count), !names.contains(""), halves.count == 1 || port != nil else {
-            throw .usage("`\(text)` names nobody who could get requests", hint: "write APP, APP/SERVICE or APP:PORT")
+            throw .usage("invalid route target `\(text)`", hint: "use APP, APP/SERVICE or APP:PORT")
         }
         return WebShare(app: names[0], service: names.count == 2 ? names[1] : nil, port: port, weight: weight)
     }

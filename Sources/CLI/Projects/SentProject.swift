@@ -34,7 +34,7 @@ package enum SentProject {
         } catch { return ComposeCheckView(findings: error.faults.map(finding)) }
         guard project.services.count <= Validation.servicesMax else {
             return tooLarge(
-                "an app has at most \(Validation.servicesMax) services, and these are \(project.services.count)")
+                "the file has \(project.services.count) services; an app can have at most \(Validation.servicesMax)")
         }
         var ground = ProjectPlan.Ground(isThisMachine: false, files: files, absent: directory)
         ground.volumes = volumes
@@ -45,7 +45,7 @@ package enum SentProject {
             if finding.verdict == .honoured, finding.key.hasPrefix("\(RouteMapping.key).routes") {
                 // Whoever gets the answer deploys services alone.
                 view.verdict = .changed
-                view.message = "add the route when the app is there, or use `hivemind up`"
+                view.message = "the route is not created; add it after the deploy, or use `hivemind up`"
             }
             findings.append(view)
         }
@@ -55,7 +55,7 @@ package enum SentProject {
             findings.append(
                 Finding(
                     .refused, service: nil, key: "volumes.\(volume.name)",
-                    "it is external, and there is no volume `\(own)`",
+                    "external volume `\(own)` does not exist",
                     file: name(volume.place), line: volume.place.line))
         }
         var services = plan.services
@@ -96,13 +96,14 @@ package enum SentProject {
                 },
                 read: { path throws(FileAccess.Failure) in
                     guard let bytes = sent[path] else {
-                        throw FileAccess.Failure("only the Compose file was sent; `hivemind up` sends the others, too")
+                        throw FileAccess.Failure(
+                            "only the Compose file was uploaded; use `hivemind up` to include other files")
                     }
                     let isLittle = room.withLock { room in
                         room -= bytes.count
                         return room >= 0
                     }
-                    guard isLittle else { throw FileAccess.Failure("it is named too often") }
+                    guard isLittle else { throw FileAccess.Failure("it is referenced too many times") }
                     return bytes
                 }),
             list: { _, _ in nil })
@@ -111,7 +112,7 @@ package enum SentProject {
     private static func finding(_ fault: ComposeError.Fault) -> Finding {
         var fault = fault
         // That of a command line is of no use here.
-        if fault.key == "name", fault.place == nil { fault.hint = "write `name: …`, or give the app a name" }
+        if fault.key == "name", fault.place == nil { fault.hint = "add `name: …` to the file, or enter an app name" }
         return shown(Finding(fault))
     }
 

@@ -80,7 +80,9 @@ struct ServiceMapping: Sendable {
         if service.isTerminal || service.keepsInputOpen {
             // As `run -dit` has it; what is logged has an input by a terminal alone.
             spec.attach = .console
-            if !service.isTerminal { say(.changed, "stdin_open", "its input is a terminal, see `hivemind attach`") }
+            if !service.isTerminal {
+                say(.changed, "stdin_open", "standard input is always a terminal; connect to it with `hivemind attach`")
+            }
         }
         others()
         return spec
@@ -91,28 +93,32 @@ struct ServiceMapping: Sendable {
     /// What is built has the name that Compose gives it.
     private mutating func image() -> String {
         guard let build = service.build else {
-            if service.image == nil { say(.refused, "image", "it has neither image nor build") }
+            if service.image == nil { say(.refused, "image", "the service has neither an `image` nor a `build`") }
             return service.image ?? "none"
         }
         if mounts.ground.absent != nil {
             guard let image = service.image else {
-                say(.refused, "build", "its directory was not sent: name an image, or use `hivemind up`")
+                say(.refused, "build", "the build context was not uploaded; specify an image, or use `hivemind up`")
                 return "none"
             }
-            say(.changed, "build", "nothing is built: `\(image)` is taken as it is")
+            say(.changed, "build", "the image is not built; the existing `\(image)` is used")
             return image
         }
         let image = service.image ?? "\(project)-\(service.name)"
         if build.inlineDockerfile != nil {
-            say(.refused, "build.dockerfile_inline", "write it into a file, and name that under dockerfile")
+            say(
+                .refused, "build.dockerfile_inline",
+                "not supported; save the Dockerfile to a file and set `dockerfile` to its path")
         }
         let known: Set = ["context", "dockerfile", "args", "target", "tags", "no_cache", "pull", "platforms"]
         let own = "\(ImagePlatform.own.os)/\(ImagePlatform.own.architecture)"
         if build.platforms.contains(where: { $0 != own && !$0.hasPrefix("\(own)/") }) {
-            say(.changed, "build.platforms", "it is built for the builder's own kind of machine alone")
+            say(.changed, "build.platforms", "the image is built only for the builder's own platform")
         }
         for key in build.values.keys where !known.contains(key) && key != "dockerfile_inline" {
-            say(.changed, "build.\(key)", "the builder is not told of it; build it yourself: hivemind image import")
+            say(
+                .changed, "build.\(key)",
+                "not passed to the builder; to use it, build the image yourself and run `hivemind image import`")
         }
         let file = build.dockerfile.map { $0.hasPrefix("/") ? $0 : "\(build.context)/\($0)" }
         self.build = ImageBuild(
@@ -133,7 +139,7 @@ struct ServiceMapping: Sendable {
         }
         if !unset.isEmpty {
             let names = unset.map { "`\($0)`" }.joined(separator: ", ")
-            say(.changed, "environment", "nothing gives a value to \(names): what the image says of it stays")
+            say(.changed, "environment", "no value is set for \(names); the image's default applies, if it has one")
         }
         return environment
     }
@@ -142,9 +148,13 @@ struct ServiceMapping: Sendable {
         if let policy = service.deploy?.restart, policy.condition != "none" {
             let key = "deploy.restart_policy"
             if let attempts = policy.attemptsMax, attempts > 0 {
-                say(.changed, "\(key).max_attempts", "it is tried again for ever, with growing pauses")
+                say(
+                    .changed, "\(key).max_attempts",
+                    "restarts are not limited; the container is restarted with increasing delays")
             } else if policy.delay != nil || policy.window != nil {
-                say(.ignored, "\(key).delay", "pauses grow by themselves while it does not get well")
+                say(
+                    .ignored, "\(key).delay",
+                    "the restart delay increases automatically while the container keeps failing")
             }
         }
         switch service.deploy?.restart?.condition {
@@ -157,7 +167,9 @@ struct ServiceMapping: Sendable {
         case .no: return .no
         case .always, .unlessStopped: return .always
         case .onFailure(let attempts):
-            if attempts != nil { say(.changed, "restart", "it is tried again for ever, with growing pauses") }
+            if attempts != nil {
+                say(.changed, "restart", "restarts are not limited; the container is restarted with increasing delays")
+            }
             return .onFailure
         }
     }
@@ -189,12 +201,12 @@ struct ServiceMapping: Sendable {
             if !times.isEmpty {
                 say(
                     .changed, "healthcheck",
-                    "the image's check keeps the times that the image says; to have others, write its `test`, too")
+                    "the image's health check keeps its own timing; to change the timing, also set `test`")
             }
             return nil
         }
         if given.startInterval != nil {
-            say(.ignored, "healthcheck.start_interval", "the node says how often a container that begins is checked")
+            say(.ignored, "healthcheck.start_interval", "the node decides how often a starting container is checked")
         }
         // As in Docker: every 30 s, 30 s long, three failures; and 0 stands for these.
         func milliseconds(_ duration: Duration?, _ standard: Int64) -> Int64 {
@@ -215,7 +227,7 @@ struct ServiceMapping: Sendable {
         var hostname = service.hostname
         if hostname?.contains("{{") == true {
             hostname = nil
-            say(.changed, "hostname", "templates are not filled in: each container has a name of its own")
+            say(.changed, "hostname", "templates are not expanded; each container gets its own host name")
         }
         if let hostname, hostname.utf8.count <= 63, !hostname.contains("_") { spec.hostname = hostname }
         var aliases = [service.name, service.containerName, hostname].compactMap(\.self)
@@ -224,7 +236,7 @@ struct ServiceMapping: Sendable {
         spec.aliases = Array(Set(aliases.map { $0.lowercased() }).subtracting([name]).sorted().prefix(50))
         // What people rely on of it holds; `hivemind ps` shows another.
         if service.containerName != nil, networkOf == nil {
-            say(.honoured, "container_name", "it is a name under which others reach the service")
+            say(.honoured, "container_name", "other services can reach the service by this name")
         }
         for network in service.networks {
             for key in network.values.keys {
@@ -236,7 +248,7 @@ struct ServiceMapping: Sendable {
         case nil, "bridge", "default", "host", "none": break
         // As in Docker, no name leads to it.
         case _ where networkOf != nil: spec.aliases = nil
-        default: say(.refused, "network_mode", "it can have the network of another service of this file only")
+        default: say(.refused, "network_mode", "a service can share only the network of another service in this file")
         }
     }
 
@@ -252,12 +264,15 @@ struct ServiceMapping: Sendable {
 
     private mutating func ports() -> [PortSpec] {
         if let networkOf, !service.ports.isEmpty {
-            say(.refused, "ports", "it has the network of `\(networkOf)`: publish them there")
+            say(.refused, "ports", "the service uses the network of `\(networkOf)`; publish the ports in that service")
             return []
         }
         if let network, !service.ports.isEmpty {
             // As in Docker.
-            say(.changed, "ports", "they are left out: it has \(network == .host ? "the node's own network" : "none")")
+            say(
+                .changed, "ports",
+                "the ports are not published because the service "
+                    + "\(network == .host ? "uses the host network" : "has no network")")
             return []
         }
         var ports: [PortSpec] = []
@@ -265,17 +280,17 @@ struct ServiceMapping: Sendable {
             let shown = "ports[\(port.target)]"
             guard let kind = PortProtocol(rawValue: port.kind.rawValue), let target = UInt16(exactly: port.target)
             else {
-                say(.refused, shown, "there is no \(port.kind.rawValue) here", at: port.place)
+                say(.refused, shown, "protocol \(port.kind.rawValue) is not supported", at: port.place)
                 continue
             }
             if let range = port.published, range.count > 1 {
-                say(.changed, shown, "port \(range.lowerBound) is taken, and no other one", at: port.place)
+                say(.changed, shown, "only the first port of the range, \(range.lowerBound), is used", at: port.place)
             }
             var address: IPAddress?
             if let host = port.hostAddress, !["0.0.0.0", "::", ""].contains(host) {
                 address = IPAddress(host)
                 guard address != nil else {
-                    say(.refused, shown, "`\(host)` is not an address", at: port.place)
+                    say(.refused, shown, "`\(host)` is not an IP address", at: port.place)
                     continue
                 }
             }
@@ -288,7 +303,8 @@ struct ServiceMapping: Sendable {
             if published != nil, let known = ports.first(where: { $0.isSame(as: spec) }) {
                 if let own = known.hostAddress, own != address {
                     say(
-                        .changed, shown, "it is published at \(own) alone: a port has one address, or all",
+                        .changed, shown,
+                        "published only on \(own); a port is published on either one address or all addresses",
                         at: port.place)
                 }
                 continue
@@ -330,17 +346,18 @@ struct ServiceMapping: Sendable {
         case "global":
             spec.mode = .global
             spec.replicas = 1
-        case "replicated-job", "global-job": say(.changed, "deploy.mode", "it is an app that runs once: restart `no`")
+        case "replicated-job", "global-job":
+            say(.changed, "deploy.mode", "job modes are deployed as a normal service; use restart `no` to run it once")
         default: break
         }
         if deploy.endpointMode == "dnsrr" { spec.endpointMode = .dnsrr }
         if !deploy.labels.isEmpty {
-            say(.ignored, "deploy.labels", "a service has the labels of its containers: write them under labels")
+            say(.ignored, "deploy.labels", "a service has the same labels as its containers; move them to `labels`")
         }
         if deploy.values["resources"]?["reservations"]?["generic_resources"] != nil {
             say(
                 .changed, "deploy.resources.reservations.generic_resources",
-                "nothing is set aside: nodes have such resources by devices or by labels alone")
+                "generic resources are not reserved; use device reservations or node labels instead")
         }
         let constraints = deploy.constraints.filter { text in
             // As every node is.
@@ -348,8 +365,8 @@ struct ServiceMapping: Sendable {
             guard PlacementConstraint(text) == nil else { return true }
             say(
                 .refused, "deploy.placement.constraints",
-                "`\(text)` cannot be understood: node.id, node.hostname, node.role, node.platform.os, "
-                    + "node.platform.arch and node.labels.NAME are known")
+                "invalid constraint `\(text)`: the supported attributes are node.id, node.hostname, node.role, "
+                    + "node.platform.os, node.platform.arch and node.labels.NAME")
             return false
         }
         let placement = Placement(
@@ -427,11 +444,11 @@ struct ServiceMapping: Sendable {
             }
         }
         var changes: [String] = []
-        if isRun { changes.append("programs cannot be run from it") }
+        if isRun { changes.append("`exec` has no effect: programs cannot be run from the tmpfs") }
         if isOwned {
             // With the rights that were meant for its owner, that one could not write to it.
             kept.removeAll { $0.hasPrefix("mode=") }
-            changes.append("it belongs to root, and every user may write to it")
+            changes.append("the tmpfs is owned by root and writable by all users")
         }
         return (kept.isEmpty ? parts[0] : "\(parts[0]):\(kept.joined(separator: ","))", changes)
     }
@@ -444,7 +461,9 @@ struct ServiceMapping: Sendable {
             if use.user != nil || use.group != nil {
                 // It belongs to the container's user, who may be another one.
                 mode |= 0o444
-                say(.changed, "\(kind.rawValue)s[\(use.source)]", "every user of the container may read it")
+                say(
+                    .changed, "\(kind.rawValue)s[\(use.source)]",
+                    "uid and gid have no effect; the file is readable by all users in the container")
             }
             return FileSpec(name: name, target: use.target, mode: FileSpec.mode(mode))
         }
@@ -458,7 +477,9 @@ struct ServiceMapping: Sendable {
             case let option where option.hasPrefix("label"): break
             case let option where Confinement.lifted(by: [option]) != nil: break
             default:
-                say(.changed, "security_opt", "`\(text)`: the standard profile is in force; `unconfined` is without")
+                say(
+                    .changed, "security_opt",
+                    "`\(text)` has no effect: the default profile applies, unless you specify `unconfined`")
             }
         }
     }
@@ -504,7 +525,10 @@ struct ServiceMapping: Sendable {
                     case .success(let reservation):
                         let known = reserved[reservation.kind]
                         guard let both = known.map({ $0.joined(with: reservation) }) ?? reservation else {
-                            say(.refused, key, "\(reservation.kind) is asked for in two ways: put them into one entry")
+                            say(
+                                .refused, key,
+                                "\(reservation.kind) is requested in two different ways; combine them into one "
+                                    + "entry")
                             continue
                         }
                         reserved[reservation.kind] = both

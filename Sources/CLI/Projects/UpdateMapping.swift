@@ -17,16 +17,20 @@ enum UpdateMapping {
             monitorMilliseconds: milliseconds(given.monitor))
         if let text = given.order {
             rules.order = UpdateRules.Order(rawValue: text)
-            if rules.order == nil { remarks.append((.refused, "order", "write start-first or stop-first")) }
+            if rules.order == nil { remarks.append((.refused, "order", "must be start-first or stop-first")) }
             if rules.order == .startFirst, spec.mustStopFirst {
                 rules.order = nil
                 remarks.append(
-                    (.changed, "order", "old tasks end first: two do not write one volume, nor have one port of a node")
+                    (
+                        .changed, "order",
+                        "old tasks are stopped first, because two tasks cannot write to the same volume or use "
+                            + "the same host port"
+                    )
                 )
             }
         }
         if isWayBack {
-            let why: String = "an app that cannot go back stays as it is"
+            let why: String = "if a rollback fails, the app stays as it is"
             if given.failureAction != nil { remarks.append((.ignored, "failure_action", why)) }
             if given.failureRatioMax != nil { remarks.append((.ignored, "max_failure_ratio", why)) }
             return (rules.isEmpty ? nil : rules, remarks)
@@ -34,14 +38,14 @@ enum UpdateMapping {
         if let text = given.failureAction {
             rules.failureAction = UpdateRules.FailureAction(rawValue: text)
             if rules.failureAction == nil {
-                remarks.append((.refused, "failure_action", "write rollback, pause or continue"))
+                remarks.append((.refused, "failure_action", "must be rollback, pause or continue"))
             }
         }
         if let share = given.failureRatioMax {
             if (0...1).contains(share) {
                 rules.maxFailurePermille = Int((share * 1000).rounded())
             } else {
-                remarks.append((.refused, "max_failure_ratio", "write a number from 0 to 1"))
+                remarks.append((.refused, "max_failure_ratio", "must be a number from 0 to 1"))
             }
         }
         return (rules.isEmpty ? nil : rules, remarks)

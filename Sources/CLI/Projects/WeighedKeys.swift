@@ -20,47 +20,53 @@ enum WeighedKeys {
         switch key {
         case "dns":
             // With the node's network it asks them itself.
-            if service["network_mode"]?.text == "host" { return (.honoured, "it finds no names of the cluster") }
+            if service["network_mode"]?.text == "host" {
+                return (.honoured, "the service cannot resolve cluster DNS names")
+            }
             guard let own = service.dns.first(where: { IPAddress($0)?.isAskedByNodes == false }) else {
                 return (.honoured, "")
             }
-            return (.changed, "\(own) is passed over: the node asks the others, or without any its own servers")
+            return (
+                .changed,
+                "DNS server \(own) is skipped; the node uses the other servers listed, or its own if there are "
+                    + "none"
+            )
         case "logging":
             do throws(CLIError) {
                 if try service.logSize() != nil {
-                    return (.honoured, "max-size times max-file is kept of each container")
+                    return (.honoured, "each container keeps up to max-size × max-file of logs")
                 }
-                return (.ignored, "logs are kept on the nodes: `hivemind logs`")
+                return (.ignored, "logs are stored on the nodes; read them with `hivemind logs`")
             } catch {
                 return (.refused, error.message)
             }
         case "pid":
-            guard service.pidNamespace == "host" else { return (.refused, "it can be `host`, or left out") }
-            return (.honoured, "it sees the processes of its node")
+            guard service.pidNamespace == "host" else { return (.refused, "only `host` is supported") }
+            return (.honoured, "the container can see the processes of its node")
         case "platform":
             let own = "\(ImagePlatform.own.os)/\(ImagePlatform.own.architecture)"
             let isOwn = service.platform == own || service.platform?.hasPrefix("\(own)/") == true
             if isThisMachine, isOwn { return (.honoured, "") }
             if let constraint = platformConstraint(of: service, isThisMachine: isThisMachine) {
-                return (.honoured, "it runs on nodes with `\(constraint)`")
+                return (.honoured, "the service runs on nodes that match `\(constraint)`")
             }
             return (
                 .changed,
-                "each node takes the image for its own kind of machine; choose nodes by labels and constraints"
+                "each node pulls the image for its own platform; use labels and constraints to select nodes"
             )
         case "runtime":
             let name = service["runtime"]?.text ?? ""
             if name == "runc" || name == "io.containerd.runc.v2" { return (.honoured, "") }
-            guard name == "nvidia" else { return (.changed, "all containers are run by runc") }
+            guard name == "nvidia" else { return (.changed, "all containers run with runc") }
             // It was the way to GPUs before there was one in Compose files.
             if !service.deviceRequests.isEmpty { return (.honoured, "") }
-            return (.changed, "all containers are run by runc; write `gpus: all` for one with the GPUs")
+            return (.changed, "all containers run with runc; add `gpus: all` to use GPUs")
         case "pull_policy":
             switch service.pullPolicy ?? "missing" {
             case "always", "missing", "never": return (.honoured, "")
-            case "build" where service.build != nil: return (.honoured, "each `hivemind up` builds the image")
-            case "build": return (.changed, "it has no `build`: the image is pulled when no node has it")
-            default: return (.changed, "each `hivemind up` asks the registry, however lately it was asked")
+            case "build" where service.build != nil: return (.honoured, "every `hivemind up` builds the image")
+            case "build": return (.changed, "the service has no `build`, so the image is pulled if no node has it")
+            default: return (.changed, "every `hivemind up` checks the registry, regardless of the interval")
             }
         default: return nil
         }

@@ -29,7 +29,7 @@ struct Checks {
         if let cycle = DependencyCycle.find(project.services) {
             let place = project.services.first { $0.name == cycle[0] }?.place(of: "depends_on")
             findings.fail(
-                .cycle, "services wait for each other: \(cycle.joined(separator: ", "))",
+                .cycle, "dependency cycle between services: \(cycle.joined(separator: ", "))",
                 key: Trail("services", cycle[0], "depends_on"), at: place)
         }
     }
@@ -47,7 +47,7 @@ struct Checks {
         }
         if !allowed {
             findings.fail(
-                .invalidValue, "the name of a service has letters, digits, `.`, `_` and `-` only",
+                .invalidValue, "a service name may contain only letters, digits, `.`, `_` and `-`",
                 key: Trail("services", service.name), at: service.place)
         }
         if let restart = service["restart"]?.text, Project.Restart(restart) == nil {
@@ -65,14 +65,15 @@ struct Checks {
     ) {
         let meant = words.contains(word) ? word : Suggestion.nearest(to: word, among: words)
         findings.fail(
-            .invalidValue, "`\(service[key]?.text ?? "")` is none of: \(words.joined(separator: ", "))",
-            key: Trail("services", service.name, key), at: service.place(of: key), hint: meant.map { "write `\($0)`" })
+            .invalidValue,
+            "invalid value `\(service[key]?.text ?? "")`: expected one of \(words.joined(separator: ", "))",
+            key: Trail("services", service.name, key), at: service.place(of: key), hint: meant.map { "use `\($0)`" })
     }
 
     private func checkReferences(_ service: Project.Service, _ findings: inout Findings) {
         if service.networkMode != nil, !service.networks.isEmpty {
             findings.fail(
-                .conflict, "`network_mode` and `networks` exclude each other",
+                .conflict, "`network_mode` and `networks` cannot be used together",
                 key: Trail("services", service.name, "network_mode"), at: service.place(of: "network_mode"))
         }
         let uses: [(key: String, section: String, names: [(String, Place)])] = [
@@ -86,7 +87,8 @@ struct Checks {
                 let nearest = Suggestion.nearest(to: name, among: declared[section]?.map?.keys ?? [])
                 findings.fail(
                     .missing, "`\(name)` is not declared under `\(section)`", key: Trail("services", service.name, key),
-                    at: place, hint: nearest.map { "did you mean `\($0)`?" } ?? "add it to `\(section)`, at the left")
+                    at: place,
+                    hint: nearest.map { "did you mean `\($0)`?" } ?? "add it to the top-level `\(section)` section")
             }
         }
     }
@@ -101,13 +103,13 @@ struct Checks {
             if all[name] == nil {
                 let nearest = Suggestion.nearest(to: name, among: all.keys)
                 findings.fail(
-                    .missing, "there is no service `\(name)`", key: trail, at: need.place,
+                    .missing, "service `\(name)` is not defined", key: trail, at: need.place,
                     hint: nearest.map { "did you mean `\($0)`?" })
             } else if need["required"]?.bool != false {
                 let profiles = all[name]?.texts("profiles") ?? []
                 findings.fail(
-                    .missing, "the service `\(name)` is off", key: trail, at: need.place,
-                    hint: profiles.first.map { "turn it on with --profile \($0), or write `required: false`" })
+                    .missing, "service `\(name)` is not enabled", key: trail, at: need.place,
+                    hint: profiles.first.map { "enable it with --profile \($0), or set `required: false`" })
             }
         }
         for (name, need) in service["depends_on"]?.map?.entries ?? [] {
@@ -116,10 +118,10 @@ struct Checks {
             }
             let words = ["service_started", "service_healthy", "service_completed_successfully"]
             findings.fail(
-                .invalidValue, "`\(text)` is not a condition", key: Trail("services", service.name, "depends_on", name),
+                .invalidValue, "invalid condition `\(text)`", key: Trail("services", service.name, "depends_on", name),
                 at: need["condition"]?.place,
                 hint: Suggestion.nearest(to: text, among: words).map { "did you mean `\($0)`?" }
-                    ?? "one of: \(words.joined(separator: ", "))")
+                    ?? "use one of: \(words.joined(separator: ", "))")
         }
     }
 
@@ -128,7 +130,7 @@ struct Checks {
             !["CMD", "CMD-SHELL", "NONE"].contains(first)
         else { return }
         findings.fail(
-            .invalidValue, "a list begins with `CMD`, `CMD-SHELL` or `NONE`, not with `\(first)`",
+            .invalidValue, "the list must start with `CMD`, `CMD-SHELL` or `NONE`, not `\(first)`",
             key: Trail("services", service.name, "healthcheck", "test"), at: test.place)
     }
 
@@ -142,15 +144,17 @@ struct Checks {
                 let trail = Trail(section, source.name)
                 if said.count > 1 {
                     findings.fail(
-                        .conflict, "\(said.joined(separator: " and ")) exclude each other", key: trail, at: source.place
+                        .conflict, "\(said.joined(separator: " and ")) cannot be used together", key: trail,
+                        at: source.place
                     )
                 } else if said.isEmpty, source["content"] == nil {
                     findings.fail(
-                        .missing, "nothing says where the bytes are", key: trail, at: source.place,
-                        hint: "write one of: \(ways.joined(separator: ", "))")
+                        .missing, "no source is specified for the content", key: trail, at: source.place,
+                        hint: "set one of: \(ways.joined(separator: ", "))")
                 } else if case .variable(let name, nil) = source.content {
                     findings.note(
-                        .unsetVariable, "`\(name)` is not set", key: trail, at: source.place(of: "environment"))
+                        .unsetVariable, "environment variable `\(name)` is not set", key: trail,
+                        at: source.place(of: "environment"))
                 }
             }
         }

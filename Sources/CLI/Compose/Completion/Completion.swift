@@ -29,15 +29,15 @@ struct Completion {
         findings.add(tidying.findings)
         for (name, service) in all.entries where service.isNull {
             findings.fail(
-                .missing, "the service says nothing", key: Trail("services", name), at: service.place,
-                hint: "indent what belongs to it, and give it an `image`")
+                .missing, "the service definition is empty", key: Trail("services", name), at: service.place,
+                hint: "indent the service's keys below its name, and add an `image`")
         }
         try findings.throwFaults()
         guard !all.isEmpty else {
             throw ComposeError([
                 Fault(
-                    code: .missing, place: model.place, key: "services", message: "there are no services",
-                    hint: "write `services:`, and below it a name with an `image`")
+                    code: .missing, place: model.place, key: "services", message: "no services are defined",
+                    hint: "add a `services:` section with at least one service that has an `image`")
             ])
         }
         all = all.compactMapValues { withImplied($0.value) }

@@ -25,7 +25,7 @@ enum Essentials {
 
     private static func require(_ names: [String], in entry: Value, _ trail: Trail, _ findings: inout Findings) {
         for name in names where entry[name].map({ $0.isNull || $0.text == "" }) ?? true {
-            findings.fail(.missing, "the `\(name)` is missing", key: trail, at: entry.place)
+            findings.fail(.missing, "`\(name)` is required", key: trail, at: entry.place)
         }
     }
 
@@ -37,8 +37,9 @@ enum Essentials {
             for (index, entry) in (list?.list ?? []).enumerated()
             where entry["count"] != nil && entry["device_ids"] != nil {
                 findings.fail(
-                    .conflict, "`count` and `device_ids` exclude each other", key: trail.then(index), at: entry.place,
-                    hint: "keep one of them")
+                    .conflict, "`count` and `device_ids` cannot be used together", key: trail.then(index),
+                    at: entry.place,
+                    hint: "remove one of them")
             }
         }
     }

@@ -11,15 +11,15 @@ extension Completion {
             var folded = Mapping()
             for (index, file) in files.enumerated() {
                 guard let path = file["path"]?.text, !path.isEmpty else {
-                    findings.fail(.missing, "the `path` is missing", key: trail.then(index), at: file.place)
+                    findings.fail(.missing, "`path` is required", key: trail.then(index), at: file.place)
                     continue
                 }
                 if file["required"]?.bool == false, access.kind(path) == .missing { continue }
                 let format = file["format"]?.text ?? ""
                 guard ["", "raw"].contains(format) else {
                     findings.fail(
-                        .invalidValue, "there is no format `\(format)`", key: trail.then(index), at: file.place,
-                        hint: "write `raw`")
+                        .invalidValue, "unsupported format `\(format)`", key: trail.then(index), at: file.place,
+                        hint: "use `raw`, or remove `format`")
                     continue
                 }
                 let (variables, before) = (variables, folded)
@@ -57,7 +57,8 @@ extension Completion {
                     access.kind($0) == .file
                 }
                 error.faults[0].hint =
-                    sample.map { "copy \($0), and fill it in" } ?? "write `required: false` if it may be missing"
+                    sample.map { "copy \($0) and fill in the values" }
+                    ?? "set `required: false` if the file is optional"
             }
             throw error
         }

@@ -15,9 +15,9 @@ struct Selection {
                 let nearest = Suggestion.nearest(to: name, among: services.keys)
                 throw ComposeError([
                     Fault(
-                        code: .missing, key: "services", message: "there is no service `\(name)`",
+                        code: .missing, key: "services", message: "service `\(name)` is not defined",
                         hint: nearest.map { "did you mean `\($0)`?" }
-                            ?? "there are: \(services.keys.prefix(20).joined(separator: ", "))")
+                            ?? "use one of: \(services.keys.prefix(20).joined(separator: ", "))")
                 ])
             }
             active.formUnion(service.texts("profiles"))

@@ -16,17 +16,19 @@ enum Amounts {
         for (old, new, value) in twice {
             guard let first = service[old], let value, first != value else { continue }
             findings.fail(
-                .conflict, "`\(old)` and `\(new)` say different things", key: Trail("services", service.name, old),
-                at: first.place, hint: "keep one of them")
+                .conflict, "`\(old)` and `\(new)` have different values", key: Trail("services", service.name, old),
+                at: first.place, hint: "remove one of them")
         }
         let amount = service["scale"] ?? deploy?["replicas"]
         let trail = Trail("services", service.name, service["scale"] == nil ? "deploy" : "scale")
         if service.replicas < 0 {
-            findings.fail(.invalidValue, "there cannot be \(service.replicas) replicas", key: trail, at: amount?.place)
+            findings.fail(
+                .invalidValue, "invalid number of replicas: \(service.replicas)", key: trail, at: amount?.place)
         } else if service.replicas > 1, let name = service.containerName {
             findings.fail(
-                .conflict, "\(service.replicas) replicas cannot all be called `\(name)`", key: trail, at: amount?.place,
-                hint: "remove `container_name`: services find each other by their names")
+                .conflict, "\(service.replicas) replicas cannot share the container name `\(name)`", key: trail,
+                at: amount?.place,
+                hint: "remove `container_name`; services reach each other by service name")
         }
     }
 }
@@ -37,30 +39,30 @@ enum Mounts {
         var targets = Set(service.temporary.map { String($0.prefix { $0 != ":" }) })
         for (index, entry) in (service["volumes"]?.list ?? []).enumerated() {
             guard let target = entry["target"]?.text else {
-                findings.fail(.missing, "the `target` is missing", key: trail.then(index), at: entry.place)
+                findings.fail(.missing, "`target` is required", key: trail.then(index), at: entry.place)
                 continue
             }
             if !targets.insert(target).inserted {
                 findings.fail(
-                    .conflict, "two things are mounted at `\(target)`", key: trail.then(index), at: entry.place)
+                    .conflict, "duplicate mount point `\(target)`", key: trail.then(index), at: entry.place)
             }
             guard let type = entry["type"]?.text, Project.Mount.Kind(rawValue: type) != nil else {
                 findings.fail(
-                    .missing, "the `type` is missing, or none of bind, volume, tmpfs and image", key: trail.then(index),
+                    .missing, "`type` is required and must be bind, volume, tmpfs or image", key: trail.then(index),
                     at: entry["type"]?.place ?? entry.place)
                 continue
             }
             let source = entry["source"]?.text
             if type == "bind", source == nil {
-                findings.fail(.missing, "the `source` is missing", key: trail.then(index), at: entry.place)
+                findings.fail(.missing, "`source` is required", key: trail.then(index), at: entry.place)
             } else if type == "volume", let source, declared["volumes"]?.map?[source] == nil {
                 let nearest = Suggestion.nearest(to: source, among: declared["volumes"]?.map?.keys ?? [])
                 let hint =
                     source.contains("/") || source.contains(".")
-                    ? "write `./\(source)` if you mean a path"
-                    : nearest.map { "did you mean `\($0)`?" } ?? "add `\(source):` under `volumes`, at the left"
+                    ? "use `./\(source)` to mount a path"
+                    : nearest.map { "did you mean `\($0)`?" } ?? "add `\(source):` to the top-level `volumes` section"
                 findings.fail(
-                    .missing, "the volume `\(source)` is not declared", key: trail.then(index), at: entry.place,
+                    .missing, "volume `\(source)` is not declared", key: trail.then(index), at: entry.place,
                     hint: hint)
             }
         }
@@ -80,7 +82,7 @@ enum Ports {
         for service in project.services where service.replicas > 0 {
             if let name = service.containerName, let other = names.updateValue(service.name, forKey: name) {
                 findings.fail(
-                    .conflict, "`\(other)` is called `\(name)`, too",
+                    .conflict, "container name `\(name)` is already used by service `\(other)`",
                     key: Trail("services", service.name, "container_name"),
                     at: service.place(of: "container_name"))
             }
@@ -90,7 +92,7 @@ enum Ports {
                 let key = "\(published.lowerBound)/\(port.kind.rawValue)"
                 if let other = taken[key]?.first(where: { overlap($0.address, port.hostAddress) }) {
                     let who = other.service == service.name ? "the same service" : "`\(other.service)`"
-                    let message = "the port \(published.lowerBound) of the host is taken by \(who)"
+                    let message = "host port \(published.lowerBound) is already published by \(who)"
                     let trail = Trail("services", service.name, "ports").then(index)
                     if isForShowing {
                         findings.note(.doubtful, message, key: trail, at: port.place)
@@ -98,7 +100,7 @@ enum Ports {
                         let free = "\(min(published.lowerBound + 1, 65535)):\(port.target)"
                         findings.fail(
                             .conflict, message, key: trail, at: port.place,
-                            hint: "publish it on another port, as \"\(free)\"")
+                            hint: "publish another host port, such as \"\(free)\"")
                     }
                 }
                 taken[key, default: []].append(Taker(service: service.name, address: port.hostAddress))

@@ -36,7 +36,7 @@ struct Tidying {
                 if !field.replaces, !["deploy", "develop", "pid"].contains(name) {
                     findings.fail(
                         .wrongType, "the key has no value", key: trail, at: value.place,
-                        hint: "indent what belongs to it, or remove the key")
+                        hint: "indent its value below it, or remove the key")
                 }
                 continue
             }

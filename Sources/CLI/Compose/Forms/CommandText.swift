@@ -72,15 +72,16 @@ extension Reading {
             if !split.dropped.isEmpty {
                 findings.note(
                     .droppedWords,
-                    "no shell reads this, and `\(split.dropped.prefix(60))` is dropped; use one\(quoted)",
+                    "the command does not run in a shell, so `\(split.dropped.prefix(60))` is dropped; run it in a "
+                        + "shell\(quoted)",
                     key: trail, at: value.place)
             }
             return changed(value, .list(split.words.map { Value(.text($0), at: value.place) }))
         } catch {
-            let what = error == .bracket ? "a bracket outside of quotes" : "a quote that is not closed"
+            let what = error == .bracket ? "an unquoted parenthesis" : "an unclosed quote"
             findings.fail(
-                .invalidValue, "the command has \(what), and no shell reads it", key: trail, at: value.place,
-                hint: "let a shell read it\(quoted)")
+                .invalidValue, "the command has \(what) and does not run in a shell", key: trail, at: value.place,
+                hint: "run it in a shell\(quoted)")
             return nil
         }
     }

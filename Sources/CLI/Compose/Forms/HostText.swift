@@ -17,8 +17,8 @@ extension Reading {
                 guard let text = text(entry) else { continue }
                 guard let sign = text.firstIndex(of: "=") ?? text.firstIndex(of: ":"), sign != text.startIndex else {
                     findings.fail(
-                        .invalidValue, "`\(text)` has no address", key: trail, at: entry.place,
-                        hint: "write name:address")
+                        .invalidValue, "host entry `\(text)` has no address", key: trail, at: entry.place,
+                        hint: "use the format NAME:ADDRESS")
                     continue
                 }
                 for address in text[text.index(after: sign)...].split(separator: ",") {
@@ -26,7 +26,7 @@ extension Reading {
                 }
             }
         } else {
-            return wrong(value, "a list, or a map")
+            return wrong(value, "a list or a map")
         }
         let entries = hosts.map { host in
             let isBracketed = host.address.hasPrefix("[") && host.address.hasSuffix("]")

@@ -17,10 +17,10 @@ extension Reading {
         guard !text.isEmpty, parts.count <= 3, parts.allSatisfy({ !$0.isEmpty }) else {
             let message =
                 text.isEmpty
-                ? "the text is empty"
-                : "`\(text)` has \(parts.count > 3 ? "too many colons" : "nothing between colons")"
+                ? "the mount is empty"
+                : "`\(text)` has \(parts.count > 3 ? "too many colons" : "an empty section between colons")"
             findings.fail(
-                .invalidValue, message, key: trail, at: place, hint: "write source:target, or source:target:ro")
+                .invalidValue, message, key: trail, at: place, hint: "use the format SOURCE:TARGET or SOURCE:TARGET:ro")
             return nil
         }
         func value(_ content: Value.Content) -> Value { Value(content, at: place) }
@@ -66,8 +66,8 @@ extension Reading {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
         guard parts.count <= 3, parts.allSatisfy({ !$0.isEmpty }) else {
             findings.fail(
-                .invalidValue, "`\(text)` is not a device", key: trail, at: place,
-                hint: "write /dev/x, or /dev/x:/dev/y:rwm")
+                .invalidValue, "invalid device `\(text)`", key: trail, at: place,
+                hint: "use the format /dev/x or /dev/x:/dev/y:rwm")
             return nil
         }
         let target = parts.count > 1 ? parts[1] : parts[0]

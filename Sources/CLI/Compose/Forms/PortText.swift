@@ -5,7 +5,7 @@ extension Reading {
     static let portsMax = 100_000
 
     mutating func ports(_ value: Value) -> Value? {
-        guard let list = value.list else { return wrong(value, "a list", hint: "write `- \"8080:80\"`") }
+        guard let list = value.list else { return wrong(value, "a list", hint: "use the format `- \"8080:80\"`") }
         var ports: [Value] = []
         for (index, entry) in list.enumerated() {
             trail.enter(index)
@@ -25,7 +25,7 @@ extension Reading {
         guard self.ports <= Self.portsMax else {
             findings.fail(
                 .tooLarge, "more than \(Self.portsMax) ports are published", key: trail, at: value.place,
-                hint: "`network_mode: host` needs no list of ports")
+                hint: "use `network_mode: host`, which needs no published ports")
             return nil
         }
         return changed(value, .list(Sameness.port.unique(ports)))
@@ -35,7 +35,7 @@ extension Reading {
         let parts = text.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
         let `protocol` = parts.count > 1 ? parts[1].lowercased() : "tcp"
         guard ["tcp", "udp", "sctp"].contains(`protocol`) else {
-            return refuse(text, "`\(`protocol`)` is none of tcp, udp and sctp", at: place)
+            return refuse(text, "the protocol must be tcp, udp or sctp, not `\(`protocol`)`", at: place)
         }
         // What stands before the last two is an address, and an IPv6 one has colons itself.
         var numbers = parts[0].split(separator: ":", omittingEmptySubsequences: false)
@@ -48,20 +48,21 @@ extension Reading {
         }
         guard let inside = Self.range(container) else {
             return refuse(
-                text, container.isEmpty ? "the port of the container is missing" : "`\(container)` is not a port",
+                text, container.isEmpty ? "the container port is missing" : "`\(container)` is not a port number",
                 at: place)
         }
         guard host.isEmpty || Self.range(host, from: 0) != nil else {
-            return refuse(text, "`\(host)` is not a port", at: place)
+            return refuse(text, "`\(host)` is not a port number", at: place)
         }
         let outside = host.isEmpty ? nil : Self.range(host, from: 0)
         // One port of the container on any free port of a range.
         let takesFree = outside.map { $0.count > 1 && inside.count == 1 } ?? false
         if let outside, outside.count != inside.count, !takesFree {
             return refuse(
-                text, "\(outside.count) ports of the host do not fit \(inside.count) of the container", at: place)
+                text, "the host and container port ranges differ in size (\(outside.count) and \(inside.count))",
+                at: place)
         }
-        guard inside.count + ports <= Self.portsMax else { return refuse(text, "these are too many ports", at: place) }
+        guard inside.count + ports <= Self.portsMax else { return refuse(text, "too many ports", at: place) }
         return inside.enumerated().map { offset, port in
             var map = Mapping()
             map["mode"] = Value(.text("ingress"), at: place)
@@ -78,8 +79,8 @@ extension Reading {
 
     private mutating func refuse(_ text: String, _ why: String, at place: Place) -> [Value] {
         findings.fail(
-            .invalidValue, "`\(text.prefix(60))` is not a port: \(why)", key: trail, at: place,
-            hint: "write host:container, as \"8080:80\"")
+            .invalidValue, "invalid port `\(text.prefix(60))`: \(why)", key: trail, at: place,
+            hint: "use the format HOST:CONTAINER, such as \"8080:80\"")
         return []
     }
 

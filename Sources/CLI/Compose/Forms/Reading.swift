@@ -27,7 +27,7 @@ struct Reading {
         if value.bool != nil || value.integer != nil { return value }
         switch shape {
         case .anything: return resolved(value)
-        case .text: return value.text == nil ? wrong(value, "a text") : value
+        case .text: return value.text == nil ? wrong(value, "a string") : value
         case .flag: return flag(value).map { changed(value, .bool($0)) }
         case .integer: return integer(value).map { changed(value, .integer($0)) }
         case .count: return value.text?.lowercased() == "all" ? changed(value, .integer(-1)) : read(value, as: .integer)
@@ -62,7 +62,7 @@ struct Reading {
         case .limit: return value.text != nil ? read(value, as: .integer) : fields(value, Schema.limit)
         case .gpus:
             guard value.text != nil else { return list(value, of: .keys(Schema.deviceRequest), .equal) }
-            guard value.text == "all" else { return wrong(value, "`all`, or a list of devices") }
+            guard value.text == "all" else { return wrong(value, "`all` or a list of devices") }
             let all = Value(.map(Mapping([("count", Value(.integer(-1), at: value.place))])), at: value.place)
             return changed(value, .list([all]))
         case .external:
@@ -81,7 +81,7 @@ struct Reading {
             case .map: "a map"
             default: "`\((PlainScalar.text(value.content) ?? "").prefix(60))`"
             }
-        findings.fail(.wrongType, "wants \(wanted), not \(found)", key: trail, at: value.place, hint: hint)
+        findings.fail(.wrongType, "expected \(wanted), got \(found)", key: trail, at: value.place, hint: hint)
         return nil
     }
 
@@ -89,7 +89,7 @@ struct Reading {
 
     @inline(never) mutating func list(_ value: Value, of shape: Shape, _ sameness: Sameness?) -> Value? {
         guard let list = value.list else {
-            _ = wrong(value, "a list", hint: "write `- ` before each entry")
+            _ = wrong(value, "a list", hint: "put `- ` before each entry")
             return nil
         }
         var entries: [Value] = []
@@ -107,7 +107,7 @@ struct Reading {
     }
 
     @inline(never) mutating func map(_ value: Value, _ read: (inout Reading, Value) -> Value?) -> Value? {
-        guard let map = value.map else { return wrong(value, "a map", hint: "write `name: …`, indented") }
+        guard let map = value.map else { return wrong(value, "a map", hint: "add indented `name: …` entries") }
         var result = Mapping()
         for (name, value) in map.entries {
             trail.enter(name)
@@ -119,7 +119,8 @@ struct Reading {
 
     @inline(never) private mutating func fields(_ value: Value, _ keys: Keys) -> Value? {
         guard let map = value.map else {
-            return wrong(value, "a map", hint: "write `key: value`, indented, with one of: \(Self.some(of: keys))")
+            return wrong(
+                value, "a map", hint: "add indented `key: value` entries; valid keys include \(Self.some(of: keys))")
         }
         var result = Mapping()
         for (name, value) in map.entries {
@@ -134,7 +135,7 @@ struct Reading {
                 }
             } else {
                 let hint = UnknownKey.hint(name, value, in: keys, isTop: trail.steps.count == 1)
-                findings.fail(.unknownKey, "no such key", key: trail, at: value.place, hint: hint)
+                findings.fail(.unknownKey, "unknown key", key: trail, at: value.place, hint: hint)
             }
         }
         return changed(value, .map(result))
@@ -159,11 +160,11 @@ struct Reading {
                 if value.tag == .reset { return value }
                 if value.isNull { return Value(empty, at: value.place) }
                 if case .text = value.content { return value }
-                guard let text = PlainScalar.text(value.content) else { return reading.wrong(value, "a text") }
+                guard let text = PlainScalar.text(value.content) else { return reading.wrong(value, "a string") }
                 // Without the number: it may be a password.
                 if let written = value.text, text != written, text != written.lowercased() {
                     reading.findings.note(
-                        .doubtful, "without quotes this is a number, and arrives otherwise than it is written",
+                        .doubtful, "the unquoted value is read as a number, which changes its text; put it in quotes",
                         key: reading.trail, at: value.place)
                 }
                 return Value(.text(text), at: value.place)

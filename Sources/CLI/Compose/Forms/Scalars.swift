@@ -5,7 +5,7 @@ extension Reading {
     /// As written: `restart: no` is `no`.
     mutating func text(_ value: Value) -> String? {
         if let text = value.text { return text }
-        _ = wrong(value, "a text")
+        _ = wrong(value, "a string")
         return nil
     }
 
@@ -26,7 +26,7 @@ extension Reading {
             case .text(let text): Int(text)
             default: nil
             }
-        if integer == nil { _ = wrong(value, "a whole number") }
+        if integer == nil { _ = wrong(value, "an integer") }
         return integer
     }
 
@@ -44,7 +44,9 @@ extension Reading {
             return nil
         }
         if let bytes = SizeText.bytes(text) { return bytes }
-        let unit = text.lowercased().hasSuffix("i") ? "write `\(text)b`, or `\(text.dropLast())`" : "write 512m or 2g"
+        let unit =
+            text.lowercased().hasSuffix("i")
+            ? "use `\(text)b` or `\(text.dropLast())`" : "use a size such as 512m or 2g"
         _ = wrong(value, "a size", hint: unit)
         return nil
     }
@@ -52,7 +54,9 @@ extension Reading {
     mutating func duration(_ value: Value) -> Duration? {
         if let duration = value.text.flatMap(DurationText.read) { return duration }
         let isNumber = value.text.flatMap { Double($0) } != nil
-        _ = wrong(value, "a duration", hint: isNumber ? "a unit is missing: write \(value.text ?? "")s" : "write 1m30s")
+        _ = wrong(
+            value, "a duration",
+            hint: isNumber ? "add a unit, such as \(value.text ?? "")s" : "use a duration such as 1m30s")
         return nil
     }
 
@@ -65,14 +69,15 @@ extension Reading {
             if let mode, !text.hasPrefix("0"), let meant = Int(text, radix: 8), meant != mode {
                 findings.note(
                     .doubtful,
-                    "\(text) is decimal, and as rights 0\(String(mode, radix: 8)): write 0\(text) if you mean that",
+                    "\(text) is read as decimal, which is file mode 0\(String(mode, radix: 8)); use 0\(text) for an "
+                        + "octal mode",
                     key: trail, at: value.place)
             }
         case .text(let text): mode = Int(text.hasPrefix("0o") ? String(text.dropFirst(2)) : text, radix: 8)
         default: break
         }
         guard let mode, (0...0o7777).contains(mode) else {
-            _ = wrong(value, "the rights of a file", hint: "write them octal, as 0440")
+            _ = wrong(value, "a file mode", hint: "use an octal mode such as 0440")
             return nil
         }
         return mode

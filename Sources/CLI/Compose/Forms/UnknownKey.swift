@@ -8,16 +8,16 @@ enum UnknownKey {
             return "did you mean `\(nearest)`?"
         }
         if isTop {
-            if value["image"] != nil || value["build"] != nil { return "a service stands under `services`, indented" }
-            if Schema.service[name] != nil { return "it belongs to a service: check the indentation" }
+            if value["image"] != nil || value["build"] != nil { return "indent the service under `services`" }
+            if Schema.service[name] != nil { return "move the key into a service; check the indentation" }
         } else if keys === Schema.service {
-            if Schema.deploy[name] != nil { return "it stands under `deploy`" }
-            if Schema.healthCheck[name] != nil { return "it stands under `healthcheck`" }
-            if Schema.build[name] != nil { return "it stands under `build`" }
-            if Schema.file[name] != nil { return "it stands at the left, beside `services`" }
+            if Schema.deploy[name] != nil { return "move the key under `deploy`" }
+            if Schema.healthCheck[name] != nil { return "move the key under `healthcheck`" }
+            if Schema.build[name] != nil { return "move the key under `build`" }
+            if Schema.file[name] != nil { return "move the key to the top level, next to `services`" }
         } else if Schema.service[name] != nil {
-            return "it is a key of a service: check the indentation"
+            return "move the key directly under the service; check the indentation"
         }
-        return "remove it, or begin it with `x-` to keep it as a note"
+        return "remove the key, or prefix it with `x-` to keep it as an extension"
     }
 }

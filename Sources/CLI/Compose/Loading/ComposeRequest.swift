@@ -51,8 +51,8 @@ public struct ComposeRequest: Sendable {
         guard !paths.isEmpty else {
             throw ComposeError([
                 Fault(
-                    code: .missing, key: "", message: "there is no compose.yaml in `\(first)` or above",
-                    hint: "name the file with -f")
+                    code: .missing, key: "", message: "no compose.yaml found in `\(first)` or its parent directories",
+                    hint: "specify the file with -f")
             ])
         }
         let directory = directory(of: paths)
@@ -101,7 +101,9 @@ public struct ComposeRequest: Sendable {
             if !name.isEmpty { return name }
         }
         throw ComposeError([
-            Fault(code: .missing, key: "name", message: "the project has no name", hint: "write `name: …`, or use -p")
+            Fault(
+                code: .missing, key: "name", message: "the project has no name",
+                hint: "add `name: …` to the file, or use -p")
         ])
     }
 }

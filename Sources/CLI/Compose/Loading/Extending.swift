@@ -31,16 +31,16 @@ extension ModelLoader {
             return service
         }
         let trail = Trail("services", name, "extends")
-        let link = "`\(name)` of \(file)"
+        let link = "`\(name)` in \(file)"
         guard !chain.contains(link) else {
             throw fault(
-                .cycle, "services extend each other: \((chain + [link]).joined(separator: ", "))", trail, extends)
+                .cycle, "cycle in `extends`: \((chain + [link]).joined(separator: ", "))", trail, extends)
         }
         guard chain.count < Self.chainMax else {
-            throw fault(.tooLarge, "more than \(Self.chainMax) services extend one another", trail, extends)
+            throw fault(.tooLarge, "the `extends` chain is longer than \(Self.chainMax) services", trail, extends)
         }
         guard let base = extends["service"]?.text else {
-            throw fault(.missing, "the service to extend is not named", trail, extends, hint: "write `service: name`")
+            throw fault(.missing, "the service to extend is not specified", trail, extends, hint: "add `service: NAME`")
         }
         let inherited: Value
         if let other = extends["file"]?.text {
@@ -60,7 +60,7 @@ extension ModelLoader {
         extendedSize += merged.size(upTo: Documents.expandedMax)
         guard extendedSize <= Documents.expandedMax else {
             throw fault(
-                .tooLarge, "services that extend others come to more than \(Documents.expandedMax) values", trail,
+                .tooLarge, "services that use `extends` expand to more than \(Documents.expandedMax) values", trail,
                 extends)
         }
         resolved[name] = merged
@@ -72,7 +72,7 @@ extension ModelLoader {
     ) throws(ComposeError) {
         guard services[base] == nil else { return }
         let hint = Suggestion.nearest(to: base, among: services.keys).map { "did you mean `\($0)`?" }
-        throw fault(.missing, "there is no service `\(base)` in \(file)", trail, extends, hint: hint)
+        throw fault(.missing, "service `\(base)` is not defined in \(file)", trail, extends, hint: hint)
     }
 
     /// The services of another file, with paths from where that file is. What it includes does not count.

@@ -30,8 +30,8 @@ public struct FileAccess: Sendable {
         let found = path == "-" ? .file : kind(path)
         let message: String? =
             switch found {
-            case .missing: "the file `\(path)` does not exist"
-            case .directory: "`\(path)` is a directory, and a file is wanted"
+            case .missing: "file `\(path)` does not exist"
+            case .directory: "`\(path)` is a directory, not a file"
             case .file: nil
             }
         if let message {
@@ -44,7 +44,7 @@ public struct FileAccess: Sendable {
             throw ComposeError([
                 Fault(
                     code: .unreadable, place: asker?.place, key: key.description,
-                    message: "the file `\(path)` cannot be read: \(error.reason)")
+                    message: "cannot read file `\(path)`: \(error.reason)")
             ])
         }
         return try FileText.decode(bytes, file: path)

@@ -30,21 +30,21 @@ extension ModelLoader {
     ) throws(ComposeError) -> Value {
         let written = entry["path"]?.list?.compactMap(\.text) ?? []
         guard let first = written.first else {
-            throw fault(.missing, "the file to include is not named", trail, entry, hint: "write `path: file`")
+            throw fault(.missing, "the file to include is not specified", trail, entry, hint: "add `path: FILE`")
         }
         if let remote = written.first(where: { $0.contains("://") || $0.hasPrefix("git@") }) {
             throw fault(
-                .invalidValue, "`\(remote)` is not fetched", trail, entry,
-                hint: "download the file, and include the copy")
+                .invalidValue, "cannot include remote file `\(remote)`", trail, entry,
+                hint: "download the file and include the local copy")
         }
         let paths = written.map { PathText.absolute($0, from: scope.directory, home: home) }
         let including = scope.including + [file]
         if including.contains(paths[0]) {
             throw fault(
-                .cycle, "files include each other: \((including + [paths[0]]).joined(separator: ", "))", trail, entry)
+                .cycle, "cycle in `include`: \((including + [paths[0]]).joined(separator: ", "))", trail, entry)
         }
         guard including.count < Self.chainMax else {
-            throw fault(.tooLarge, "more than \(Self.chainMax) files include one another", trail, entry)
+            throw fault(.tooLarge, "the `include` chain is longer than \(Self.chainMax) files", trail, entry)
         }
         let directory =
             entry["project_directory"]?.text.map { PathText.absolute($0, from: scope.directory, home: home) }
@@ -55,7 +55,7 @@ extension ModelLoader {
                 PathText.absolute($0, from: scope.directory, home: home)
             }
             for path in paths where access.kind(path) != .file {
-                throw fault(.missing, "there is no file `\(path)`", trail.then("env_file"), entry)
+                throw fault(.missing, "file `\(path)` does not exist", trail.then("env_file"), entry)
             }
             try inner.variables.add(paths, access, &findings)
         } else {

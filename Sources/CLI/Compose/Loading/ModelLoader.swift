@@ -65,12 +65,12 @@ struct ModelLoader {
         for value in values where !value.isNull {
             guard value.map != nil else {
                 findings.fail(
-                    .wrongType, "this is not a Compose file", at: value.place, hint: "it begins with `services:`")
+                    .wrongType, "this is not a Compose file", at: value.place, hint: "start the file with `services:`")
                 continue
             }
             guard value["apiVersion"] == nil || value["services"] != nil else {
                 findings.fail(
-                    .wrongType, "this is a manifest of Kubernetes", at: value.place,
+                    .wrongType, "this is a Kubernetes manifest, not a Compose file", at: value.place,
                     hint: "hivemind import kube \(document.file)")
                 continue
             }

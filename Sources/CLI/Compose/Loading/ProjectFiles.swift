@@ -17,7 +17,7 @@ enum ProjectFiles {
                 for (used, others) in [(first, found.dropFirst()), (overrides.first ?? "", overrides.dropFirst())] {
                     for other in others {
                         findings.note(
-                            .ignored, "`\(other)` is not read: `\(used)` is there, too", key: Trail(), at: nil)
+                            .ignored, "`\(other)` is ignored because `\(used)` also exists", key: Trail(), at: nil)
                     }
                 }
                 return [first] + overrides.prefix(1)

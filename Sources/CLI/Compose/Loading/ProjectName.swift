@@ -16,8 +16,9 @@ enum ProjectName {
                 Fault(
                     code: .invalidValue, key: "",
                     message:
-                        "`\(name)`, from \(source), is not a project name: lower case letters, digits, `_` and `-`",
-                    hint: made.isEmpty ? nil : "write `\(made)`")
+                        "invalid project name `\(name)` from \(source): use only lower-case letters, digits, `_` and "
+                        + "`-`",
+                    hint: made.isEmpty ? nil : "use `\(made)`")
             ])
         }
         return name

@@ -30,7 +30,9 @@ struct ProjectVariables {
         let path = PathText.absolute(".env", from: directory)
         switch files.kind(path) {
         case .directory where files.kind("\(path)/pyvenv.cfg") == .file:
-            findings.note(.ignored, "`\(path)` is Python's: no variables are read from it", key: Trail(), at: nil)
+            findings.note(
+                .ignored, "`\(path)` is a Python virtual environment; no environment variables are read from it",
+                key: Trail(), at: nil)
         // Any other directory is mostly what Docker left where a file was missing: going on would run without its values.
         case .file, .directory: try add([path], files, &findings)
         case .missing: break

@@ -136,10 +136,11 @@ extension Interpolation.Failure {
 
     var message: String {
         switch self {
-        case .invalid(let text): "`\(text.prefix(60))` cannot be understood as a variable"
-        case .required(let name, let reason): "`\(name)` is not set" + (reason.isEmpty ? "" : ": \(reason)")
-        case .nestedTooDeeply: "variables are nested too deeply"
-        case .tooLarge: "variables add more than \(Interpolation.roomMax >> 20) MiB to the file"
+        case .invalid(let text): "invalid variable reference `\(text.prefix(60))`"
+        case .required(let name, let reason):
+            "environment variable `\(name)` is not set" + (reason.isEmpty ? "" : ": \(reason)")
+        case .nestedTooDeeply: "variable references are nested too deeply"
+        case .tooLarge: "variable substitution adds more than \(Interpolation.roomMax >> 20) MiB to the file"
         }
     }
 }

@@ -47,7 +47,7 @@ struct VariableFile {
             let parts = line.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
             let name = String(parts[0])
             if name.isEmpty || name.contains(where: \.isWhitespace) {
-                fail("`\(name.prefix(40))` is not a variable name", hint: "write NAME=value, one to a line")
+                fail("invalid environment variable name `\(name.prefix(40))`", hint: "use one NAME=value per line")
             } else if let value = parts.count > 1 ? String(parts[1]) : lookup(name) ?? earlier(name) {
                 set(name, value)
             }
@@ -82,7 +82,7 @@ struct VariableFile {
         let name = Self.string(text[start..<position])
         skipBlanks()
         guard !name.isEmpty else {
-            fail("`\(restOfLine)` is not a variable", hint: "write NAME=value, one to a line")
+            fail("invalid environment variable definition `\(restOfLine)`", hint: "use one NAME=value per line")
             return false
         }
         switch current {
@@ -93,7 +93,9 @@ struct VariableFile {
             if let value = lookup(name) ?? earlier(name) { set(name, value) }
             return true
         default:
-            fail("`\(restOfLine)` follows the name `\(name)`", hint: "write NAME=value; a value with blanks is fine")
+            fail(
+                "unexpected `\(restOfLine)` after the name `\(name)`",
+                hint: "use the format NAME=value; the value may contain spaces")
             return false
         }
     }
@@ -116,7 +118,7 @@ struct VariableFile {
         if isNote {
             findings.note(
                 .commentAsValue,
-                "the comment is the value of `\(name)`: put it on a line of its own, or write `\(name)=\"\"`",
+                "the comment becomes the value of `\(name)`; move it to its own line, or use `\(name)=\"\"`",
                 key: Trail(name), at: place)
         }
         return expand(written, as: name, from: line)
@@ -139,7 +141,8 @@ struct VariableFile {
         guard current != nil else {
             (position, line) = (start, startLine)
             fail(
-                "the quote \(quote) of `\(name)` is not closed", hint: "close it, or put the value in the other quotes")
+                "unclosed quote \(quote) in the value of `\(name)`",
+                hint: "close the quote, or enclose the value in the other kind of quotes")
             position = text.count
             return true
         }
@@ -159,13 +162,14 @@ struct VariableFile {
             for unset in unset {
                 findings.note(
                     .unsetVariable,
-                    "`\(unset)` is not set and was taken as empty; single quotes keep a `$` as it stands",
+                    "environment variable `\(unset)` is not set and defaults to an empty string; use single quotes "
+                        + "for a literal `$`",
                     key: Trail(name), at: place)
             }
         } catch {
             findings.fail(
                 error.code, error.message, key: Trail(name), at: place,
-                hint: "put the value in single quotes if `$` is meant as it stands")
+                hint: "put the value in single quotes for a literal `$`")
         }
         return true
     }

@@ -23,7 +23,8 @@ enum AnchoredKeys {
         var keys: [(anchor: String, line: Int)] = []
         func refuse(_ line: Int) -> ComposeError {
             ComposeError([
-                Fault(code: .wrongType, place: Place(file: file, line: line), key: "", message: "a key must be a text")
+                Fault(
+                    code: .wrongType, place: Place(file: file, line: line), key: "", message: "a key must be a string")
             ])
         }
         // Nodes do not keep their anchors alive, the parser does.

@@ -52,7 +52,7 @@ struct Documents {
         for root in roots {
             guard let (value, size) = builder.build(root) else { continue }
             if builder.count > Self.valuesMax { throw Self.tooLarge(file, "values") }
-            if size > Self.expandedMax { throw Self.tooLarge(file, "values after anchors are put in") }
+            if size > Self.expandedMax { throw Self.tooLarge(file, "values after expanding anchors") }
             values.append(value)
         }
         if builder.count > Self.valuesMax { throw Self.tooLarge(file, "values") }
@@ -64,7 +64,8 @@ struct Documents {
         return ComposeError([
             Fault(
                 code: .tooLarge, place: Place(file: file, line: 1), key: "",
-                message: "the file has more than \(most) \(what)", hint: "split it, and name the parts under `include`")
+                message: "the file has more than \(most) \(what)",
+                hint: "split the file and list the parts under `include`")
         ])
     }
 

@@ -10,8 +10,8 @@ enum FileText {
             throw ComposeError([
                 Fault(
                     code: .tooLarge, key: "",
-                    message: "`\(file)` has \(bytes.count >> 20) MiB, and \(bytesMax >> 20) MiB is the limit",
-                    hint: "keep data in files of their own, and mount them")
+                    message: "`\(file)` is too large: \(bytes.count >> 20) MiB, and the limit is \(bytesMax >> 20) MiB",
+                    hint: "move the data to separate files and mount them")
             ])
         }
         let text: String
@@ -27,7 +27,7 @@ enum FileText {
                 throw ComposeError([
                     Fault(
                         code: .unreadable, place: Place(file: file, line: invalidLine(unmarked)), key: "",
-                        message: "this is not UTF-8", hint: "save the file as UTF-8")
+                        message: "the file is not valid UTF-8", hint: "save the file as UTF-8")
                 ])
             }
             text = valid

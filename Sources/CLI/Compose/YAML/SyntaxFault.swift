@@ -13,20 +13,20 @@ enum SyntaxFault {
             let (first, second) = lines(of: name, from: context.mark, text: text)
             return Fault(
                 code: .duplicate, place: Place(file: file, line: second ?? first), key: name,
-                message: "the key stands twice in one map, first in line \(first)",
-                hint: name == "<<" ? "write `<<: [*one, *other]`" : "keep one of them, and join what they say")
+                message: "duplicate key, first defined on line \(first)",
+                hint: name == "<<" ? "use `<<: [*one, *other]`" : "merge the two entries into one")
         case .reader(let problem, let offset, _, _):
             let line = text.prefix(offset ?? 0).count { $0 == "\n" } + 1
             return Fault(
                 code: .unreadable, place: Place(file: file, line: line), key: "", message: problem,
-                hint: "this is not text: save the file as UTF-8")
+                hint: "save the file as UTF-8 text")
         case .memory:
             return Fault(
                 code: .tooLarge, place: Place(file: file, line: 1), key: "", message: "values are nested too deeply",
                 hint: "check the brackets")
         default:
             return Fault(
-                code: .syntax, place: Place(file: file, line: 1), key: "", message: "this is not YAML: \(error)")
+                code: .syntax, place: Place(file: file, line: 1), key: "", message: "invalid YAML: \(error)")
         }
     }
 
@@ -41,13 +41,14 @@ enum SyntaxFault {
         // The parser notices where the next word begins, which may be in the line after.
         for number in [mark.line, mark.line - 1] {
             if line(number).prefix(while: \.isWhitespace).contains("\t") {
-                return fault(number, "the line begins with a tab", "indent with blanks")
+                return fault(number, "the line is indented with a tab", "indent with spaces")
             }
             if line(number).contains("\u{A0}") {
-                return fault(number, "the line has a non-breaking space, which is not a blank", "type it anew")
+                return fault(number, "the line contains a non-breaking space", "replace it with a normal space")
             }
             if line(number).hasPrefix("```") {
-                return fault(number, "this belongs to a page that the file was copied from", "remove the line")
+                return fault(
+                    number, "the line is a Markdown code fence, probably copied with the file", "remove the line")
             }
         }
         if problem.contains("nesting level") {
@@ -55,17 +56,17 @@ enum SyntaxFault {
         }
         if let context, context.text.contains("quoted scalar") {
             return fault(
-                context.mark.line, "the quote is not closed, or holds an escape that does not exist",
-                "backslashes are as they stand in single quotes")
+                context.mark.line, "unclosed quote or invalid escape sequence",
+                "close the quote, or use single quotes for literal backslashes")
         }
         let hint: String? =
             switch problem {
             case _ where problem.contains("undefined alias"):
-                "an anchor, `&name`, must stand above where `*name` uses it"
+                "define the anchor `&name` before the alias `*name` that uses it"
             case _ where problem.contains("mapping values are not allowed"):
-                "check the indentation, and put a value that has `: ` in it in quotes"
+                "check the indentation, and quote values that contain `: `"
             case _ where problem.contains("could not find expected ':'"):
-                "write `key: value`, with a blank behind the colon"
+                "use the format `key: value`, with a space after the colon"
             case _ where problem.contains("did not find expected"):
                 "check the indentation of this line and the ones above"
             case _ where problem.contains("cannot start any token"): "put the value in quotes"

@@ -31,7 +31,7 @@ struct ValueBuilder {
         if let anchor, let known = anchored[anchor] { return known }
         guard trail.steps.count <= Documents.depthMax else {
             findings.fail(
-                .tooLarge, "values are nested more than \(Documents.depthMax) deep", at: place(node),
+                .tooLarge, "values are nested more than \(Documents.depthMax) levels deep", at: place(node),
                 hint: "check the indentation and the brackets")
             return nil
         }
@@ -70,8 +70,8 @@ struct ValueBuilder {
     private mutating func checked(_ value: Value, _ size: Int) -> (value: Value, size: Int)? {
         guard size <= Documents.expandedMax else {
             findings.fail(
-                .tooLarge, "the file has more than \(Documents.expandedMax) values after anchors are put in",
-                at: value.place, hint: "use fewer anchors within anchors")
+                .tooLarge, "the file has more than \(Documents.expandedMax) values after expanding anchors",
+                at: value.place, hint: "use fewer nested anchors")
             return nil
         }
         return (value, size)
@@ -83,7 +83,7 @@ struct ValueBuilder {
         var size = 1
         for (keyNode, node) in mapping {
             guard case .scalar(let key) = keyNode else {
-                findings.fail(.wrongType, "a key must be a text", key: trail, at: place(keyNode))
+                findings.fail(.wrongType, "a key must be a string", key: trail, at: place(keyNode))
                 continue
             }
             trail.enter(key.string)
@@ -111,8 +111,8 @@ struct ValueBuilder {
             for value in list { merge(value, into: &map) }
         default:
             findings.fail(
-                .wrongType, "`<<` wants a map, or a list of maps", key: trail, at: value.place,
-                hint: "write `<<: *name`")
+                .wrongType, "`<<` requires a map or a list of maps", key: trail, at: value.place,
+                hint: "use `<<: *name`")
         }
     }
 
@@ -136,9 +136,9 @@ struct ValueBuilder {
         } catch {
             let hint: String? =
                 switch error {
-                case .required(let name, _): "set \(name), in the shell or in `.env`"
+                case .required(let name, _): "set \(name) in the shell or in `.env`"
                 case .tooLarge: nil
-                case .invalid, .nestedTooDeeply: "write `$$` for a dollar sign"
+                case .invalid, .nestedTooDeeply: "use `$$` for a literal dollar sign"
                 }
             findings.fail(error.code, error.message, key: trail, at: place, hint: hint)
             return .text("")
@@ -148,7 +148,9 @@ struct ValueBuilder {
     private mutating func noteUnset(at place: Place) {
         let unset = interpolation?.unset ?? []
         for name in unset.dropFirst(noted) {
-            findings.note(.unsetVariable, "`\(name)` is not set and was taken as empty", key: trail, at: place)
+            findings.note(
+                .unsetVariable, "environment variable `\(name)` is not set and defaults to an empty string", key: trail,
+                at: place)
         }
         noted = unset.count
     }
@@ -162,8 +164,9 @@ struct ValueBuilder {
         case "!reset": return .reset
         case "!override": return .override
         default:
-            let hint = Suggestion.nearest(to: name, among: ["!reset", "!override"]).map { "; `\($0)` exists" } ?? ""
-            findings.note(.ignored, "the tag `\(name)` says nothing\(hint)", key: trail, at: place)
+            let hint =
+                Suggestion.nearest(to: name, among: ["!reset", "!override"]).map { "; did you mean `\($0)`?" } ?? ""
+            findings.note(.ignored, "unknown tag `\(name)` is ignored\(hint)", key: trail, at: place)
             return .none
         }
     }
