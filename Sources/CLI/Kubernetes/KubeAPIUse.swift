@@ -29,6 +29,9 @@ struct KubeAPIUse: Sendable {
         guard let account = pod?["serviceAccountName"], accounts.contains(account.text ?? ""),
             pod?["automountServiceAccountToken"]?.value.bool != false
         else { return }
-        draft.warn(account, "its account has rights in the Kubernetes API, which does not exist here: calls to it fail")
+        draft.warn(
+            account,
+            "the service account has permissions in the Kubernetes API, which Hivemind does not provide; calls "
+                + "to that API fail")
     }
 }

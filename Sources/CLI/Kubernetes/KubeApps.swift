@@ -37,15 +37,15 @@ enum KubeApps {
         let spec = object.node["spec"]
         let template = object.kind == "Pod" ? object.node : spec?["template"]
         guard let template, let pod = template["spec"] else {
-            draft.say(.refused, object.node, "it has no containers")
+            draft.say(.refused, object.node, "no containers are defined")
             return nil
         }
         let name = ObjectName.make(object.name, besides: taken)
         if name != object.name {
-            draft.say(.changed, object.node["metadata"] ?? object.node, "it is called `\(name)` here")
+            draft.say(.changed, object.node["metadata"] ?? object.node, "renamed to `\(name)`")
         }
         if let limit = pod["activeDeadlineSeconds"] {
-            draft.say(.refused, limit, "an app has no end: write it as a Job")
+            draft.say(.refused, limit, "an app cannot have a deadline; use a Job instead")
         }
         var labels = object.node["metadata"]?["labels"]?.pairs ?? [:]
         let own = template["metadata"]?["labels"]?.pairs ?? [:]
@@ -76,12 +76,12 @@ enum KubeApps {
         var names: [String: String] = [:]
         for claim in spec?["volumeClaimTemplates"]?.items ?? [] {
             guard let name = claim["metadata"]?["name"]?.text else {
-                draft.say(.refused, claim, "it has no name")
+                draft.say(.refused, claim, "`metadata.name` is required")
                 continue
             }
             let volume = "\(ObjectName.make("\(name)-\(app)", most: 35))-\(ReplicaVolumes.placeholder)"
             names[name] = volume
-            draft.say(.honoured, claim, "volume `\(volume)`, one for each replica")
+            draft.say(.honoured, claim, "becomes volume `\(volume)`, one for each replica")
             KubeClaims.check(claim["spec"], &draft)
         }
         return names
@@ -92,10 +92,10 @@ enum KubeApps {
 enum KubeClaims {
     static func check(_ spec: KubeNode?, _ draft: inout KubeDraft) {
         if let mode = spec?["volumeMode"], mode.text == "Block" {
-            draft.say(.refused, mode, "a volume is a directory, not a disk")
+            draft.say(.refused, mode, "block volumes are not supported; a volume is a directory")
         }
         if let modes = spec?["accessModes"], modes.texts.contains(where: { $0.hasSuffix("Many") }) {
-            draft.say(.changed, modes, "a volume is on one node, and so are all who have it")
+            draft.say(.changed, modes, "a volume is stored on one node, and all tasks that use it run on that node")
         }
     }
 }

@@ -21,7 +21,7 @@ struct KubeCertificates: Sendable {
         for entry in object.node["spec"]?["tls"]?.items ?? [] {
             var choice = Choice(hosts: entry["hosts"]?.texts.map { $0.lowercased() } ?? [])
             if !hosts.isEmpty, !hosts.contains(where: { Self.isFor(choice.hosts, $0.lowercased()) }) {
-                draft.say(.changed, entry, "no rule is for these hosts")
+                draft.say(.changed, entry, "no Ingress rule matches these hosts")
             }
             if let place = entry["secretName"], let name = place.text, !name.isEmpty {
                 if let source = draft.data.find(.secret, name, in: object.namespace) {
@@ -29,7 +29,9 @@ struct KubeCertificates: Sendable {
                     let texts = parts.map { String(decoding: $0, as: UTF8.self) }
                     guard texts[0].contains("BEGIN CERTIFICATE"), texts[1].contains("PRIVATE KEY") else {
                         draft.say(
-                            .refused, place, "Secret `\(name)` has no certificate in PEM as tls.crt with its tls.key")
+                            .refused, place,
+                            "Secret `\(name)` does not contain a PEM certificate in tls.crt and its key in "
+                                + "tls.key")
                         return nil
                     }
                     let secret = KubeData.name(.secret, name, "pem")
@@ -40,7 +42,7 @@ struct KubeCertificates: Sendable {
                 } else {
                     draft.say(
                         .changed, place,
-                        "it is not in these files: the cluster makes a certificate, until the route is given one: "
+                        "the Secret is not in these files, so the cluster issues a certificate; to use your own: "
                             + "hivemind route add DOMAIN --app APP --certificate SECRET")
                 }
             }

@@ -23,7 +23,7 @@ enum KubeContainer {
             min(
                 max(0, pod.spec["terminationGracePeriodSeconds"]?.integer ?? 30), 3600) * 1000
         if let grace = pod.spec["terminationGracePeriodSeconds"], grace.integer ?? 0 > 3600 {
-            draft.note(grace, "it is reduced to the limit of 3600")
+            draft.note(grace, "reduced to the limit of 3600")
         }
         spec.health = KubeProbes.check(container, reading.variables, &draft)
         for mount in container["volumeMounts"]?.items ?? [] { KubeFiles.mount(mount, in: &spec, pod, &draft) }
@@ -50,7 +50,7 @@ enum KubeContainer {
         let limits = container["resources"]?["limits"], requests = container["resources"]?["requests"]
         for amount in (limits?.entries ?? []) + (requests?.entries ?? []) {
             if KubeQuantity.value(amount.node.value) == nil {
-                draft.say(.refused, amount.node, "it is not an amount like 500m or 64Mi")
+                draft.say(.refused, amount.node, "expected a quantity such as 500m or 64Mi")
             }
             switch amount.key {
             case "cpu", "memory": continue
@@ -61,8 +61,9 @@ enum KubeContainer {
                 else { continue }
                 spec.resources.reservedDevices =
                     known + [DeviceReservation(kind: amount.key, count: Int(clamping: count))]
-            case "ephemeral-storage": draft.say(.ignored, amount.node, "containers may fill the disk of their node")
-            default: draft.say(.refused, amount.node, "nodes have nothing of that kind")
+            case "ephemeral-storage":
+                draft.say(.ignored, amount.node, "a container's disk usage is not limited; it can fill the node's disk")
+            default: draft.say(.refused, amount.node, "this resource type is not supported")
             }
         }
         // Tiny limits are written where none is meant.
@@ -102,13 +103,13 @@ enum KubeContainer {
         options.preStop = lifecycle["preStop"]?["exec"]?["command"]?.texts
         spec.options = options.isEmpty ? nil : options
         if let hook = lifecycle["postStart"], options.postStart == nil {
-            draft.say(.refused, hook, "only exec hooks run: write it as a command")
+            draft.say(.refused, hook, "only exec hooks are supported; use a command instead")
         }
         guard let hook = lifecycle["preStop"], options.preStop == nil else { return }
         if hook["sleep"] != nil {
-            draft.note(hook, "there is no pause: open requests end before the stop signal in any case")
+            draft.note(hook, "the sleep is skipped; open requests always finish before the stop signal is sent")
         } else {
-            draft.warn(hook, "it does not run: only exec hooks do")
+            draft.warn(hook, "the hook does not run; only exec hooks are supported")
         }
     }
 
@@ -120,14 +121,14 @@ enum KubeContainer {
                 let inside = port["containerPort"]?.integer.flatMap({ UInt16(exactly: $0) }),
                 let kind = PortProtocol(rawValue: port["protocol"]?.text?.lowercased() ?? "tcp")
             else {
-                draft.say(.refused, port, "it is not a port for TCP or UDP")
+                draft.say(.refused, port, "not a valid TCP or UDP port")
                 continue
             }
             var address: IPAddress?
             if let given = port["hostIP"], let text = given.text, !["", "0.0.0.0", "::"].contains(text) {
                 address = IPAddress(text)
                 if address == nil {
-                    draft.say(.refused, given, "it is not an address")
+                    draft.say(.refused, given, "not a valid IP address")
                     continue
                 }
             }

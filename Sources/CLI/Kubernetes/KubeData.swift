@@ -35,11 +35,14 @@ package struct KubeData: Sendable {
         let kind: FileKind = object.kind == "Secret" ? .secret : .config
         let type = object.node["type"]?.text ?? ""
         if type.hasPrefix("kubernetes.io/docker") {
-            findings.say(.changed, object.node, "log in once for the whole cluster: hivemind image login REGISTRY")
+            findings.say(
+                .changed, object.node,
+                "registry credentials are not imported; log in once for the whole cluster: hivemind image login "
+                    + "REGISTRY")
             return []
         }
         if type == "kubernetes.io/service-account-token" || type == "bootstrap.kubernetes.io/token" {
-            findings.say(.ignored, object.node, "there is no Kubernetes to log in to")
+            findings.say(.ignored, object.node, "the token is not needed, because there is no Kubernetes API")
             return []
         }
         var contents: [String: [UInt8]] = [:]
@@ -54,7 +57,8 @@ package struct KubeData: Sendable {
                 }
                 guard let bytes = SecretBytes(base64: Secret(String(text.filter { !$0.isWhitespace }))) else {
                     findings.say(
-                        .refused, node, "it is not Base64: text goes under \(kind == .secret ? "string" : "")data")
+                        .refused, node,
+                        "invalid Base64; put plain text under \(kind == .secret ? "stringData" : "data")")
                     continue
                 }
                 contents[key] = bytes.bytes
@@ -71,7 +75,8 @@ package struct KubeData: Sendable {
             let most = entry.kind == .secret ? Validation.secretBytesMax : Validation.configBytesMax
             guard entry.content.count <= most else {
                 findings.say(
-                    .refused, object.node, "`\(entry.key)` has more than \(most >> 10) KiB: keep it in a volume")
+                    .refused, object.node,
+                    "`\(entry.key)` is larger than \(most >> 10) KiB; store it in a volume instead")
                 return nil
             }
             return ProjectPlan.GivenFile(kind: entry.kind, name: entry.name, content: SecretBytes(entry.content))

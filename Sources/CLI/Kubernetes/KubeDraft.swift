@@ -39,7 +39,7 @@ package struct KubeDraft: Sendable {
         for (from, into) in addresses.correct(&spec, in: namespace) {
             say(
                 .changed, node["metadata"]?["name"] ?? node,
-                "`\(from)` is written as `\(into)`, where the container listens")
+                "`\(from)` is rewritten to `\(into)`, the port that the container listens on")
         }
     }
 
@@ -62,15 +62,15 @@ package struct KubeDraft: Sendable {
 
     mutating func need(_ kind: FileKind, _ name: String, in namespace: String?, _ node: KubeNode) {
         needs.insert(Need(namespace: namespace, name: name))
-        say(.changed, node, "it is not in these files: \(kind.rawValue) `\(name)` must be there already")
+        say(.changed, node, "\(kind.rawValue) `\(name)` is not in these files, so it must already exist in the cluster")
     }
 
     /// A reference that leads nowhere.
     package mutating func missing(_ reference: KubeNode, _ kind: FileKind, _ name: String) {
         if reference["optional"]?.isTrue == true {
-            return say(.honoured, reference, "it is not there, and need not be")
+            return say(.honoured, reference, "not found, but optional")
         }
         let what = kind == .secret ? "Secret" : "ConfigMap"
-        say(.refused, reference, "there is no \(what) `\(name)` in these files: import them together")
+        say(.refused, reference, "\(what) `\(name)` is not in these files; include it in the import")
     }
 }

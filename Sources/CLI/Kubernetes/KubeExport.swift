@@ -28,14 +28,16 @@ package struct KubeExport: Sendable {
         losses += web.losses
         objects = claims.sorted { $0.key < $1.key }.map { Self.claim($0.key, isShared: $0.value) } + workloads
         if !claims.isEmpty {
-            losses.append("volumes: each asks for 1Gi; say how much it takes, and copy what is in it")
+            losses.append("volumes: each claim requests 1Gi; set the real size, and copy the data yourself")
         }
         for (kind, word, command) in [
             (FileKind.config, "ConfigMap", "configmap"), (.secret, "Secret", "secret generic"),
         ] {
             for (name, list) in (keys[kind] ?? [:]).sorted(by: { $0.key < $1.key }) {
                 let files = list.sorted().map { "--from-file=\($0)" }.joined(separator: " ")
-                losses.append("\(word) `\(name)` is not written: kubectl create \(command) \(name) \(files)")
+                losses.append(
+                    "\(word) `\(name)` is not exported; create it with: kubectl create \(command) \(name) "
+                        + "\(files)")
             }
         }
     }
@@ -90,14 +92,14 @@ package struct KubeExport: Sendable {
         ]
         for loss in pod.losses { lose(spec, loss) }
         for name in spec.containers.flatMap({ $0.options?.expand ?? [] }) {
-            lose(spec, "the expansion of $(\(name)): remove the second $ before it")
+            lose(spec, "$(\(name)) is exported escaped; to expand it, remove the extra $ before it")
         }
         for (kind, found) in pod.keys {
             keys[kind, default: [:]].merge(found) { $0.union($1) }
         }
         for name in pod.claims { claims[name] = claims[name] != nil || spec.replicas > 1 }
         for other in spec.dependsOn ?? [] {
-            lose(spec, "it does not wait for `\(other.service)`, and has to try again until that is there")
+            lose(spec, "the pod does not wait for `\(other.service)`, so it must retry until that service is available")
         }
         var body: [String: JSONValue] = ["template": template]
         let kind: String
@@ -153,16 +155,18 @@ package struct KubeExport: Sendable {
             ]
         }
         if spec.endpointMode == .vip, spec.replicas > 1 || spec.isGlobal {
-            lose(spec, "its name leads to the addresses of its replicas, not to one that stays")
+            lose(spec, "the service name resolves to the addresses of the replicas, not to a virtual IP")
         }
-        if let signal = spec.reloadSignal { lose(spec, "no \(signal) is sent when its files change") }
-        if let balance = spec.balance { lose(spec, "connections are not balanced by `\(balance.rawValue)`") }
+        if let signal = spec.reloadSignal {
+            lose(spec, "\(signal) is not sent when the service's secrets or configs change")
+        }
+        if let balance = spec.balance { lose(spec, "the load balancing mode `\(balance.rawValue)` is not exported") }
         var names = [spec.name]
         for alias in spec.aliases ?? [] {
             // Each name is found with its namespace behind it anyway.
             if let point = alias.firstIndex(of: "."), names.contains(String(alias[..<point])) { continue }
             let isName = alias.count < 64 && alias.allSatisfy { $0.isLetter || $0.isNumber || $0 == "-" }
-            if isName { names.append(alias) } else { lose(spec, "nobody finds it as `\(alias)`") }
+            if isName { names.append(alias) } else { lose(spec, "the alias `\(alias)` is not exported") }
         }
         let listed = (spec.discovery?.ports ?? []).map { port -> JSONValue in
             [
@@ -183,7 +187,10 @@ package struct KubeExport: Sendable {
         var ports: [JSONValue] = []
         for port in spec.ports where port.mode == .ingress {
             if let address = port.hostAddress {
-                lose(spec, "port \(port) is not published, as \(address) alone cannot have it: kubectl port-forward")
+                lose(
+                    spec,
+                    "port \(port) is not published, because a Service cannot listen only on \(address); use "
+                        + "kubectl port-forward")
                 continue
             }
             let number = port.hostPort ?? port.containerPort

@@ -8,7 +8,7 @@ enum KubeFiles {
     /// - Parameter spec: has its environment already.
     static func mount(_ mount: KubeNode, in spec: inout ServiceSpec, _ pod: KubePod, _ draft: inout KubeDraft) {
         guard let name = mount["name"]?.text, let target = mount["mountPath"]?.text else {
-            return draft.say(.refused, mount, "it has no \(mount["name"] == nil ? "name" : "mountPath")")
+            return draft.say(.refused, mount, "`\(mount["name"] == nil ? "name" : "mountPath")` is required")
         }
         var entry = MountSpec(
             source: .tmpfs(sizeBytes: nil), target: target, readOnly: mount["readOnly"]?.isTrue == true)
@@ -30,18 +30,22 @@ enum KubeFiles {
             if let fault = export.fault { return draft.say(.refused, nfs, fault) }
             add(.nfs(export), readOnly: nfs["readOnly"])
         } else if let path = volume["hostPath"] {
-            guard let source = path["path"]?.text else { return draft.say(.refused, path, "it has no path") }
+            guard let source = path["path"]?.text else { return draft.say(.refused, path, "`path` is required") }
             if source.hasSuffix("/docker.sock") || source.hasSuffix("/containerd.sock") {
-                return draft.say(.changed, path, "it is not there: what asks it for containers finds none")
+                return draft.say(
+                    .changed, path,
+                    "the container runtime's socket is not mounted, so programs that use it find no containers")
             }
             if ["DirectoryOrCreate", "FileOrCreate"].contains(path["type"]?.text) {
-                draft.say(.changed, path, "make it on the nodes first")
+                draft.say(.changed, path, "the path is not created automatically; create it on the nodes first")
             }
             add(.bind(source))
         } else if volume["emptyDir"] != nil || volume.entries.count == 1 {
             add(.emptyDirectory(emptyDirectory(name, volume["emptyDir"], &draft)))
         } else if let expression = mount["subPathExpr"], entry.subPathExpression != nil {
-            draft.say(.refused, expression, "files are chosen at the import, before this variable has a value")
+            draft.say(
+                .refused, expression,
+                "files are selected during the import, before this environment variable has a value")
         } else {
             give(files(of: volume, name, pod, &draft), at: mount, entry, to: &spec, pod, &draft)
         }
@@ -58,19 +62,19 @@ enum KubeFiles {
             draft.say(.refused, node, message)
             return false
         }
-        guard given.count == 1 else { return refuse("write either subPath or subPathExpr") }
+        guard given.count == 1 else { return refuse("use either subPath or subPathExpr, not both") }
         var isLate = false
         if mount["subPathExpr"]?.text == path {
             let late = Array((spec.options?.facts ?? [:]).keys) + spec[.secret].compactMap(\.variable)
             var variables = spec.environment
             for name in late { variables[name] = "$(\(name))" }
             guard let expanded = SubPath.expanded(path, with: variables) else {
-                return refuse("it uses a variable that the container does not have, or that is empty")
+                return refuse("refers to an environment variable that is empty or not defined in the container")
             }
             isLate = late.contains { expanded.contains("$(\($0))") }
             if !isLate { path = expanded }
         }
-        if let fault = SubPath.fault(path) { return refuse("it \(fault): name a path inside the volume") }
+        if let fault = SubPath.fault(path) { return refuse("the subpath \(fault); use a path inside the volume") }
         let names = SubPath.names(path)
         if isLate {
             entry.subPathExpression = path
@@ -84,13 +88,13 @@ enum KubeFiles {
         var directory = EmptyDirectory(
             name: ObjectName.make(name, most: 63), isInMemory: node?["medium"]?.text == "Memory")
         if let medium = node?["medium"], !["", "Memory"].contains(medium.text) {
-            draft.say(.refused, medium, "an emptyDir is on disk, or in memory with `medium: Memory`")
+            draft.say(.refused, medium, "unsupported medium; omit it for disk, or use `medium: Memory`")
         }
         guard let limit = node?["sizeLimit"], let bytes = KubeQuantity.whole(limit), bytes > 0 else { return directory }
         if directory.isInMemory {
             directory.sizeBytes = max(4096, bytes)
         } else {
-            draft.say(.changed, limit, "it is not enforced on disk: the pod can fill its node's disk")
+            draft.say(.changed, limit, "the size limit is not enforced on disk; the pod can fill its node's disk")
         }
         return directory
     }
@@ -125,7 +129,7 @@ enum KubeFiles {
                 for var item in items {
                     item.mode = item.mode ?? source["defaultMode"] ?? volume["projected"]?["defaultMode"]
                     if let mode = item.mode, !(0...0o777).contains(mode.integer ?? 0) {
-                        draft.say(.refused, mode, "it is not in 0...0777 (511): octal numbers start with 0")
+                        draft.say(.refused, mode, "must be from 0 to 0777 (decimal 511); octal numbers start with 0")
                     }
                     if let fault = SubPath.fault(item.path) {
                         draft.say(.refused, source, "the path `\(item.path)` \(fault)")
@@ -144,7 +148,7 @@ enum KubeFiles {
         of source: KubeNode, _ kind: FileKind, _ pod: KubePod, _ draft: inout KubeDraft
     ) -> [Item] {
         guard let name = source["name"]?.text ?? source["secretName"]?.text else {
-            draft.say(.refused, source, "it has no name")
+            draft.say(.refused, source, "the name of the ConfigMap or Secret is required")
             return []
         }
         let object = draft.data.find(kind, name, in: pod.namespace)
@@ -157,7 +161,7 @@ enum KubeFiles {
         }
         return wanted.compactMap { item in
             guard let key = item["key"]?.text, let path = item["path"]?.text else {
-                draft.say(.refused, item, "it has no \(item["key"] == nil ? "key" : "path")")
+                draft.say(.refused, item, "`\(item["key"] == nil ? "key" : "path")` is required")
                 return nil
             }
             if let entry = object?[key] {
@@ -178,7 +182,7 @@ enum KubeFiles {
     {
         (source["items"]?.items ?? []).compactMap { item in
             guard let path = item["path"]?.text else {
-                draft.say(.refused, item, "it has no path")
+                draft.say(.refused, item, "`path` is required")
                 return nil
             }
             let field = item["fieldRef"]?["fieldPath"]?.text ?? ""
@@ -187,7 +191,8 @@ enum KubeFiles {
             guard let text = lines?.joined(separator: "\n") ?? pod.fact(field) else {
                 draft.say(
                     .refused, item,
-                    "files can hold the namespace, labels and annotations only: use an environment variable for this")
+                    "downward API files support only the namespace, labels and annotations; use an environment "
+                        + "variable instead")
                 return nil
             }
             let name = KubeData.name(

@@ -36,13 +36,14 @@ package struct KubeHook: Hashable, Encodable, Sendable {
         guard isForImport else { return }
         let skipped = events.filter { !Self.importEvents.contains($0) }
         if skipped.isEmpty {
-            findings.say(.honoured, node, "it is a \(description) hook")
+            findings.say(.honoured, node, "runs as a \(description) hook")
         } else {
-            findings.say(.changed, node, "it does not run for \(skipped.joined(separator: ", "))")
+            findings.say(.changed, node, "the hook does not run for \(skipped.joined(separator: ", "))")
         }
         if let order { findings.say(.honoured, order, "") }
         if let policy = annotations?["helm.sh/hook-delete-policy"] {
-            findings.say(.changed, policy, "hooks are kept after they have run, jobs with their logs", impact: .routine)
+            findings.say(
+                .changed, policy, "hooks are kept after they run, including the logs of jobs", impact: .routine)
         }
     }
 
@@ -53,8 +54,8 @@ package struct KubeHook: Hashable, Encodable, Sendable {
     var reasonToSkip: String {
         let names = events.joined(separator: ", ")
         return events.allSatisfy { $0.hasPrefix("test") }
-            ? "it is left out: it is a Helm test hook"
-            : "it is left out: it is a \(names) hook, and only install and upgrade hooks run"
+            ? "skipped: Helm test hooks are not imported"
+            : "skipped: this is a \(names) hook, and only install and upgrade hooks run"
     }
 
     package func runs(before action: Action) -> Bool { events.contains("pre-\(action.rawValue)") }

@@ -11,13 +11,13 @@ enum KubeJobs {
     ) -> JobSpec? {
         guard let job, let template = object.kind == "Pod" ? object.node : job["template"], let spec = template["spec"]
         else {
-            draft.say(.refused, object.node, "it has no containers")
+            draft.say(.refused, object.node, "no containers are defined")
             return nil
         }
         let parallel = max(1, job["parallelism"]?.integer ?? 1)
         let copies = job["completions"]?.integer ?? parallel
         if job["completions"] == nil, parallel > 1, let node = job["parallelism"] {
-            draft.say(.changed, node, "\(parallel) copies have to end well, each once")
+            draft.say(.changed, node, "each of the \(parallel) copies must succeed once")
         }
         let pod = KubePod(
             app: name, namespace: object.namespace, space: space, replicas: copies, mode: nil, template: template,
@@ -25,7 +25,7 @@ enum KubeJobs {
         guard var service = pod.service(&draft) else { return nil }
         service.restart = .no
         if copies > 1, let limit = job["backoffLimit"], (limit.integer ?? 0) > 0 {
-            draft.say(.changed, limit, "it counts for each copy, not for all together")
+            draft.say(.changed, limit, "the limit applies to each copy, not to the job as a whole")
         }
         let deadline = job["activeDeadlineSeconds"]?.integer ?? spec["activeDeadlineSeconds"]?.integer
         var result = JobSpec(service: service, retries: min(max(0, job["backoffLimit"]?.integer ?? 6), 100))
@@ -52,7 +52,7 @@ enum KubeJobs {
     static func name(_ object: KubeObject, taken: Set<String>, _ draft: inout KubeDraft) -> String {
         let name = ObjectName.make(object.name, besides: taken, most: Validation.jobNameMax)
         if name != object.name {
-            draft.say(.changed, object.node["metadata"] ?? object.node, "it is called `\(name)` here")
+            draft.say(.changed, object.node["metadata"] ?? object.node, "renamed to `\(name)`")
         }
         return name
     }
@@ -61,7 +61,7 @@ enum KubeJobs {
     static func schedule(_ object: KubeObject, running job: JobSpec, _ draft: inout KubeDraft) -> CronRequest? {
         let spec = object.node["spec"]
         guard let place = spec?["schedule"], place.text != nil else {
-            draft.say(.refused, object.node, "it has no schedule")
+            draft.say(.refused, object.node, "`schedule` is required")
             return nil
         }
         guard let (text, zone) = KubeSchedule.read(place, &draft) else { return nil }
@@ -73,7 +73,8 @@ enum KubeJobs {
         default:
             overlap = .wait
             draft.say(
-                .changed, policy ?? place, "while its last job is not over, the next one waits; Forbid leaves it out")
+                .changed, policy ?? place,
+                "the next job waits until the previous one has finished; use Forbid to skip it instead")
         }
         return CronRequest(
             schedule: text, zone: spec?["timeZone"]?.text ?? zone, overlap: overlap,

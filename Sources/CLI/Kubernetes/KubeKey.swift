@@ -56,26 +56,26 @@ extension KubeKey.Shape {
         case .text:
             if isText(value) { return nil }
             let isScalar = value.list == nil && value.map == nil
-            return "it is \(shown()), and a text is wanted\(isScalar ? ": put it in quotes" : "")"
+            return "expected a string, got \(shown())\(isScalar ? "; put it in quotes" : "")"
         case .number:
             if value.integer != nil { return nil }
-            wanted = "a whole number"
+            wanted = "an integer"
         case .flag:
             if value.bool != nil { return nil }
             wanted = "true or false"
         case .texts:
             if value.list?.allSatisfy(isText) == true { return nil }
             if let odd = value.list?.first(where: { !isText($0) }), odd.map == nil, odd.list == nil {
-                return "a list of texts is wanted: put each in quotes"
+                return "expected a list of strings; put each item in quotes"
             }
-            wanted = "a list of texts"
+            wanted = "a list of strings"
         case .pairs:
-            guard let map = value.map else { return "it is \(shown()), and a map is wanted" }
+            guard let map = value.map else { return "expected a map, got \(shown())" }
             guard let odd = map.entries.first(where: { !isText($0.value) && !$0.value.isNull }) else { return nil }
-            return "`\(odd.key)` is not text: put it in quotes"
+            return "the value of `\(odd.key)` must be a string; put it in quotes"
         case .quantity:
             if KubeQuantity.value(value) != nil { return nil }
-            wanted = "an amount like 500m or 64Mi"
+            wanted = "a quantity such as 500m or 64Mi"
         case .port:
             if isText(value) || value.integer != nil { return nil }
             wanted = "a port"
@@ -86,7 +86,7 @@ extension KubeKey.Shape {
             if value.list?.allSatisfy({ $0.map != nil }) == true { return nil }
             wanted = "a list of maps"
         }
-        return "it is \(shown()), and \(wanted) is wanted"
+        return "expected \(wanted), got \(shown())"
     }
 }
 
@@ -103,8 +103,8 @@ struct KubeCheck: Sendable {
         for (name, child) in node.entries {
             guard let key = keys[name] else {
                 let near = keys.keys.sorted().min { EditDistance.between($0, name) < EditDistance.between($1, name) }
-                let hint = near.flatMap { EditDistance.between($0, name) < 3 ? ": `\($0)` exists" : nil } ?? ""
-                findings.say(.refused, child, "this key is not known here\(hint)")
+                let hint = near.flatMap { EditDistance.between($0, name) < 3 ? "; did you mean `\($0)`?" : nil } ?? ""
+                findings.say(.refused, child, "unknown key\(hint)")
                 continue
             }
             if let fault = key.shape.fault(child.value) {

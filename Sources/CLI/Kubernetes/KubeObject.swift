@@ -19,39 +19,46 @@ package struct KubeObject: Sendable {
         "PersistentVolumeClaim", "Pod", "Secret", "Service", "StatefulSet",
     ]
 
-    private static let rights = "there is no Kubernetes that containers could ask"
-    private static let former = "it is of the cluster that the file comes from"
+    private static let rights = "there is no Kubernetes API for containers to call"
+    private static let former = "applies only to the Kubernetes cluster that the file came from"
 
-    private static let monitors = "there is no Prometheus Operator: add the target or rule to your Prometheus yourself"
-    private static let admission = "there is no Kubernetes API whose requests it could check"
+    private static let monitors =
+        "there is no Prometheus Operator; add the target or rule to your Prometheus configuration"
+    private static let admission = "there is no Kubernetes API, so admission control does not apply"
 
     /// Kinds that become nothing, with what is there instead.
     static let others: [String: (verdict: KeyFinding.Verdict, message: String)] = [
-        "Namespace": (.honoured, "it is there as soon as something is in it"),
-        "ReplicaSet": (.ignored, "its Deployment counts; one by itself is to be written as a Deployment"),
-        "ReplicationController": (.refused, "write it as a Deployment"),
-        "VerticalPodAutoscaler": (.changed, "limits are what you say: hivemind app update"),
-        "PodDisruptionBudget": (.changed, "a node is drained a tenth of a service at a time"),
+        "Namespace": (.honoured, "a namespace is created automatically with its first object"),
+        "ReplicaSet": (
+            .ignored, "only the owning Deployment is imported; convert a standalone ReplicaSet to a Deployment"
+        ),
+        "ReplicationController": (.refused, "convert it to a Deployment"),
+        "VerticalPodAutoscaler": (.changed, "limits are not adjusted automatically; set them with hivemind app update"),
+        "PodDisruptionBudget": (.changed, "draining a node moves a tenth of a service's replicas at a time"),
         "ServiceAccount": (.ignored, rights), "Role": (.ignored, rights), "RoleBinding": (.ignored, rights),
         "ClusterRole": (.ignored, rights), "ClusterRoleBinding": (.ignored, rights),
-        "PersistentVolume": (.ignored, "volumes are directories of the nodes"),
-        "StorageClass": (.ignored, "volumes are directories of the nodes"),
-        "IngressClass": (.ignored, "there is one way in"),
-        "HTTPRoute": (.refused, "write it as an Ingress, or afterwards: hivemind route add DOMAIN --app APP"),
-        "IngressRoute": (.refused, "write it as an Ingress, or afterwards: hivemind route add DOMAIN --app APP"),
-        "PriorityClass": (.ignored, "all containers count the same"),
-        "RuntimeClass": (.ignored, "all containers are run by runc"),
-        "LimitRange": (.changed, "each container has the limits that it names"),
-        "ResourceQuota": (.changed, "say it by hand: hivemind quota set NAMESPACE --cpus 8"),
+        "PersistentVolume": (.ignored, "volumes are directories on the nodes"),
+        "StorageClass": (.ignored, "volumes are directories on the nodes"),
+        "IngressClass": (.ignored, "there is only one ingress controller, the built-in one"),
+        "HTTPRoute": (
+            .refused, "convert it to an Ingress, or add the route after the import: hivemind route add DOMAIN --app APP"
+        ),
+        "IngressRoute": (
+            .refused, "convert it to an Ingress, or add the route after the import: hivemind route add DOMAIN --app APP"
+        ),
+        "PriorityClass": (.ignored, "all containers have the same priority"),
+        "RuntimeClass": (.ignored, "all containers run with runc"),
+        "LimitRange": (.changed, "no default limits are applied; each container has only the limits that it specifies"),
+        "ResourceQuota": (.changed, "not imported; set the quota manually: hivemind quota set NAMESPACE --cpus 8"),
         "Endpoints": (.ignored, former), "EndpointSlice": (.ignored, former), "Event": (.ignored, former),
         "Lease": (.ignored, former), "Node": (.ignored, former), "ControllerRevision": (.ignored, former),
-        "Kustomization": (.refused, "let it be put together first: kubectl kustomize DIR | hivemind import kube -"),
+        "Kustomization": (.refused, "build the kustomization first: kubectl kustomize DIR | hivemind import kube -"),
         "ServiceMonitor": (.ignored, monitors), "PodMonitor": (.ignored, monitors),
         "PrometheusRule": (.ignored, monitors),
         "Probe": (.ignored, monitors), "ScrapeConfig": (.ignored, monitors), "PodMonitoring": (.ignored, monitors),
         "PodSecurityPolicy": (.ignored, admission), "SecurityContextConstraints": (.ignored, admission),
         "MutatingWebhookConfiguration": (.refused, admission), "ValidatingWebhookConfiguration": (.refused, admission),
-        "CustomResourceDefinition": (.refused, "there are no kinds of one's own"),
+        "CustomResourceDefinition": (.refused, "custom resources are not supported"),
     ]
 
     /// The objects of a document, those of lists included.
@@ -68,8 +75,8 @@ package struct KubeObject: Sendable {
             findings.say(
                 .refused, node,
                 document["services"] == nil
-                    ? "this is not an object of Kubernetes: it has no `kind`"
-                    : "this is a Compose file: hivemind up -f FILE")
+                    ? "not a Kubernetes object: `kind` is missing"
+                    : "this is a Compose file; deploy it with hivemind up -f FILE")
             return []
         }
         if kind == "List" || document["items"]?.list != nil {
@@ -94,18 +101,18 @@ package struct KubeObject: Sendable {
             return []
         }
         guard known.contains(kind) else {
-            findings.say(.refused, node, "there is nothing like it here")
+            findings.say(.refused, node, "this kind of object is not supported")
             return []
         }
         guard !written.isEmpty else {
-            findings.say(.refused, node, "it has no name")
+            findings.say(.refused, node, "`metadata.name` is required")
             return []
         }
         var namespace = metadata?["namespace"]?.text
         if let given = namespace {
             let name = ObjectName.make(given)
             if name != given, let place = node["metadata"]?["namespace"] {
-                findings.say(.changed, place, "it is called `\(name)` here")
+                findings.say(.changed, place, "renamed to `\(name)`")
             }
             namespace = name == standard || given.isEmpty ? nil : name
         }

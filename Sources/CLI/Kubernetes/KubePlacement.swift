@@ -12,11 +12,12 @@ enum KubePlacement {
             let field = field(label)
             let text = "\(field) \(isEqual ? "==" : "!=") \(value)"
             guard PlacementConstraint(text) != nil else {
-                return draft.say(.refused, node, "`\(label)` with the value `\(value)` cannot be asked of nodes")
+                return draft.say(
+                    .refused, node, "label `\(label)` with the value `\(value)` is not a valid node constraint")
             }
             placement.constraints.append(text)
             if field.hasPrefix("node.labels.") {
-                draft.say(.honoured, node, "nodes need the label: hivemind node label NODE \(label)=\(value)")
+                draft.say(.honoured, node, "add this label to the nodes: hivemind node label NODE \(label)=\(value)")
             }
         }
         for (label, node) in pod.spec["nodeSelector"]?.entries ?? [] { require(label, node.text ?? "", node) }
@@ -29,19 +30,20 @@ enum KubePlacement {
         }
         for toleration in pod.spec["tolerations"]?.items ?? [] {
             guard let key = toleration["key"]?.text, !key.isEmpty else {
-                draft.say(.changed, toleration, "name the taints: nothing stands for all of them")
+                draft.say(
+                    .changed, toleration, "a toleration for all taints is not supported; list each taint by its key")
                 continue
             }
             // What these stand for keeps nobody away here, or is known by itself.
             if key.hasPrefix("node.kubernetes.io/") || key.hasPrefix("node-role.kubernetes.io/") { continue }
             placement.tolerations.append(key)
             if let value = toleration["value"], value.text?.isEmpty == false {
-                draft.say(.changed, value, "a taint is one word: hivemind node taint NODE \(key)")
+                draft.say(.changed, value, "taints have a key but no value: hivemind node taint NODE \(key)")
             }
         }
         for rule in pod.spec["topologySpreadConstraints"]?.items ?? [] {
             if let wish = rule["whenUnsatisfiable"], wish.text != "ScheduleAnyway" {
-                draft.say(.changed, wish, "numbers are made even as far as there is room")
+                draft.say(.changed, wish, "replicas are spread as evenly as the nodes' capacity allows")
             }
             // Nodes and zones are thought of in any case.
             guard let label = rule["topologyKey"]?.text, !isHost(label), !isZone(label),
@@ -67,12 +69,14 @@ enum KubePlacement {
     private static func constraints(_ affinity: KubeNode, _ draft: inout KubeDraft) -> [Constraint] {
         guard let nodes = affinity["nodeAffinity"] else { return [] }
         if let wish = nodes["preferredDuringSchedulingIgnoredDuringExecution"] {
-            draft.say(.changed, wish, "it must hold or it does not count: write it as required")
+            draft.say(.changed, wish, "preferred node affinity has no effect; make it required instead")
         }
         guard let required = nodes["requiredDuringSchedulingIgnoredDuringExecution"] else { return [] }
         let terms = required["nodeSelectorTerms"]?.items ?? []
         guard terms.count == 1, let term = terms.first, term["matchFields"] == nil else {
-            draft.say(.refused, required, "all conditions must hold, and none of several: give the nodes one label")
+            draft.say(
+                .refused, required,
+                "only a single term with matchExpressions is supported; give the nodes a common label")
             return []
         }
         return (term["matchExpressions"]?.items ?? []).flatMap { expression -> [Constraint] in
@@ -85,7 +89,9 @@ enum KubePlacement {
                 return []
             case "In" where values.count == 1, "NotIn": return values.map { (label, sign == "In", $0, expression) }
             default:
-                draft.say(.refused, expression, "a label can have one value, or not have some: give the nodes one")
+                draft.say(
+                    .refused, expression,
+                    "only `In` with one value and `NotIn` are supported; give the nodes a common label")
                 return []
             }
         }
@@ -96,22 +102,24 @@ enum KubePlacement {
         if let near = affinity["podAffinity"] {
             draft.say(
                 near["requiredDuringSchedulingIgnoredDuringExecution"] == nil ? .changed : .refused, near,
-                "containers do not look for others: give the nodes a label")
+                "pod affinity is not supported; use a node label instead")
         }
         guard let apart = affinity["podAntiAffinity"] else { return false }
         let terms = apart["requiredDuringSchedulingIgnoredDuringExecution"]?.items ?? []
         let required = terms.filter { KubeSelector($0["labelSelector"]).selects(labels) }
         for term in terms where !KubeSelector(term["labelSelector"]).selects(labels) {
-            draft.say(.changed, term, "it is not kept away from other apps: use node labels for that")
+            draft.say(.changed, term, "anti-affinity to other apps is not supported; use node labels instead")
         }
         if required.isEmpty {
-            if terms.isEmpty { draft.say(.honoured, apart, "replicas are spread over nodes and zones in any case") }
+            if terms.isEmpty { draft.say(.honoured, apart, "replicas are always spread across nodes and zones") }
             return false
         }
         let isOnHosts = required.allSatisfy { isHost($0["topologyKey"]?.text ?? "") }
         draft.say(
             isOnHosts ? .honoured : .changed, apart,
-            isOnHosts ? "one replica to a node, whatever else runs there" : "one replica to a node; zones are made even"
+            isOnHosts
+                ? "at most one replica per node, regardless of other apps on the node"
+                : "at most one replica per node; replicas are spread evenly across zones"
         )
         return true
     }

@@ -157,7 +157,9 @@ package struct KubePlan: Sendable {
             // Hooks may share a name, because each run creates a new object.
             let events = ["Job", "Pod"].contains(object.kind) ? object.hook?.description ?? "" : ""
             let isLast = seen.insert("\(object.namespace ?? "")/\(object.kind)/\(object.name)/\(events)").inserted
-            if !isLast { draft.say(.changed, object.node, "it is in these files again, and that one counts") }
+            if !isLast {
+                draft.say(.changed, object.node, "defined more than once in these files; the last definition is used")
+            }
             return isLast
         }.reversed()
         func all(_ kinds: String...) -> [KubeObject] { objects.filter { kinds.contains($0.kind) } }
@@ -175,7 +177,7 @@ package struct KubePlan: Sendable {
             guard object.hook != nil,
                 !["ConfigMap", "Secret", "Job", "Pod", "PersistentVolumeClaim"].contains(object.kind)
             else { continue }
-            draft.say(.changed, object.node, "it is created with the other objects at every import, not as a hook")
+            draft.say(.changed, object.node, "created with the other objects on every import, not as a hook")
         }
         for object in all("PersistentVolumeClaim") { KubeClaims.check(object.node["spec"], &draft) }
         var found: [KubeApp] = []
@@ -266,7 +268,7 @@ package struct KubePlan: Sendable {
             return
         }
         if let waits = spec?["suspend"], waits.isTrue {
-            return draft.say(.changed, waits, "it is not made: a job begins at once")
+            return draft.say(.changed, waits, "the suspended job is not created, because jobs start immediately")
         }
         jobs.append(Job(namespace: object.namespace, name: name, spec: job, hook: object.hook))
     }

@@ -48,19 +48,21 @@ struct KubePodExport: Sendable {
         ]
         if options.network == .host { pod["hostNetwork"] = true }
         if options.hostProcesses == true { pod["hostPID"] = true }
-        if options.network == ContainerNetworkMode.none { lose("it has a network") }
-        if let host = options.networkOf { lose("it does not share localhost with `\(host)`") }
+        if options.network == ContainerNetworkMode.none {
+            lose("the pod gets a network, although the service has none")
+        }
+        if let host = options.networkOf { lose("the pod does not share the network (localhost) of `\(host)`") }
         pod["hostAliases"] = Self.list(
             (options.extraHosts ?? []).compactMap { host in
                 guard host.address != ExtraHost.gateway else {
-                    lose("it does not find its node as `\(host.name)`")
+                    lose("the host name `\(host.name)` for the node is not exported")
                     return nil
                 }
                 return ["ip": .text(host.address), "hostnames": [.text(host.name)]]
             })
         let fileGroup = whole.pod?.fileGroup
         let groups = (options.groupAdd ?? []).filter { $0 != fileGroup?.description }.compactMap { group in
-            if Int64(group) == nil { lose("it is not in the group `\(group)`: write its number") }
+            if Int64(group) == nil { lose("the group `\(group)` is not exported; use its numeric GID") }
             return Int64(group).map { JSONValue.integer($0) }
         }
         let settings: [JSONValue] = (options.sysctls ?? [:]).sorted { $0.key < $1.key }.map {
@@ -71,17 +73,21 @@ struct KubePodExport: Sendable {
             "fsGroup": fileGroup.map { Self.number($0) },
         ])
         place(&pod)
-        if options.ulimits != nil { lose("ulimits") }
-        if options.logSize != nil { lose("the size of its logs: the kubelet has one for all") }
+        if options.ulimits != nil { lose("ulimits are not exported") }
+        if options.logSize != nil {
+            lose("the log size is not exported; the kubelet has one setting for all containers")
+        }
         if options.dns != nil || options.dnsSearch != nil || options.dnsOptions != nil {
-            lose("its name servers, search domains and resolver options: write a dnsConfig")
+            lose("DNS servers, search domains and resolver options are not exported; add a dnsConfig")
         }
-        if let role = service.identity { lose("that it may use Hivemind's API as \(role.rawValue)") }
-        if options.initProcess == true { lose("--init: let the image begin with such a program") }
+        if let role = service.identity { lose("access to Hivemind's API as \(role.rawValue) is not exported") }
+        if options.initProcess == true { lose("--init is not exported; add an init process to the image") }
         if service.resources.pidsMax != Resources().pidsMax {
-            lose("the limit of \(service.resources.pidsMax) processes")
+            lose("the process limit of \(service.resources.pidsMax) is not exported")
         }
-        if let signal = service.stopSignal { lose("the stop signal \(signal): say it in the image") }
+        if let signal = service.stopSignal {
+            lose("the stop signal \(signal) is not exported; set STOPSIGNAL in the image")
+        }
         return Self.map(pod) ?? .object([:])
     }
 
@@ -95,7 +101,7 @@ struct KubePodExport: Sendable {
             service = whole.container(other)
             if other.role == .initial { service.health = nil }
             if service.options?.groupAdd != main.options?.groupAdd {
-                lose("the groups of container `\(other.spec.name)`: a pod has one list")
+                lose("the groups of container `\(other.spec.name)` are not exported; a pod has one list of groups")
             }
             let written = container(other.spec.name, other.role)
             if other.role == .regular { regular.append(written) } else { initial.append(written) }
@@ -151,7 +157,7 @@ struct KubePodExport: Sendable {
             if let probes = KubeProbes.export(check) {
                 for (key, probe) in probes { container[key] = probe }
             } else {
-                lose("its health check, which names no port")
+                lose("the health check is not exported, because it specifies no port")
             }
         }
         return Self.map(container) ?? .object([:])
@@ -170,13 +176,13 @@ struct KubePodExport: Sendable {
             if let count = devices.count {
                 limits[devices.kind] = .integer(Int64(count))
             } else {
-                lose("the devices: \(devices)")
+                lose("the device reservation \(devices) is not exported")
             }
         }
         for device in options.devices ?? [] {
             let kind = String(device.source.prefix { $0 != "=" })
             guard device.isNamed, ["nvidia.com/gpu", "amd.com/gpu"].contains(kind) else {
-                lose("the device \(device.source)")
+                lose("the device \(device.source) is not exported")
                 continue
             }
             if case .integer(let count) = limits[kind] { limits[kind] = .integer(count + 1) } else { limits[kind] = 1 }
@@ -194,13 +200,13 @@ struct KubePodExport: Sendable {
         let names = (service.user ?? "").split(separator: ":", omittingEmptySubsequences: false)
         let user = names.map { Int64($0) }
         if names.contains(where: { !$0.isEmpty && Int64($0) == nil }) {
-            lose("the user \(service.user ?? ""): write its number")
+            lose("the user \(service.user ?? "") is not exported; use its numeric UID")
         }
         func profile(_ confinement: Confinement) -> JSONValue? {
             options.unconfined?.contains(confinement) == true ? .object(["type": .text("Unconfined")]) : nil
         }
         if options.unconfined?.contains(.systempaths) == true {
-            lose("systempaths=unconfined: `procMount: Unmasked` is for pods with `hostUsers: false` alone")
+            lose("systempaths=unconfined is not exported; `procMount: Unmasked` requires `hostUsers: false`")
         }
         return Self.map([
             "seccompProfile": profile(.seccomp), "appArmorProfile": profile(.apparmor),
@@ -254,7 +260,7 @@ struct KubePodExport: Sendable {
                 add(["persistentVolumeClaim": ["claimName": .text(name)]], entry)
             case .bind(let path): add(["hostPath": ["path": .text(path)]], entry)
             case .nfs(let export):
-                if !export.options.isEmpty { lose("it mounts `\(export.source)` without its options") }
+                if !export.options.isEmpty { lose("the mount options of `\(export.source)` are not exported") }
                 add(["nfs": ["server": .text(export.server), "path": .text(export.path)]], entry)
             case .emptyDirectory(let directory):
                 let medium = directory.isInMemory ? Self.memory(directory.sizeBytes) : .object([:])
@@ -296,7 +302,9 @@ struct KubePodExport: Sendable {
             item["mode"] = Self.number(file.permissions)
         }
         if file.owner == nil, file.permissions & 0o004 == 0 {
-            lose("the owner of `\(file.target ?? file.name)`: it belongs to root, so set an fsGroup")
+            lose(
+                "the owner of `\(file.target ?? file.name)` is not exported, so root owns the file; set an "
+                    + "fsGroup")
         }
         return [kind == .secret ? "secret" : "configMap": .object([nameKey: .text(name), "items": [.object(item)]])]
     }
@@ -320,7 +328,7 @@ struct KubePodExport: Sendable {
             case .label(Placement.zoneLabel): label = "topology.kubernetes.io/zone"
             case .label(let name): label = name
             case .id, .role:
-                lose("the constraint \(text)")
+                lose("the constraint \(text) is not exported")
                 continue
             }
             expressions.append([
@@ -344,7 +352,7 @@ struct KubePodExport: Sendable {
                 ]
             ]
         } else if let most = placement.maxReplicasPerNode {
-            lose("at most \(most) replicas on a node")
+            lose("the limit of replicas per node (\(most)) is not exported")
         }
         pod["affinity"] = Self.map(affinity)
         pod["tolerations"] = Self.list(

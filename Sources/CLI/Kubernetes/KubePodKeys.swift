@@ -2,38 +2,40 @@
 
 /// Keys of pods and of what is in them.
 extension KubeSection {
-    private static let oneCluster = "nothing here asks for it"
-    private static let noKubernetes = "there is no Kubernetes that containers could ask"
-    private static let equals = "all containers count the same"
+    private static let oneCluster = "pod overhead is not used for scheduling"
+    private static let noKubernetes = "there is no Kubernetes API for containers to call"
+    private static let equals = "all containers have the same priority"
 
     static let podKeys: [String: KubeKey] = [
         "containers": .done(.list(.container)), "initContainers": .done(.list(.container)),
-        "ephemeralContainers": .refused("hivemind shell APP enters a container"),
+        "ephemeralContainers": .refused("not supported; to open a shell in a container, run hivemind shell APP"),
         "volumes": .done(.list(.volume)), "restartPolicy": .done(.text),
         "terminationGracePeriodSeconds": .done(.number), "activeDeadlineSeconds": .done(.number),
-        "dnsPolicy": .ignored("names of apps and of the world are found", .text),
-        "dnsConfig": .changed("names of apps are found first; its nameservers count with dnsPolicy None"),
+        "dnsPolicy": .ignored("containers resolve both app names and external names", .text),
+        "dnsConfig": .changed("app names are resolved first; `nameservers` applies only with dnsPolicy None"),
         "nodeSelector": .done(.pairs), "nodeName": .done(.text), "affinity": .done(.any),
         "tolerations": .done(.list(.toleration)), "topologySpreadConstraints": .done(.list(.spread)),
         "serviceAccountName": .ignored(noKubernetes), "serviceAccount": .ignored(noKubernetes),
         "automountServiceAccountToken": .ignored(noKubernetes),
         "hostNetwork": .done(.flag), "hostPID": .done(.flag),
-        "hostIPC": .refused("containers share no memory", .flag),
-        "shareProcessNamespace": .refused("containers see their own processes alone", .flag),
-        "hostUsers": .ignored("users of a container are those of the node", .flag),
+        "hostIPC": .refused("containers cannot share an IPC namespace (shared memory)", .flag),
+        "shareProcessNamespace": .refused("each container sees only its own processes", .flag),
+        "hostUsers": .ignored("containers share the node's user namespace", .flag),
         "securityContext": .done(.map(.podSecurity)),
-        "imagePullSecrets": .changed("log in once for the whole cluster: hivemind image login REGISTRY"),
+        "imagePullSecrets": .changed(
+            "pull secrets are not used; log in once for the whole cluster: hivemind image login REGISTRY"),
         "hostname": .done(.text), "subdomain": .done(.text),
         "setHostnameAsFQDN": .changed("`hostname` prints the short name, `hostname -f` the full one", .flag),
         "hostAliases": .done(.list(.hostAlias)),
-        "schedulerName": .ignored("there is one"), "priorityClassName": .ignored(equals),
+        "schedulerName": .ignored("there is only one scheduler"), "priorityClassName": .ignored(equals),
         "priority": .ignored(equals), "preemptionPolicy": .ignored(equals),
-        "readinessGates": .refused("the probes of its containers say when it is ready"),
-        "runtimeClassName": .changed("all containers are run by runc"),
-        "enableServiceLinks": .ignored("there are no variables for services: use their names", .flag),
+        "readinessGates": .refused("only the probes of its containers decide when a pod is ready"),
+        "runtimeClassName": .changed("all containers run with runc"),
+        "enableServiceLinks": .ignored("no environment variables are set for Services; use their DNS names", .flag),
         "overhead": .ignored(oneCluster), "os": .ignored("nodes run Linux"),
-        "schedulingGates": .refused("it starts at once"), "resourceClaims": .refused("name devices under limits"),
-        "resources": .refused("say it of each container"),
+        "schedulingGates": .refused("not supported; pods are scheduled immediately"),
+        "resourceClaims": .refused("request devices under `limits` instead"),
+        "resources": .refused("set resources on each container instead"),
     ]
 
     static let containerKeys: [String: KubeKey] = [
@@ -41,25 +43,30 @@ extension KubeSection {
         "workingDir": .done(.text), "ports": .done(.list(.port)), "env": .done(.list(.variable)),
         "envFrom": .done(.list(.variables)), "resources": .done(.map(.resources)),
         "volumeMounts": .done(.list(.mount)),
-        "volumeDevices": .refused("a volume is a directory, not a disk"),
+        "volumeDevices": .refused("block volumes are not supported; a volume is a directory"),
         "livenessProbe": .done(.map(.probe)), "readinessProbe": .done(.map(.probe)),
         "startupProbe": .done(.map(.probe)), "lifecycle": .done(.map(.lifecycle)),
         "securityContext": .done(.map(.security)), "restartPolicy": .done(.text),
-        "restartPolicyRules": .refused("write restartPolicy"),
-        "imagePullPolicy": .ignored("each deploy asks the registry, and takes what is there when it is silent", .text),
-        "resizePolicy": .ignored("other limits make a new release"),
-        "terminationMessagePath": .ignored("the end of the log says why it ended"),
-        "terminationMessagePolicy": .ignored("the end of the log says why it ended"),
-        "stdin": .changed("it has no input; `hivemind run -it` has one", .flag),
-        "stdinOnce": .changed("it has no input; `hivemind run -it` has one", .flag),
-        "tty": .changed("it has no terminal, what it writes is its log; `hivemind run -it` has one", .flag),
+        "restartPolicyRules": .refused("use restartPolicy instead"),
+        "imagePullPolicy": .ignored(
+            "every deploy checks the registry, and uses the local image if the registry is unreachable", .text),
+        "resizePolicy": .ignored("changing the limits creates a new release"),
+        "terminationMessagePath": .ignored("the last log lines show why a container exited"),
+        "terminationMessagePolicy": .ignored("the last log lines show why a container exited"),
+        "stdin": .changed(
+            "the container has no standard input; use `hivemind run -it` for an interactive container", .flag),
+        "stdinOnce": .changed(
+            "the container has no standard input; use `hivemind run -it` for an interactive container", .flag),
+        "tty": .changed(
+            "the container has no terminal, and its output goes to its log; use `hivemind run -it` for a terminal",
+            .flag),
     ]
 
     static let mountKeys: [String: KubeKey] = [
         "name": .done(.text), "mountPath": .done(.text), "subPath": .done(.text), "readOnly": .done(.flag),
         "subPathExpr": .done(.text),
-        "recursiveReadOnly": .ignored("readOnly counts"),
-        "mountPropagation": .changed("mounts of a container stay in it"),
+        "recursiveReadOnly": .ignored("only readOnly applies"),
+        "mountPropagation": .changed("mounts are not propagated out of the container"),
     ]
 
     static let probeKeys: [String: KubeKey] = [
@@ -67,27 +74,27 @@ extension KubeSection {
         "exec": .done(.map(.exec)), "initialDelaySeconds": .done(.number), "periodSeconds": .done(.number),
         "timeoutSeconds": .done(.number), "failureThreshold": .done(.number),
         "successThreshold": .done(.number),
-        "terminationGracePeriodSeconds": .ignored("that of the pod counts"),
+        "terminationGracePeriodSeconds": .ignored("the pod's grace period applies"),
     ]
 
     static let securityKeys: [String: KubeKey] = [
         "runAsUser": .done(.number), "runAsGroup": .done(.number), "runAsNonRoot": .done(.flag),
         "readOnlyRootFilesystem": .done(.flag), "allowPrivilegeEscalation": .done(.flag), "privileged": .done(.flag),
         "capabilities": .done(.map(.capabilities)), "seccompProfile": .done(.map(.profile)),
-        "appArmorProfile": .changed("the node's own rules count"),
-        "seLinuxOptions": .changed("the node's own rules count"),
-        "procMount": .changed("parts of /proc stay hidden"), "windowsOptions": .refused("nodes run Linux"),
+        "appArmorProfile": .changed("the node's own security settings apply"),
+        "seLinuxOptions": .changed("the node's own security settings apply"),
+        "procMount": .changed("parts of /proc stay masked"), "windowsOptions": .refused("nodes run Linux"),
     ]
 
     static let podSecurityKeys: [String: KubeKey] = securityKeys.merging(
         [
             "fsGroup": .done(.number), "supplementalGroups": .done(.any), "sysctls": .done(.list(.setting)),
             "fsGroupChangePolicy": .done(.text),
-            "supplementalGroupsPolicy": .ignored("groups of the image count, too"),
-            "seLinuxChangePolicy": .ignored("the node's own rules count"),
+            "supplementalGroupsPolicy": .ignored("the groups defined in the image always apply too"),
+            "seLinuxChangePolicy": .ignored("the node's own security settings apply"),
         ], uniquingKeysWith: { $1 })
 
-    private static let onTheNodes = "mount it on the nodes, and name its path as hostPath"
+    private static let onTheNodes = "this volume type is not supported; mount it on the nodes and use hostPath"
 
     static let volumeKeys: [String: KubeKey] = {
         var keys: [String: KubeKey] = [
@@ -96,9 +103,9 @@ extension KubeSection {
             "hostPath": .done(.map(.hostPath)), "projected": .done(.map(.projected)),
             "nfs": .done(.map(.nfs)),
             "downwardAPI": .done(.map(.downwardVolume)),
-            "ephemeral": .refused("use emptyDir, or a persistentVolumeClaim"),
-            "image": .refused("copy the files in an init container, or into the image"),
-            "gitRepo": .refused("clone it in an init container"),
+            "ephemeral": .refused("use emptyDir or a persistentVolumeClaim instead"),
+            "image": .refused("copy the files with an init container, or add them to the image"),
+            "gitRepo": .refused("clone the repository in an init container"),
         ]
         for kind in [
             "csi", "iscsi", "fc", "cephfs", "rbd", "glusterfs", "awsElasticBlockStore", "gcePersistentDisk",
@@ -110,31 +117,31 @@ extension KubeSection {
 
     static let spreadKeys: [String: KubeKey] = [
         "topologyKey": .done(.text), "whenUnsatisfiable": .done(.text),
-        "maxSkew": .ignored("numbers are as even as they can be"),
-        "minDomains": .ignored("numbers are as even as they can be"),
-        "labelSelector": .ignored("the replicas of the app count"),
-        "matchLabelKeys": .ignored("the replicas of the app count"),
-        "nodeAffinityPolicy": .ignored("nodes that may run it count"),
-        "nodeTaintsPolicy": .ignored("nodes that may run it count"),
+        "maxSkew": .ignored("replicas are spread as evenly as possible"),
+        "minDomains": .ignored("replicas are spread as evenly as possible"),
+        "labelSelector": .ignored("only the app's own replicas are counted"),
+        "matchLabelKeys": .ignored("only the app's own replicas are counted"),
+        "nodeAffinityPolicy": .ignored("only the nodes that can run the app are counted"),
+        "nodeTaintsPolicy": .ignored("only the nodes that can run the app are counted"),
     ]
 
     static let serviceKeys: [String: KubeKey] = [
         "type": .done(.text), "selector": .done(.pairs), "ports": .done(.list(.servicePort)),
-        "clusterIP": .done(.text), "clusterIPs": .ignored("addresses are given by the cluster"),
-        "externalName": .done(.text), "externalIPs": .changed("its ports are on every node"),
-        "loadBalancerIP": .changed("its ports are on every node"),
+        "clusterIP": .done(.text), "clusterIPs": .ignored("the cluster assigns IP addresses"),
+        "externalName": .done(.text), "externalIPs": .changed("the Service's ports are published on every node"),
+        "loadBalancerIP": .changed("the Service's ports are published on every node"),
         "loadBalancerSourceRanges": .refused(
-            "everybody would reach it: take it away, and before the import say who may: "
-                + "hivemind security network-policy create NAME --to APP --from RANGE"),
-        "loadBalancerClass": .ignored("each node balances"), "sessionAffinity": .done(.text),
-        "sessionAffinityConfig": .ignored("it goes with sessionAffinity"),
-        "externalTrafficPolicy": .changed("every node leads to every replica"),
-        "internalTrafficPolicy": .changed("every node leads to every replica"),
-        "healthCheckNodePort": .ignored("nodes answer at /ready of their API"),
-        "allocateLoadBalancerNodePorts": .ignored("a port is the same on every node"),
+            "not supported, and the Service would be open to all addresses; remove the key, and restrict access "
+                + "before the import: hivemind security network-policy create NAME --to APP --from RANGE"),
+        "loadBalancerClass": .ignored("every node acts as a load balancer"), "sessionAffinity": .done(.text),
+        "sessionAffinityConfig": .ignored("only sessionAffinity applies"),
+        "externalTrafficPolicy": .changed("every node forwards traffic to every replica"),
+        "internalTrafficPolicy": .changed("every node forwards traffic to every replica"),
+        "healthCheckNodePort": .ignored("use /ready of each node's API as the health check"),
+        "allocateLoadBalancerNodePorts": .ignored("a port is published under the same number on every node"),
         "ipFamilies": .ignored("containers have IPv4 addresses"),
         "ipFamilyPolicy": .ignored("containers have IPv4 addresses"),
         "publishNotReadyAddresses": .done(.flag),
-        "trafficDistribution": .ignored("every node leads to every replica"),
+        "trafficDistribution": .ignored("every node forwards traffic to every replica"),
     ]
 }

@@ -48,7 +48,7 @@ extension KubePod {
             let main = regular.first(where: { specs[$0].resources.reservedDevices != nil })
                 ?? regular.first(where: { all[$0].node["name"]?.text == preferred }) ?? regular.first
         else {
-            draft.say(.refused, spec, "it has no containers")
+            draft.say(.refused, spec, "no containers are defined")
             return nil
         }
         var service = specs[main]

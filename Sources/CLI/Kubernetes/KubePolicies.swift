@@ -42,12 +42,12 @@ struct KubePolicies: Sendable {
         self.space = space
         for object in objects {
             guard let spec = object.node["spec"] else {
-                draft.say(.refused, object.node, "it has no spec")
+                draft.say(.refused, object.node, "`spec` is required")
                 continue
             }
             let types = spec["policyTypes"]?.texts ?? []
             if let place = spec["policyTypes"], !Set(types).isSubset(of: ["Ingress", "Egress"]) {
-                draft.say(.refused, place, "the types are Ingress and Egress")
+                draft.say(.refused, place, "the policy types must be Ingress or Egress")
             }
             if types.isEmpty || types.contains("Ingress") { add(object, spec, isEgress: false, &draft) }
             if types.contains("Egress") || types.isEmpty && spec["egress"]?.items.isEmpty == false {
@@ -69,19 +69,20 @@ struct KubePolicies: Sendable {
             }
             if rules.isEmpty { return }
         } else if selector.isEmpty {
-            draft.say(.changed, place, "it applies to the apps in these files, not to others of the namespace")
+            draft.say(.changed, place, "applies only to the apps in these files, not to other apps in the namespace")
         }
         let selected = subjects.filter { $0.namespace == object.namespace && selector.selects($0.labels) }
         if selected.isEmpty, !(selector.isEmpty && isOpen) {
-            let command = isEgress ? "--egress --from APP --to GOAL" : "--to APP --from CALLER"
+            let command = isEgress ? "--egress --from APP --to DESTINATION" : "--to APP --from CALLER"
             draft.warn(
                 spec,
-                "it selects nothing in these files: import it with its app, or run hivemind security network-policy create NAME \(command)"
+                "the policy selects no app in these files; import it with its app, or run hivemind security "
+                    + "network-policy create NAME \(command)"
             )
         }
         for subject in selected where isEgress || subject.app != nil {
             guard subject.app?.service.options?.network == nil else {
-                draft.say(.changed, place, "it does not apply to `\(subject.name)`, which has the network of its node")
+                draft.say(.changed, place, "does not apply to `\(subject.name)`, which uses the host network")
                 continue
             }
             var goals = rules.flatMap { reader.goals(of: $0, for: subject, &draft) }

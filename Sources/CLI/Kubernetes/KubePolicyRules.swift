@@ -56,27 +56,28 @@ struct KubePolicyRules: Sendable {
     /// Nil stands for all ports.
     private func ports(_ entry: KubeNode, of apps: [KubeApp], _ draft: inout KubeDraft) -> [HostPort?] {
         guard let kind = PortProtocol(rawValue: (entry["protocol"]?.text ?? "TCP").lowercased()) else {
-            draft.warn(entry, "it allows nothing: policies know only TCP and UDP")
+            draft.warn(entry, "allows no traffic, because policies support only TCP and UDP")
             return []
         }
         guard let port = entry["port"] else {
-            draft.say(.changed, entry, "it allows all ports of both TCP and UDP")
+            draft.say(.changed, entry, "allows all TCP and UDP ports")
             return [nil]
         }
         guard let first = port.integer ?? port.text.flatMap({ Int($0) }) else {
             let numbers = apps.flatMap(\.ports).filter { $0.name == port.text }.map(\.number)
             if numbers.isEmpty {
-                draft.say(.changed, port, "it allows nothing where no container in these files has this port")
+                draft.say(
+                    .changed, port, "allows no traffic, because no matching container in these files has this port")
             }
             return numbers.map { HostPort($0, protocol: kind) }
         }
         let last = entry["endPort"]?.integer ?? first
         guard first > 0, first <= last, last <= 65535 else {
-            draft.say(.refused, entry, "ports must be in 1...65535, and endPort not below port")
+            draft.say(.refused, entry, "ports must be from 1 to 65535, and endPort must not be less than port")
             return []
         }
         guard last - first < Self.rangeMax else {
-            draft.say(.changed, entry, "it allows all ports: a range can have at most \(Self.rangeMax)")
+            draft.say(.changed, entry, "allows all ports, because a range can have at most \(Self.rangeMax) ports")
             return [nil]
         }
         return (first...last).map { HostPort(UInt16($0), protocol: kind) }
@@ -96,7 +97,9 @@ struct KubePolicyRules: Sendable {
                 let names = selector.isEmpty ? Set(subjects.map { space($0.namespace) }).sorted() : selector.namespaces
             else {
                 draft.warn(
-                    place, "it allows nothing, because namespaces have no labels here: \(command) namespace:NAME")
+                    place,
+                    "allows no traffic, because Hivemind namespaces have no labels; use \(command) "
+                        + "namespace:NAME")
                 return []
             }
             namespaces = names.map { ObjectName.make($0) }
@@ -110,11 +113,12 @@ struct KubePolicyRules: Sendable {
         for name in namespaces where name != own && (!isAnywhere || found.contains { space($0.namespace) == name }) {
             draft.say(
                 .changed, peer,
-                "it allows every app of namespace `\(name)`: single apps of other namespaces cannot be named")
+                "allows every app in namespace `\(name)`, because individual apps in other namespaces cannot be "
+                    + "selected")
             places.append(.namespace(name))
         }
         if places.isEmpty {
-            draft.warn(peer, "it allows nothing, because no app in these files has \(pods): \(command) OTHER")
+            draft.warn(peer, "allows no traffic, because no app in these files matches \(pods); use \(command) OTHER")
         }
         return places
     }
@@ -125,7 +129,9 @@ struct KubePolicyRules: Sendable {
             holes.count <= Self.exceptionsMax
         else {
             draft.say(
-                .refused, block, "it needs a cidr like 192.0.2.0/24, and at most \(Self.exceptionsMax) such exceptions")
+                .refused, block,
+                "expected a cidr such as 192.0.2.0/24, and at most \(Self.exceptionsMax) ranges under "
+                    + "`except`")
             return []
         }
         if !isEgress, range.prefix == 0, holes.isEmpty { return [.allNamespaces, .clients(range)] }

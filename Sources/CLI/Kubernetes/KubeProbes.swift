@@ -16,7 +16,7 @@ enum KubeProbes {
         guard ready != nil || liveness != nil || startup != nil else { return HealthCheck(.disabled) }
         for key in ["livenessProbe", "startupProbe"] {
             guard let count = container[key]?["successThreshold"], count.integer ?? 1 > 1 else { continue }
-            draft.say(.refused, count, "it must be 1 for a \(key)")
+            draft.say(.refused, count, "must be 1 for a \(key)")
         }
         let own = ready ?? RestartProbe(.disabled)
         return HealthCheck(
@@ -31,8 +31,8 @@ enum KubeProbes {
     /// As in Kubernetes, 0 means the default.
     private static func number(_ node: KubeNode?, _ standard: Int, most: Int, _ draft: inout KubeDraft) -> Int {
         guard let node, let value = node.integer, value != 0 else { return standard }
-        if value < 0 { draft.say(.refused, node, "it must not be negative") }
-        if value > most { draft.say(.changed, node, "it is reduced to the limit of \(most)") }
+        if value < 0 { draft.say(.refused, node, "must not be negative") }
+        if value > most { draft.say(.changed, node, "reduced to the limit of \(most)") }
         return value < 0 ? standard : min(value, most)
     }
 

@@ -33,15 +33,18 @@ struct KubeProxyWishes: Sendable {
             } else if key.hasPrefix(Self.nginx), let known = read(String(key.dropFirst(Self.nginx.count)), text) {
                 word = known
             } else if !Self.proxies.contains(where: { key.contains($0) }) {
-                word = (.ignored, "nobody reads it here")
+                word = (.ignored, "the annotation has no effect")
             } else if Self.locks.contains(where: { key.contains($0) }) {
                 word = (
                     .refused,
-                    "it keeps somebody out, and is not known here: take it away, and say it of the route: "
+                    "this access control annotation is not supported; remove it and restrict the route instead: "
                         + "hivemind route add DOMAIN --app APP --users SECRET"
                 )
             } else {
-                word = (.changed, "it is not done; `hivemind route add --help` shows what a route can do")
+                word = (
+                    .changed,
+                    "the annotation is not applied; see `hivemind route add --help` for the options of a route"
+                )
             }
             draft.say(word.verdict, node, word.message)
             if word.verdict == .refused { isGood = false }
@@ -70,11 +73,14 @@ struct KubeProxyWishes: Sendable {
         switch name {
         case "rewrite-target":
             target = text
-            return text == "/" ? (.changed, "the app sees what stands behind the path of the route") : done
+            return text == "/"
+                ? (.changed, "the route's path prefix is stripped, and the app receives the rest of the path") : done
         case "use-regex", "auth-realm": return done
         case "ssl-redirect", "force-ssl-redirect":
             guard text == "true" else {
-                return (.changed, "http leads to https once the certificate is one that browsers believe")
+                return (
+                    .changed, "HTTP is redirected to HTTPS as soon as the route has a certificate that browsers trust"
+                )
             }
             if name.hasPrefix("force") { spec.https = .only }
             return done
@@ -86,12 +92,12 @@ struct KubeProxyWishes: Sendable {
             } catch { return (.refused, error.message) }
         case "proxy-read-timeout":
             guard let seconds = Int(text), (1...86_400).contains(seconds) else {
-                return (.refused, "it is not within 1 to 86400 seconds")
+                return (.refused, "must be from 1 to 86400 seconds")
             }
             spec.timeoutMilliseconds = seconds * 1000
             return done
         case "limit-rps":
-            guard let rate = Int(text) else { return (.refused, "it is no number") }
+            guard let rate = Int(text) else { return (.refused, "must be an integer") }
             spec.requestsPerSecond = rate
             return done
         case "affinity":
@@ -103,22 +109,23 @@ struct KubeProxyWishes: Sendable {
             case "GRPC":
                 spec.http2 = true
                 return done
-            default: return (.refused, "apps are asked by HTTP without TLS: have it listen so, too")
+            default: return (.refused, "the proxy connects to apps without TLS; make the app also accept plain HTTP")
             }
         case "whitelist-source-range", "allowlist-source-range":
             var ranges: [IPSubnet] = []
             for part in text.split(whereSeparator: { $0 == "," || $0 == " " }) {
                 guard let range = IPSubnet(part) else {
-                    return (.refused, "`\(part)` is no range of addresses")
+                    return (.refused, "invalid address range `\(part)`")
                 }
                 ranges.append(range)
             }
             spec.allow = ranges
             return done
         case "ssl-passthrough":
-            return text == "true" ? (.refused, "TLS ends at the nodes: have it listen without it, too") : done
-        case "auth-secret-type": return text == "auth-file" ? done : (.refused, "write it as auth-file")
-        case "auth-type": return text == "basic" ? done : (.refused, "there are names with passwords alone: basic")
+            return text == "true"
+                ? (.refused, "TLS is terminated on the nodes; make the app also accept connections without TLS") : done
+        case "auth-secret-type": return text == "auth-file" ? done : (.refused, "only auth-file is supported")
+        case "auth-type": return text == "basic" ? done : (.refused, "only basic authentication is supported")
         default: return nil
         }
     }
@@ -130,16 +137,20 @@ struct KubeProxyWishes: Sendable {
         let secret = KubeData.name(.secret, name, "auth")
         spec.users = secret
         guard let source = draft.data.find(.secret, name, in: object.namespace) else {
-            guard !name.contains("/") else { return (.refused, "name a Secret of the same namespace") }
+            guard !name.contains("/") else { return (.refused, "the Secret must be in the same namespace") }
             draft.need(.secret, secret, in: object.namespace, node)
             return (.honoured, "")
         }
         guard let entry = source["auth"], entry.kind == .secret else {
-            return (.refused, "Secret `\(name)` has no `auth` with lines NAME:HASH")
+            return (.refused, "Secret `\(name)` has no `auth` key with NAME:HASH lines")
         }
         let lines = String(decoding: entry.content, as: UTF8.self)
         guard !lines.contains(":$apr1$"), !lines.contains(":{SHA}") else {
-            return (.refused, "nobody could come in, by the form of the hashes: make them with `htpasswd -nB NAME`")
+            return (
+                .refused,
+                "the password hash format is not supported, so every login would fail; create the hashes with "
+                    + "`htpasswd -nB NAME`"
+            )
         }
         return (.honoured, "")
     }

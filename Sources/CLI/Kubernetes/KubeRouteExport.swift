@@ -19,14 +19,14 @@ struct KubeRouteExport: Sendable {
         for route in routes.sorted(by: { $0.address.description < $1.address.description }) {
             let (address, spec) = (route.address, route.spec)
             guard address.match == nil, spec.redirect == nil else {
-                losses.append("route \(address) is not written: an Ingress neither redirects nor looks at headers")
+                losses.append("route \(address) is not exported: an Ingress cannot redirect or match headers")
                 continue
             }
             let name = spec.service ?? (services.count == 1 ? services[0].name : app)
             let service = services.first { $0.name == name }
             let published = Set((service?.ports ?? []).filter { $0.protocol == .tcp }.map(\.containerPort))
             guard service != nil, let port = spec.port ?? (published.count == 1 ? published.first : nil) else {
-                losses.append("route \(address) is not written: it does not name its service and port")
+                losses.append("route \(address) is not exported: it does not specify a service and port")
                 continue
             }
             ports[name, default: []].insert(port)
@@ -37,7 +37,7 @@ struct KubeRouteExport: Sendable {
             ])
             if spec.https != .off { secured.insert(address.domain) }
             let unsaid = Self.unsaid(spec).joined(separator: ", ")
-            if !unsaid.isEmpty { losses.append("route \(address): an Ingress has no word for \(unsaid)") }
+            if !unsaid.isEmpty { losses.append("route \(address): an Ingress has no equivalent for \(unsaid)") }
         }
         guard !paths.isEmpty else { return }
         let rules = paths.sorted { $0.key < $1.key }.map { entry -> JSONValue in
@@ -48,8 +48,8 @@ struct KubeRouteExport: Sendable {
             let hosts = secured.sorted().map { JSONValue.text($0) }
             body["tls"] = .array([.object(["hosts": .array(hosts), "secretName": .text("\(app)-tls")])])
             losses.append(
-                "Secret `\(app)-tls` is not written, and nobody renews its certificate: "
-                    + "kubectl create secret tls \(app)-tls --cert=FILE --key=FILE")
+                "Secret `\(app)-tls` is not exported, and its certificate is not renewed automatically; create it "
+                    + "with: kubectl create secret tls \(app)-tls --cert=FILE --key=FILE")
         }
         ingress = .object([
             "apiVersion": "networking.k8s.io/v1", "kind": "Ingress", "metadata": ["name": .text(app)],
@@ -59,20 +59,20 @@ struct KubeRouteExport: Sendable {
 
     private static func unsaid(_ spec: WebRouteSpec) -> [String] {
         var words: [String] = []
-        if spec.users != nil { words.append("its passwords (everybody gets in)") }
-        if spec.allow != nil { words.append("the addresses it allows (everybody gets in)") }
-        if spec.https == .only { words.append("https alone") }
-        if spec.shares != nil { words.append("the shares of other services") }
-        if spec.stripPath == true { words.append("stripping the path") }
-        if spec.maintenance == true { words.append("maintenance") }
-        if spec.timeoutMilliseconds != nil { words.append("its timeout") }
-        if spec.bodyBytesMax != nil { words.append("the limit of bodies") }
-        if spec.requestsPerSecond != nil { words.append("the limit of requests") }
+        if spec.users != nil { words.append("password protection (access is unrestricted)") }
+        if spec.allow != nil { words.append("the IP allowlist (access is unrestricted)") }
+        if spec.https == .only { words.append("HTTPS-only access") }
+        if spec.shares != nil { words.append("weighted traffic splitting") }
+        if spec.stripPath == true { words.append("path stripping") }
+        if spec.maintenance == true { words.append("maintenance mode") }
+        if spec.timeoutMilliseconds != nil { words.append("the timeout") }
+        if spec.bodyBytesMax != nil { words.append("the request body limit") }
+        if spec.requestsPerSecond != nil { words.append("the rate limit") }
         if spec.sticky == true { words.append("sticky sessions") }
-        if spec.headers != nil { words.append("the headers it sets") }
+        if spec.headers != nil { words.append("custom headers") }
         if spec.http2 == true { words.append("HTTP/2 to the app") }
         if spec.proxyProtocol == true { words.append("the PROXY protocol") }
-        if spec.logQueries == true { words.append("logging queries") }
+        if spec.logQueries == true { words.append("query string logging") }
         return words
     }
 }

@@ -25,7 +25,7 @@ struct KubeRoutes: Sendable {
     mutating func add(
         _ object: KubeObject, _ services: inout KubeServices, _ apps: inout [KubeApp], _ draft: inout KubeDraft
     ) {
-        guard let spec = object.node["spec"] else { return draft.say(.refused, object.node, "it has no spec") }
+        guard let spec = object.node["spec"] else { return draft.say(.refused, object.node, "`spec` is required") }
         let hosts = Self.hosts(object)
         guard let wishes = KubeProxyWishes(object, &draft),
             let certificates = KubeCertificates(object, hosts: hosts.compactMap(\.text), &draft)
@@ -35,7 +35,7 @@ struct KubeRoutes: Sendable {
         for rule in spec["rules"]?.items ?? [] {
             for path in rule["http"]?["paths"]?.items ?? [] {
                 guard let backend = path["backend"] else {
-                    draft.say(.refused, path, "it leads nowhere")
+                    draft.say(.refused, path, "`backend` is required")
                     continue
                 }
                 guard let host = rule["host"], host.text?.isEmpty == false else {
@@ -43,7 +43,7 @@ struct KubeRoutes: Sendable {
                     guard isAll, !ingress.isClosed else {
                         draft.say(
                             .refused, path,
-                            "name a host in the rule: a path, a certificate and who may come in are a domain's")
+                            "add a host to the rule; paths, certificates and access control require a domain")
                         continue
                     }
                     if let goal = services.goal(of: backend, object, &draft) {
@@ -63,13 +63,13 @@ struct KubeRoutes: Sendable {
         }
         if let backend = spec["defaultBackend"], let goal = services.goal(of: backend, object, &draft) {
             if !hosts.isEmpty {
-                draft.say(.changed, backend, "it answers for the domains of these rules alone")
+                draft.say(.changed, backend, "the default backend serves only the domains in these rules")
                 for host in hosts {
                     let route = route(host, nil, at: backend, goal, apps[goal.app], ingress, &draft)
                     if let route, !list.contains(where: { $0.address == route.address }) { list.append(route) }
                 }
             } else if ingress.isClosed {
-                draft.say(.refused, backend, "name a host: a certificate and who may come in are a domain's")
+                draft.say(.refused, backend, "add a rule with a host; certificates and access control require a domain")
             } else {
                 services.publish(goal, at: backend, &apps, &draft)
             }
@@ -77,7 +77,7 @@ struct KubeRoutes: Sendable {
         for (route, path) in exact where !isCovered(route) {
             draft.say(
                 .refused, path["pathType"] ?? path,
-                "a route is also for all below its path: write Prefix if the app may be asked for that")
+                "exact paths are not supported; use Prefix if the app may also receive requests for subpaths")
         }
     }
 
@@ -89,7 +89,7 @@ struct KubeRoutes: Sendable {
         guard let (text, isStripped) = ingress.wishes.path(path?.text ?? "/") else {
             draft.say(
                 .refused, path ?? place,
-                "a route is for a path and all below it, and the app sees that as it came or without the path: no patterns"
+                "path patterns are not supported; a route matches a path prefix, which is either kept or stripped"
             )
             return nil
         }
@@ -110,7 +110,7 @@ struct KubeRoutes: Sendable {
     private mutating func add(_ route: KubePlan.Route, _ path: KubeNode, _ draft: inout KubeDraft) {
         if let other = list.first(where: { $0.address == route.address }) {
             if other.namespace != route.namespace || other.spec != route.spec {
-                draft.say(.refused, path, "`\(route.address)` leads to `\(other.spec.app)` already")
+                draft.say(.refused, path, "`\(route.address)` is already routed to `\(other.spec.app)`")
             }
             return
         }

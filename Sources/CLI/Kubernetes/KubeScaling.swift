@@ -11,11 +11,11 @@ enum KubeScaling {
     ) -> KubePlan.Autoscaler? {
         guard let spec = object.node["spec"], let target = spec["scaleTargetRef"], let name = target["name"]?.text
         else {
-            draft.say(.refused, object.node, "it names nothing that is scaled")
+            draft.say(.refused, object.node, "`scaleTargetRef` with a name is required")
             return nil
         }
         guard let most = spec["maxReplicas"]?.integer else {
-            draft.say(.refused, spec, "it has no maxReplicas")
+            draft.say(.refused, spec, "`maxReplicas` is required")
             return nil
         }
         var least = spec["minReplicas"]?.integer ?? 1
@@ -24,8 +24,8 @@ enum KubeScaling {
         guard let position else {
             draft.say(
                 .changed, target,
-                "there is no \(kind) `\(name)` in these files: import them together, or "
-                    + "hivemind app autoscale \(ObjectName.make(name)) --min \(least) --max \(most) --cpu 70")
+                "\(kind) `\(name)` is not in these files; include it in the import, or run hivemind app autoscale "
+                    + "\(ObjectName.make(name)) --min \(least) --max \(most) --cpu 70")
             return nil
         }
         let app = apps[position], service = app.service
@@ -33,7 +33,8 @@ enum KubeScaling {
             least = 1
             draft.say(
                 .changed, spec["minReplicas"] ?? spec,
-                "one runs at least; to let it sleep: hivemind app autoscale \(app.name) --min 0 --max \(most)")
+                "at least one replica runs; to scale to zero: hivemind app autoscale \(app.name) --min 0 --max "
+                    + "\(most)")
         }
         var rule = AutoscaleRequest(service: service.name, min: least, max: most)
         if let share = spec["targetCPUUtilizationPercentage"] {
@@ -47,7 +48,7 @@ enum KubeScaling {
                 service.totalResources, share: 80, cores: nil, spec["maxReplicas"] ?? spec, &draft)
         }
         guard rule.cpuPercent != nil || rule.memoryPercent != nil else {
-            draft.say(.changed, object.node, "it is not made: it follows nothing that is measured here")
+            draft.say(.changed, object.node, "the autoscaler is not created, because none of its metrics is supported")
             return nil
         }
         do throws(Problem) { try rule.validate() } catch {
@@ -72,7 +73,8 @@ enum KubeScaling {
             guard let limit = resources.memoryBytes else {
                 return draft.say(
                     .changed, metric,
-                    "it is left out, as the container has no memory limit; with one: hivemind app autoscale \(app) --memory 80"
+                    "the metric is skipped, because the container has no memory limit; set one, then run hivemind "
+                        + "app autoscale \(app) --memory 80"
                 )
             }
             let asked = Double(resources.reservedMemoryBytes ?? limit)
@@ -81,8 +83,8 @@ enum KubeScaling {
         default:
             draft.say(
                 .changed, metric,
-                "it is left out: replicas follow processors, memory, and the requests of domains: "
-                    + "hivemind app autoscale \(app) --max \(rule.max) --requests 50")
+                "the metric is skipped; autoscaling supports only CPU, memory and HTTP requests to domains: hivemind "
+                    + "app autoscale \(app) --max \(rule.max) --requests 50")
         }
     }
 
@@ -99,9 +101,9 @@ enum KubeScaling {
     ) -> Int {
         let percent = Int(min(max((amount / limit * 100).rounded(), 1), 1000))
         if percent != share {
-            let text = "it is written as \(percent) % of what a replica may use"
+            let text = "converted to \(percent) % of a replica's limit"
             if abs(Double(percent) * limit / 100 - amount) <= amount / 10 {
-                draft.note(node, "\(text), which is as much")
+                draft.note(node, "\(text), which is equivalent")
             } else {
                 draft.say(.changed, node, "\(text), the nearest possible target")
             }

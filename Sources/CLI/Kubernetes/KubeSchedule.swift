@@ -16,13 +16,13 @@ enum KubeSchedule {
                     .refused, node, "@every needs whole minutes that divide an hour, or whole hours that divide a day")
                 return nil
             }
-            draft.note(node, "it runs by the clock, as `\(text)`")
+            draft.note(node, "converted to the fixed schedule `\(text)`")
             return (text, zone)
         }
         if fields.count == 5 { (fields[2], fields[4]) = days(fields[2], fields[4]) }
         let text = fields.joined(separator: " ")
         do throws(Schedule.Fault) { _ = try Schedule(text) } catch {
-            draft.say(.refused, node, "it \(error.message): \(error.hint)")
+            draft.say(.refused, node, "the schedule \(error.message); \(error.hint)")
             return nil
         }
         return (text, zone)

@@ -18,7 +18,7 @@ enum KubeSection: Sendable {
     static func keys(of kind: String) -> [String: KubeKey] {
         var keys: [String: KubeKey] = [
             "apiVersion": .done(.text), "kind": .done(.text), "metadata": .done(.map(.metadata)),
-            "status": .ignored("it says how things were"),
+            "status": .ignored("describes the state in the previous cluster"),
         ]
         let section: KubeSection? =
             switch kind {
@@ -41,12 +41,12 @@ enum KubeSection: Sendable {
         case "ConfigMap":
             keys["data"] = .done(.pairs)
             keys["binaryData"] = .done(.pairs)
-            keys["immutable"] = .ignored("it can be written anew")
+            keys["immutable"] = .ignored("the content can still be updated")
         case "Secret":
             keys["data"] = .done(.pairs)
             keys["stringData"] = .done(.pairs)
             keys["type"] = .done(.text)
-            keys["immutable"] = .ignored("it can be written anew")
+            keys["immutable"] = .ignored("the content can still be updated")
         default: break
         }
         return keys
@@ -75,7 +75,7 @@ enum KubeSection: Sendable {
             [
                 "configMapKeyRef": .done(.map(.keyReference)), "secretKeyRef": .done(.map(.keyReference)),
                 "fieldRef": .done(.map(.field)), "resourceFieldRef": .done(.map(.resourceField)),
-                "fileKeyRef": .refused("read the file in the container"),
+                "fileKeyRef": .refused("read the file in the container instead"),
             ]
         case .variables:
             [
@@ -89,7 +89,7 @@ enum KubeSection: Sendable {
         case .resources:
             [
                 "limits": .done(.any), "requests": .done(.any),
-                "claims": .refused("name devices under limits, as nvidia.com/gpu"),
+                "claims": .refused("request devices under `limits` instead, such as nvidia.com/gpu"),
             ]
         case .mount: Self.mountKeys
         case .probe: Self.probeKeys
@@ -138,15 +138,15 @@ enum KubeSection: Sendable {
             [
                 "configMap": .done(.map(.configVolume)), "secret": .done(.map(.configVolume)),
                 "downwardAPI": .done(.map(.downwardVolume)),
-                "serviceAccountToken": .refused("there is no Kubernetes to log in to"),
+                "serviceAccountToken": .refused("there is no Kubernetes API, so there are no service account tokens"),
                 "clusterTrustBundle": .refused("put the certificates into a ConfigMap"),
                 "podCertificate": .refused("put the certificate into a Secret"),
             ]
         case .toleration:
             [
                 "key": .done(.text), "operator": .done(.text), "value": .done(.text),
-                "effect": .ignored("a taint keeps new tasks away, and nothing else", .text),
-                "tolerationSeconds": .ignored("what runs stays"),
+                "effect": .ignored("a taint only prevents new tasks from being scheduled", .text),
+                "tolerationSeconds": .ignored("a taint never evicts running tasks"),
             ]
         case .ordinals: ["start": .done(.number)]
         case .spread: Self.spreadKeys
@@ -155,12 +155,13 @@ enum KubeSection: Sendable {
         case .servicePort:
             [
                 "name": .done(.text), "port": .done(.number), "targetPort": .done(.port), "nodePort": .done(.number),
-                "protocol": .done(.text), "appProtocol": .ignored("nobody looks into what is sent"),
+                "protocol": .done(.text),
+                "appProtocol": .ignored("traffic is forwarded without inspecting its protocol"),
             ]
         case .ingress:
             [
                 "rules": .done(.list(.rule)), "defaultBackend": .done(.map(.backend)), "tls": .done(.list(.tls)),
-                "ingressClassName": .ignored("there is one way in"),
+                "ingressClassName": .ignored("there is only one ingress controller, the built-in one"),
             ]
         case .ingressMetadata: Self.metadataKeys.merging(["annotations": .done(.pairs)]) { $1 }
         case .tls: ["hosts": .done(.texts), "secretName": .done(.text)]
@@ -168,7 +169,7 @@ enum KubeSection: Sendable {
         case .paths: ["paths": .done(.list(.path))]
         case .path: ["path": .done(.text), "pathType": .done(.text), "backend": .done(.map(.backend))]
         case .backend:
-            ["service": .done(.map(.ingressService)), "resource": .refused("only a Service can be behind it")]
+            ["service": .done(.map(.ingressService)), "resource": .refused("the backend must be a Service")]
         case .ingressService: ["name": .done(.text), "port": .done(.map(.backendPort))]
         case .backendPort: ["name": .done(.text), "number": .done(.number)]
         case .autoscaler:
@@ -177,7 +178,7 @@ enum KubeSection: Sendable {
                 "maxReplicas": .done(.number), "metrics": .done(.list(.metric)),
                 "targetCPUUtilizationPercentage": .done(.number),
                 "behavior": .changed(
-                    "more replicas come within half a minute of being needed, fewer after five quiet minutes"),
+                    "autoscaling adds replicas within 30 seconds, and removes them after five minutes of lower load"),
             ]
         case .scaleTarget: ["apiVersion": .done(.text), "kind": .done(.text), "name": .done(.text)]
         case .metric:
@@ -214,7 +215,7 @@ enum KubeSection: Sendable {
 
     // MARK: - Objects
 
-    private static let formerCluster = "it is of the cluster that the object was in"
+    private static let formerCluster = "applies only to the Kubernetes cluster that the object came from"
 
     private static let metadataKeys: [String: KubeKey] = [
         "name": .done(.text), "namespace": .done(.text), "labels": .done(.pairs), "generateName": .done(.text),
@@ -232,7 +233,7 @@ enum KubeSection: Sendable {
         "replicas": .done(.number), "selector": .done(.any), "template": .done(.map(.template)),
         "strategy": .done(.any), "minReadySeconds": .done(.number), "revisionHistoryLimit": .ignored(history),
         "progressDeadlineSeconds": .done(.number),
-        "paused": .changed("it is deployed at once", .flag),
+        "paused": .changed("the app is deployed immediately", .flag),
     ]
 
     private static let statefulSetKeys: [String: KubeKey] = [
@@ -241,7 +242,8 @@ enum KubeSection: Sendable {
         "serviceName": .done(.text),
         "podManagementPolicy": .done(.text), "minReadySeconds": .done(.number),
         "revisionHistoryLimit": .ignored(history), "ordinals": .done(.map(.ordinals)),
-        "persistentVolumeClaimRetentionPolicy": .changed("volumes stay: hivemind volume delete"),
+        "persistentVolumeClaimRetentionPolicy": .changed(
+            "volumes are always kept; delete them with hivemind volume delete"),
     ]
 
     private static let daemonSetKeys: [String: KubeKey] = [
@@ -252,31 +254,32 @@ enum KubeSection: Sendable {
     private static let jobKeys: [String: KubeKey] = [
         "template": .done(.map(.template)), "completions": .done(.number), "parallelism": .done(.number),
         "backoffLimit": .done(.number), "activeDeadlineSeconds": .done(.number), "completionMode": .done(.text),
-        "suspend": .done(.flag), "selector": .ignored("a job knows its containers"),
-        "manualSelector": .ignored("a job knows its containers"),
-        "ttlSecondsAfterFinished": .ignored("it is kept with its output: hivemind job rm"),
-        "podFailurePolicy": .changed("every failure counts"), "successPolicy": .refused("every copy has to end well"),
-        "backoffLimitPerIndex": .changed("failures of all copies count together"),
-        "maxFailedIndexes": .changed("failures of all copies count together"),
-        "podReplacementPolicy": .ignored("a copy is begun again when it has ended"),
-        "managedBy": .refused("jobs are looked after by Hivemind itself"),
+        "suspend": .done(.flag), "selector": .ignored("a job needs no selector"),
+        "manualSelector": .ignored("a job needs no selector"),
+        "ttlSecondsAfterFinished": .ignored("the job is kept with its output; delete it with hivemind job rm"),
+        "podFailurePolicy": .changed("every failure counts toward the retry limit"),
+        "successPolicy": .refused("every copy must succeed"),
+        "backoffLimitPerIndex": .changed("the failures of all copies are counted together"),
+        "maxFailedIndexes": .changed("the failures of all copies are counted together"),
+        "podReplacementPolicy": .ignored("a copy is replaced only after it has exited"),
+        "managedBy": .refused("Hivemind always manages its own jobs"),
     ]
 
     private static let cronJobKeys: [String: KubeKey] = [
         "schedule": .done(.text), "timeZone": .done(.text), "concurrencyPolicy": .done(.text),
         "suspend": .done(.flag), "startingDeadlineSeconds": .done(.number), "jobTemplate": .done(.map(.jobTemplate)),
-        "successfulJobsHistoryLimit": .ignored("the newest jobs are kept"),
-        "failedJobsHistoryLimit": .ignored("the newest jobs are kept"),
+        "successfulJobsHistoryLimit": .ignored("the most recent jobs are kept"),
+        "failedJobsHistoryLimit": .ignored("the most recent jobs are kept"),
     ]
 
     private static let claimKeys: [String: KubeKey] = [
         "accessModes": .done(.texts), "volumeMode": .done(.text),
-        "resources": .ignored("a volume may fill the disk of its node"),
-        "storageClassName": .ignored("volumes are directories of the nodes"),
-        "volumeName": .ignored("volumes are directories of the nodes"),
-        "selector": .ignored("volumes are directories of the nodes"),
-        "volumeAttributesClassName": .ignored("volumes are directories of the nodes"),
-        "dataSource": .refused("fill it afterwards: hivemind volume restore"),
-        "dataSourceRef": .refused("fill it afterwards: hivemind volume restore"),
+        "resources": .ignored("a volume's size is not limited; it can fill the node's disk"),
+        "storageClassName": .ignored("volumes are directories on the nodes"),
+        "volumeName": .ignored("volumes are directories on the nodes"),
+        "selector": .ignored("volumes are directories on the nodes"),
+        "volumeAttributesClassName": .ignored("volumes are directories on the nodes"),
+        "dataSource": .refused("fill the volume after the import with hivemind volume restore"),
+        "dataSourceRef": .refused("fill the volume after the import with hivemind volume restore"),
     ]
 }

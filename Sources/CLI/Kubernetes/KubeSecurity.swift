@@ -20,7 +20,7 @@ enum KubeSecurity {
             spec.user = ":\(number)"
         }
         if let wanted = value("runAsNonRoot"), wanted.isTrue, value("runAsUser")?.integer == nil {
-            draft.say(.changed, wanted, "nobody looks whether the image's user is root: write runAsUser")
+            draft.say(.changed, wanted, "the image's user is not checked for root; set runAsUser")
         }
         spec.readOnlyRoot = own?["readOnlyRootFilesystem"]?.isTrue == true
         if own?["allowPrivilegeEscalation"]?.value.bool == false { spec.noNewPrivileges = true }
@@ -28,15 +28,16 @@ enum KubeSecurity {
         spec.capabilitiesAdd = own?["capabilities"]?["add"]?.texts ?? []
         spec.capabilitiesDrop = own?["capabilities"]?["drop"]?.texts ?? []
         if let profile = value("seccompProfile"), let type = profile["type"]?.text, type != "RuntimeDefault" {
-            draft.say(.changed, profile, "the standard profile is in force; privileged is without")
+            draft.say(.changed, profile, "the default seccomp profile applies, except in privileged containers")
         }
         var groups = (pod?["supplementalGroups"]?.value.list ?? []).compactMap(\.integer).map { "\($0)" }
         if let owner = pod?["fsGroup"], let number = owner.integer {
             if !groups.contains("\(number)") { groups.append("\(number)") }
-            if UInt32(exactly: number) == nil { draft.say(.refused, owner, "it is not the number of a group") }
+            if UInt32(exactly: number) == nil { draft.say(.refused, owner, "not a valid group ID") }
         }
         if let policy = pod?["fsGroupChangePolicy"], policy.text != "OnRootMismatch" {
-            draft.note(policy, "files change their group only when the volume's top directory has another one")
+            draft.note(
+                policy, "the group of the files is changed only if the volume's root directory has a different group")
         }
         if !groups.isEmpty { options.groupAdd = groups }
         let settings = (pod?["sysctls"]?.items ?? []).compactMap { setting in

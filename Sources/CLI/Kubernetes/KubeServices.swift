@@ -51,18 +51,20 @@ struct KubeServices: Sendable {
 
     mutating func add(_ object: KubeObject, to apps: inout [KubeApp], _ draft: inout KubeDraft) {
         guard let spec = object.node["spec"] else {
-            return draft.say(.refused, object.node, "it leads nowhere: it has no spec")
+            return draft.say(.refused, object.node, "`spec` is required")
         }
         let type = spec["type"]?.text ?? "ClusterIP"
         if type == "ExternalName" { return lead(object, spec, besides: apps, &draft) }
         guard ["ClusterIP", "NodePort", "LoadBalancer"].contains(type) else {
             return draft.say(
-                .refused, spec["type"] ?? spec, "`\(type)` is none of ClusterIP, NodePort and LoadBalancer")
+                .refused, spec["type"] ?? spec, "invalid type `\(type)`: expected ClusterIP, NodePort or LoadBalancer")
         }
         let selector = spec["selector"]?.pairs ?? [:]
         guard !selector.isEmpty else {
             return draft.say(
-                .refused, object.node, "it has no selector: use the address itself in the apps that ask it")
+                .refused, object.node,
+                "a Service without a selector is not supported; use the address directly in the apps that "
+                    + "call it")
         }
         let found = apps.indices.filter { index in
             apps[index].namespace == object.namespace
@@ -70,7 +72,9 @@ struct KubeServices: Sendable {
         }
         guard let app = found.first else {
             let labels = selector.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
-            let message = "no app in these files has \(labels.joined(separator: ", ")): import them together"
+            let message =
+                "no app in these files has the labels \(labels.joined(separator: ", ")); include the app in the "
+                + "import"
             // Charts often keep the Service of a component that is switched off.
             return apps.isEmpty
                 ? draft.say(.refused, spec["selector"] ?? spec, message) : draft.warn(spec["selector"] ?? spec, message)
@@ -79,12 +83,14 @@ struct KubeServices: Sendable {
         if found.count > 1, !isHeadless {
             draft.warn(
                 spec["selector"] ?? spec,
-                "it leads to `\(apps[app].name)` alone: only a headless Service can have several apps")
+                "the Service forwards only to `\(apps[app].name)`; only a headless Service can select several apps")
         }
         if !found.contains(where: { apps[$0].name == object.name }),
             apps.contains(where: { $0.namespace == object.namespace && $0.name == object.name })
         {
-            draft.warn(object.node, "the short name leads to the app `\(object.name)`: use \(names(object)[3])")
+            draft.warn(
+                object.node,
+                "the short name resolves to the app `\(object.name)`; use \(names(object)[3]) for this Service")
         }
         for app in isHeadless ? found : [app] { add(object, spec, type: type, to: app, &apps, &draft) }
     }
@@ -99,14 +105,14 @@ struct KubeServices: Sendable {
             guard let outer = number.flatMap({ UInt16(exactly: $0) }), outer > 0 else {
                 // A value of another type has been refused already.
                 if number != nil || port["port"] == nil {
-                    draft.say(.refused, port["port"] ?? port, "the port must be in 1...65535")
+                    draft.say(.refused, port["port"] ?? port, "the port must be from 1 to 65535")
                 }
                 continue
             }
             guard let target = apps[app].target(port["targetPort"], number) else {
                 draft.say(
                     .changed, port["targetPort"] ?? port,
-                    "it is left out: no container of `\(apps[app].name)` has such a port")
+                    "the port is skipped, because no container of `\(apps[app].name)` has this target port")
                 continue
             }
             ports["\(outer)"] = target
@@ -144,8 +150,8 @@ struct KubeServices: Sendable {
                     names(entry.object), in: entry.object.namespace, port: Int(port.port), leadsTo: port.containerPort)
                 draft.warn(
                     entry.node,
-                    "port \(port.port) of the app has another use, so clients must use \(port.containerPort); variables and commands are "
-                        + "rewritten, files are not")
+                    "port \(port.port) of the app is already in use, so clients must use \(port.containerPort); "
+                        + "environment variables and commands are rewritten, but files are not")
                 port.port = port.containerPort
             }
             guard port.name != nil || port.port != port.containerPort, discovery.ports?.contains(port) != true else {
@@ -163,7 +169,7 @@ struct KubeServices: Sendable {
     ) {
         let host = spec["externalName"], name = ObjectName.make(object.name)
         guard !apps.contains(where: { $0.namespace == object.namespace && $0.name == name }) else {
-            return draft.say(.refused, object.node, "an app in these files has its name")
+            return draft.say(.refused, object.node, "an app in these files has the same name")
         }
         do throws(Problem) {
             var place = try ExternalPlace(host?.text ?? "")
@@ -186,7 +192,7 @@ struct KubeServices: Sendable {
         _ object: KubeObject, _ spec: KubeNode, _ service: inout ServiceSpec, _ draft: inout KubeDraft
     ) {
         guard service.isInCluster else {
-            return draft.warn(object.node, "no name leads to it: it has the network of its node")
+            return draft.warn(object.node, "the Service gets no DNS name, because its app uses the host network")
         }
         service.aliases = Set((service.aliases ?? []) + names(object)).subtracting([service.name]).sorted()
         let key = "\(object.namespace ?? "")/\(service.name)", unready = spec["publishNotReadyAddresses"]
@@ -203,7 +209,7 @@ struct KubeServices: Sendable {
         } else {
             balanced.insert(key)
             if let address = spec["clusterIP"], address.text?.isEmpty == false {
-                draft.say(.ignored, address, "addresses are given by the cluster")
+                draft.say(.ignored, address, "the cluster assigns IP addresses")
             }
             if let unready, unready.isTrue { includeUnready(object, unready, &service, &draft) }
         }
@@ -217,12 +223,13 @@ struct KubeServices: Sendable {
     ) {
         let own = entries.filter { $0.object.node.number == object.node.number }
         guard own.allSatisfy({ $0.port.port == $0.port.containerPort }) else {
-            return draft.warn(key, "it leads only to ready replicas, because a port differs from its targetPort")
+            return draft.warn(
+                key, "the Service forwards only to ready replicas, because a port differs from its targetPort")
         }
         var discovery = service.discovery ?? ServiceDiscovery()
         discovery.unready = (discovery.unready ?? []) + names(object)
         service.discovery = discovery
-        draft.note(key, "the name resolves to the addresses of all replicas, as that of a headless Service does")
+        draft.note(key, "the name resolves to the addresses of all replicas, like a headless Service")
     }
 
     private mutating func publish(
@@ -230,19 +237,19 @@ struct KubeServices: Sendable {
     ) {
         let written = port["protocol"]?.text ?? "TCP"
         guard let kind = PortProtocol(rawValue: written.lowercased()) else {
-            return draft.say(.refused, port["protocol"] ?? port, "there is no \(written) here")
+            return draft.say(.refused, port["protocol"] ?? port, "protocol \(written) is not supported")
         }
         guard app.service.isInCluster else {
-            return draft.say(.changed, port, "it has the ports of its node: nothing is to be published")
+            return draft.say(.changed, port, "the port is not published, because the app already uses the host network")
         }
         let wanted = port[type == "NodePort" ? "nodePort" : "port"]
         var host = wanted?.integer.flatMap { UInt16(exactly: $0) }
         if let number = host, !taken.insert("\(number)/\(kind.rawValue)").inserted {
             host = nil
-            let owner = web.contains("\(number)/\(kind.rawValue)") ? "for domains" : "another app's"
+            let owner = web.contains("\(number)/\(kind.rawValue)") ? "reserved for domains" : "used by another app"
             draft.say(
                 .changed, wanted ?? port,
-                "port \(number) is \(owner): it gets one from 30000 on, see hivemind app ls")
+                "port \(number) is \(owner), so a port from 30000 up is assigned; see hivemind app ls")
         }
         add(PortSpec(hostPort: host, containerPort: target.number, protocol: kind), to: &app.service)
     }
@@ -260,11 +267,11 @@ struct KubeServices: Sendable {
     /// What a backend of an Ingress leads to.
     func goal(of backend: KubeNode, _ object: KubeObject, _ draft: inout KubeDraft) -> Goal? {
         guard let name = backend["service"]?["name"]?.text else {
-            draft.say(.refused, backend, "it names no service")
+            draft.say(.refused, backend, "the backend specifies no Service")
             return nil
         }
         guard let service = known["\(object.namespace ?? "")/\(name)"] else {
-            draft.say(.refused, backend, "there is no Service `\(name)` in these files that leads to an app")
+            draft.say(.refused, backend, "these files have no Service `\(name)` that selects an app")
             return nil
         }
         let port = backend["service"]?["port"]
@@ -287,10 +294,10 @@ struct KubeServices: Sendable {
                 PortSpec(hostPort: isFree ? 80 : nil, containerPort: goal.port),
                 to: &apps[goal.app].service)
         }
-        let port = shown ?? "a port from 30000 on, see hivemind app ls,"
+        let port = shown ?? "a port from 30000 up (see hivemind app ls)"
         draft.say(
             .changed, place,
-            "`\(apps[goal.app].name)` is at \(port) of every node, by any host name, and without TLS; a host in the rule "
-                + "gives it a domain")
+            "`\(apps[goal.app].name)` is served on \(port) of every node, for any host name and without TLS; add a "
+                + "host to the rule to give it a domain")
     }
 }

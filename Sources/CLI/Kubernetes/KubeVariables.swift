@@ -121,7 +121,7 @@ struct VariableMapping {
         for item in container["envFrom"]?.items ?? [] { readAll(item, &draft) }
         for item in container["env"]?.items ?? [] {
             guard let name = item["name"]?.text else {
-                draft.say(.refused, item, "it has no name")
+                draft.say(.refused, item, "`name` is required")
                 continue
             }
             if let source = item["valueFrom"] {
@@ -137,7 +137,9 @@ struct VariableMapping {
         if value.isLate || value.isUnknown {
             guard !value.template.containsBytes("$(\(name))") else {
                 return draft.say(
-                    .refused, item, "it refers to its own earlier value, which only the node knows: rename it")
+                    .refused, item,
+                    "the environment variable refers to its own earlier value, which is known only on the "
+                        + "node; rename it")
             }
             variables[name] = .template(value.template)
             return
@@ -149,7 +151,7 @@ struct VariableMapping {
         let secret = KubeData.name(.secret, pod.app, name)
         variables[name] = .secret(secret, Array(value.text.utf8))
         draft.make(secret, value.text, in: pod.namespace)
-        draft.note(item["value"] ?? item, "it has a secret in it, and is one itself: `\(secret)`")
+        draft.note(item["value"] ?? item, "the value contains a secret, so it is stored as secret `\(secret)`")
     }
 
     private mutating func readAll(_ item: KubeNode, _ draft: inout KubeDraft) {
@@ -165,7 +167,7 @@ struct VariableMapping {
         }
     }
 
-    private static let asNow = "with what it says now: import it again when that changes"
+    private static let asNow = "the current value is copied; import again when it changes"
 
     private mutating func set(
         _ name: String, _ entry: KubeData.Entry, isSecret: Bool, _ node: KubeNode, _ draft: inout KubeDraft
@@ -175,7 +177,7 @@ struct VariableMapping {
         } else if let text = String(validating: entry.content, as: UTF8.self) {
             variables[name] = .plain(text)
         } else {
-            draft.say(.refused, node, "`\(entry.key)` is not text, and a variable has to be")
+            draft.say(.refused, node, "`\(entry.key)` is binary data and cannot be an environment variable")
         }
     }
 
@@ -202,13 +204,14 @@ struct VariableMapping {
             if let fact = Self.facts[field.text ?? ""] {
                 variables[name] = .fact(
                     fact == .address && pod.spec["hostNetwork"]?.isTrue == true ? .nodeAddress : fact)
-                if fact == .nodeAddress { draft.note(field, "it is the node's address in the containers' network") }
+                if fact == .nodeAddress { draft.note(field, "set to the node's address in the container network") }
             } else if let value = pod.fact(field.text ?? "") {
                 variables[name] = .plain(value)
             } else {
                 draft.say(
                     .refused, field,
-                    "containers are not told that: HIVEMIND_REPLICA has the replica's number, `hostname` its name")
+                    "this field is not available; use HIVEMIND_REPLICA for the replica number, or `hostname` for its "
+                        + "name")
             }
         }
         if let resource = source["resourceFieldRef"] { readAmount(resource, container, as: name, &draft) }
@@ -238,7 +241,8 @@ struct VariableMapping {
         guard let amount = given.flatMap({ KubeQuantity.value($0.value) }) ?? (parts[0] == "requests" ? 0 : nil) else {
             return draft.say(
                 .changed, reference,
-                "the variable is not set: the container has no such limit, and Kubernetes would use the node's capacity"
+                "the environment variable is not set, because the container has no such limit; Kubernetes would use "
+                    + "the node's capacity"
             )
         }
         let divisor = reference["divisor"].flatMap { KubeQuantity.value($0.value) } ?? 1

@@ -41,7 +41,7 @@ enum KubeWorkload {
         if object.kind == "StatefulSet" { rules.order = .stopFirst }
         if let seconds = spec["minReadySeconds"], let value = seconds.integer, value > 0 {
             rules.monitorMilliseconds = Int64(min(value, 86_400)) * 1000
-            draft.note(seconds, "it counts from the container's start, not from when it is ready")
+            draft.note(seconds, "counted from the container's start, not from when it is ready")
         }
         if let strategy = spec["strategy"] ?? spec["updateStrategy"] {
             let steps = strategy["rollingUpdate"], surge = steps?["maxSurge"]
@@ -60,7 +60,9 @@ enum KubeWorkload {
     private static func limit(_ service: inout ServiceSpec, by deadline: KubeNode?, _ draft: inout KubeDraft) {
         guard let deadline, let seconds = deadline.integer else { return }
         draft.note(
-            deadline, "a replica with probes has at least this long to get ready; then the release is rolled back")
+            deadline,
+            "a replica with probes has at least this long to become ready; otherwise the release is rolled "
+                + "back")
         func limit(_ container: inout ServiceSpec) {
             guard container.health?.separate != nil else { return }
             container.health?.startPeriodMilliseconds = Int64(min(max(1, seconds), 86_400)) * 1000
