@@ -34,7 +34,7 @@ final class Staleness: Sendable {
                 defer { said = true }; return said
             })
         else { return }
-        show("note: this node has known no leader for \(milliseconds / 1_000) s: it shows what it knew then")
+        show("note: this node has had no leader for \(milliseconds / 1_000) s, so the output may be out of date")
     }
 }
 
@@ -136,8 +136,8 @@ public struct Client: Sendable {
             return Answer(value: value, body: reply.body, status: reply.status, operation: reply.operation)
         } catch {
             throw CLIError(
-                .general, "the daemon's answer cannot be understood: \(error)",
-                hint: "compare the versions of daemon and command line: `hivemind version`")
+                .general, "cannot parse the daemon's response: \(error)",
+                hint: "run `hivemind version` to compare the versions of the daemon and the CLI")
         }
     }
 
@@ -248,12 +248,13 @@ extension Client {
             // Not a problem document: something else answered, and its status is all there is to say.
             return CLIError(
                 exitStatus(code: nil, status: reply.status),
-                "\(request.method) \(request.path) was answered with status \(reply.status)",
-                hint: "is this the socket of a hivemind daemon? compare versions with `hivemind version`")
+                "\(request.method) \(request.path) returned HTTP status \(reply.status)",
+                hint: "check that this is the socket of a Hivemind daemon, and compare versions with `hivemind "
+                    + "version`")
         }
         let code = problem.code.flatMap { Problem.Code(rawValue: $0) }
         var hint = problem.hint ?? code.flatMap { Hints.problem($0) }
-        if code == .internal, let id = problem.requestId { hint = "look for request \(id) in the daemon's log" }
+        if code == .internal, let id = problem.requestId { hint = "search the daemon's log for request \(id)" }
         var error = CLIError(
             exitStatus(code: code, status: reply.status), text, hint: hint ?? Hints.generic, code: problem.code)
         error.registry = problem.registry

@@ -51,8 +51,8 @@ package final class DryRun: Sendable {
     func note(_ reply: APIReply) throws {
         guard let view = try? JSON.decode(DryRunView.self, from: Data(reply.body)), view.dryRun else {
             throw CLIError(
-                .general, "the daemon's answer is not that of a dry run",
-                hint: "look whether the change was made, and compare versions with `hivemind version`")
+                .general, "the daemon did not respond with a dry-run result",
+                hint: "check whether the change was applied, and compare versions with `hivemind version`")
         }
         state.withLock { state in
             let known = Set(state.changes)

@@ -31,8 +31,8 @@ struct LogLineCutter {
         rest.removeFirst(used)
         guard rest.count <= Self.bytesMax else {
             throw CLIError(
-                .general, "a line of the daemon's answer does not end",
-                hint: "compare the versions of daemon and command line: `hivemind version`")
+                .general, "a line in the daemon's response is too long",
+                hint: "run `hivemind version` to compare the versions of the daemon and the CLI")
         }
     }
 
@@ -51,8 +51,8 @@ struct LogLineCutter {
             try each(try JSON.decode(AppLogLine.self, from: Data(json)), json)
         } catch let error as DecodingError {
             throw CLIError(
-                .general, "the daemon's answer cannot be understood: \(error)",
-                hint: "compare the versions of daemon and command line: `hivemind version`")
+                .general, "cannot parse the daemon's response: \(error)",
+                hint: "run `hivemind version` to compare the versions of the daemon and the CLI")
         }
     }
 }

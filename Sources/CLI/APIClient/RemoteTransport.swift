@@ -73,14 +73,14 @@ public struct RemoteTransport: Transport {
         case .timeout:
             // Within the limit for connecting it is the connection that failed, unless the request had less time than that.
             let isConnecting = took < connectLimit + .seconds(1) && (request.timeout.map { $0 > took } ?? true)
-            if isConnecting { return "\(address): no answer within \(connectLimit.components.seconds) s" }
+            if isConnecting { return "\(address): no response within \(connectLimit.components.seconds) s" }
             throw CLIError.lostAnswer(
-                .timeout, "\(address) gave no answer to \(request.method) \(request.path) in time",
-                hint: "look at `hivemind status`, then try again")
+                .timeout, "timed out waiting for \(address) to respond to \(request.method) \(request.path)",
+                hint: "check `hivemind status`, then try again")
         case .connectionLost:
             throw CLIError.lostAnswer(
-                .connection, "the connection to \(address) broke during \(request.method) \(request.path)",
-                hint: "look at `hivemind status`; a change may have been made or not")
+                .connection, "lost the connection to \(address) during \(request.method) \(request.path)",
+                hint: "check `hivemind status`; the change may or may not have been applied")
         case .cancelled: throw CancellationError()
         default: throw CLIError(.general, error.message, hint: error.hint)
         }
@@ -88,10 +88,10 @@ public struct RemoteTransport: Transport {
 
     private func unreachable(_ faults: [String]) -> CLIError {
         CLIError(
-            .connection, "no node of context `\(context.name)` answers: \(faults.joined(separator: "; "))",
+            .connection, "cannot reach any node of context `\(context.name)`: \(faults.joined(separator: "; "))",
             hint:
-                "see that one of them is up and this machine reaches its TCP port; if the cluster exchanged its authority, add "
-                + "the context again"
+                "check that a node is up and that this machine can reach its TCP port; if the cluster's CA was "
+                + "rotated, add the context again"
         )
     }
 

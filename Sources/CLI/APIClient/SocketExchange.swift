@@ -29,7 +29,7 @@ actor SocketExchange {
         try await open()
         while !decoder.isComplete {
             try await receive()
-            try checkSize("the answer")
+            try checkSize("the response")
         }
         return APIReply(status: decoder.head.status, headers: decoder.head.headers, body: content)
     }
@@ -70,7 +70,7 @@ actor SocketExchange {
     private func checkSize(_ subject: String) throws {
         let limit = request.limits.bodyBytesMax
         guard content.count > limit else { return }
-        throw HTTPError(code: .tooLarge, message: "\(subject) of \(request.url) is longer than \(limit) bytes")
+        throw HTTPError(code: .tooLarge, message: "\(subject) from \(request.url) is longer than \(limit) bytes")
     }
 
     // MARK: - The connection
@@ -120,7 +120,7 @@ actor SocketExchange {
     /// Returns false if nothing has arrived.
     private func receiveAvailable() throws -> Bool {
         try Task.checkCancellation()
-        if let deadline, .now >= deadline { throw HTTPError(code: .timeout, message: "the request took too long") }
+        if let deadline, .now >= deadline { throw HTTPError(code: .timeout, message: "the request timed out") }
         do {
             guard let count = try connection?.receive(into: &buffer) else { return false }
             if count == 0 { try decoder.finish() } else { try decoder.feed(buffer[..<count], body: &content) }
@@ -128,14 +128,14 @@ actor SocketExchange {
             if count == buffer.count, count < 256 << 10 { buffer = [UInt8](repeating: 0, count: count * 4) }
             return true
         } catch {
-            throw HTTPError(code: .connectionLost, message: "the response is cut off or is not HTTP")
+            throw HTTPError(code: .connectionLost, message: "the response is truncated or is not HTTP")
         }
     }
 
     /// - Parameter progress: when the last byte was sent or received.
     private func wait(orWritable: Bool, since progress: ContinuousClock.Instant) async throws {
         let stallEnd = request.limits.stall.map { progress + $0 }
-        if let stallEnd, .now >= stallEnd { throw HTTPError(code: .timeout, message: "the daemon sends nothing") }
+        if let stallEnd, .now >= stallEnd { throw HTTPError(code: .timeout, message: "the daemon stopped responding") }
         let end = [deadline, stallEnd].compactMap(\.self).min()
         do { try await connection?.wait(orWritable: orWritable, limit: end.map { $0 - .now }) } catch {
             throw CLIError(

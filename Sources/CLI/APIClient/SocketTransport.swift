@@ -62,12 +62,12 @@ public struct SocketTransport: Transport {
         case .couldNotConnect: return SocketProbe.explain(socket: socket, otherwise: error.message)
         case .timeout:
             return CLIError.lostAnswer(
-                .timeout, "the daemon gave no answer to \(request.method) \(request.path) in time",
-                hint: "look at `hivemind status` and the daemon's log, then try again")
+                .timeout, "timed out waiting for the daemon to respond to \(request.method) \(request.path)",
+                hint: "check `hivemind status` and the daemon's log, then try again")
         case .connectionLost:
             return CLIError.lostAnswer(
-                .connection, "the connection to the daemon broke during \(request.method) \(request.path)",
-                hint: "look at `hivemind status`; a change may have been made or not")
+                .connection, "lost the connection to the daemon during \(request.method) \(request.path)",
+                hint: "check `hivemind status`; the change may or may not have been applied")
         case .cancelled: return CancellationError()
         default: return CLIError(.general, error.message, hint: error.hint)
         }
@@ -131,10 +131,10 @@ enum SocketProbe {
                 hint: "run as root: `sudo hivemind …`")
         case ENOENT:
             CLIError(
-                .connection, "the daemon does not run: there is no socket \(path)", hint: Hints.noSocket)
+                .connection, "the daemon is not running: socket \(path) does not exist", hint: Hints.noSocket)
         case ECONNREFUSED:
             CLIError(
-                .connection, "the daemon does not run: nothing listens on \(path)", hint: Hints.startDaemon)
+                .connection, "the daemon is not running: nothing is listening on \(path)", hint: Hints.startDaemon)
         default: CLIError(.connection, text, hint: Hints.startDaemon)
         }
     }

@@ -10,17 +10,19 @@ package struct KillCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "kill", abstract: "Send a signal to running containers.",
         discussion: """
-            A target is APP, APP/SERVICE, APP.N for its N-th replica, or the id of a task.
-            A container that ends by it is started again as after any other end:
-            `hivemind stop` ends an app for good.
+            A target is APP, APP/SERVICE, APP.N (replica N) or a task ID. If the signal
+            terminates a container, it is restarted as after any other exit. To stop an app
+            and keep it stopped, use `hivemind stop`.
 
             Examples:
               hivemind kill web.2
               hivemind kill -s HUP web
             """)
 
-    @Argument(help: "What is meant.", completion: .custom(completeTargets)) var targets: [String]
-    @Option(name: .shortAndLong, help: ArgumentHelp("Name or number (default KILL).", valueName: "signal"))
+    @Argument(help: "Apps, services, replicas or tasks to signal.", completion: .custom(completeTargets)) var targets:
+        [String]
+    @Option(
+        name: .shortAndLong, help: ArgumentHelp("Name or number of the signal (default KILL).", valueName: "signal"))
     var signal = "KILL"
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") package var scope: NamespaceOption
@@ -29,7 +31,7 @@ package struct KillCommand: AsyncParsableCommand {
 
     package func run() async throws {
         guard let name = SignalName.normalised(signal) else {
-            throw CLIError.usage("`\(signal)` is not a signal", hint: "use a name like TERM or HUP, or a number")
+            throw CLIError.usage("invalid signal `\(signal)`", hint: "use a name such as TERM or HUP, or a number")
         }
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
@@ -39,7 +41,7 @@ package struct KillCommand: AsyncParsableCommand {
             let running = try await target.tasks(client).filter { $0.pid != nil }
             // `ps -q` also names what has done its work.
             guard !running.isEmpty || targets.count > 1 else { throw Self.idle(target.text) }
-            if running.isEmpty { output.note("note: no container of `\(target.text)` runs") }
+            if running.isEmpty { output.note("note: no container of `\(target.text)` is running") }
             tasks += running.filter { task in !tasks.contains { $0.id == task.id } }
         }
         guard !tasks.isEmpty else { throw Self.idle(targets.joined(separator: "`, `")) }
@@ -55,6 +57,7 @@ package struct KillCommand: AsyncParsableCommand {
     }
 
     private static func idle(_ targets: String) -> CLIError {
-        CLIError(.conflict, "no container of `\(targets)` runs", hint: "`hivemind ps --all` shows what there is")
+        CLIError(
+            .conflict, "no container of `\(targets)` is running", hint: "run `hivemind ps --all` to list all tasks")
     }
 }

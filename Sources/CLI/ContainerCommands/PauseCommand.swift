@@ -5,21 +5,22 @@ package import Console
 
 package struct PauseCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "pause", abstract: "Freeze running containers.",
+        commandName: "pause", abstract: "Pause all processes in running containers.",
         discussion: """
-            Their processes stop where they are and keep what they have in memory. Other
-            containers get their traffic at once, health checks rest, and nothing is
-            started in their place. `hivemind unpause` lets them go on; a deploy, a stop or
-            a delete ends them as if they ran. A target is APP, APP/SERVICE, APP.N for its
-            N-th replica, or the id of a task.
+            The processes are frozen and keep their memory. Traffic moves to the other
+            containers immediately, health checks are suspended, and no replacements are
+            started. `hivemind unpause` resumes them. A deploy, stop or delete stops paused
+            containers like running ones. A target is APP, APP/SERVICE, APP.N (replica N)
+            or a task ID.
 
             Examples:
               hivemind pause web
               hivemind pause web.2
             """)
 
-    @Argument(help: "What is meant.", completion: .custom(completeTargets)) var targets: [String]
-    @Flag(help: "Return at once.") var noWait = false
+    @Argument(help: "Apps, services, replicas or tasks to pause.", completion: .custom(completeTargets)) var targets:
+        [String]
+    @Flag(help: "Do not wait until the containers are paused.") var noWait = false
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") package var scope: NamespaceOption
 

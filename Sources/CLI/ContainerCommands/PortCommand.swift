@@ -8,10 +8,11 @@ internal import Model
 
 package struct PortCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "port", abstract: "Print where the ports of an app are published.",
+        commandName: "port", abstract: "List the published ports of an app.",
         discussion: """
-            With a port of its containers it prints the address alone, for scripts. Every
-            node has it; of a port in mode host those that run the app.
+            With a container port, prints only its published address, for use in scripts.
+            A port is published on every node; in host mode, only on the nodes that run the
+            app.
 
             Examples:
               hivemind port web
@@ -19,7 +20,7 @@ package struct PortCommand: AsyncParsableCommand {
             """)
 
     @Argument(help: "APP or APP/SERVICE.", completion: .custom(completeServices)) var target: String
-    @Argument(help: ArgumentHelp("Port of its containers.", valueName: "port[/protocol]")) var port: String?
+    @Argument(help: ArgumentHelp("Container port to look up.", valueName: "port[/protocol]")) var port: String?
     /// Of `docker compose port`; every replica has the same ports.
     @Option(name: .customLong("protocol"), help: .hidden) var kind = PortProtocol.tcp.rawValue
     @Option(help: .hidden) var index: Int?
@@ -41,10 +42,10 @@ package struct PortCommand: AsyncParsableCommand {
             throw CLIError(
                 .notFound,
                 wanted.map { "port \($0)/\($1.rawValue) of `\(name)` is not published" }
-                    ?? "`\(name)` publishes no port",
+                    ?? "`\(name)` has no published ports",
                 hint:
-                    "publish it with `hivemind app update \(name.prefix { $0 != "/" }) --port HOST:CONTAINER`, or reach it "
-                    + "from here: hivemind port-forward")
+                    "publish a port with `hivemind app update \(name.prefix { $0 != "/" }) --port HOST:CONTAINER`, "
+                    + "or forward it to this machine with hivemind port-forward")
         }
         let addresses = found.map { "\($0.hostAddress?.host ?? "0.0.0.0"):\($0.hostPort ?? 0)" }
         try output.show(json: Array(try JSON.encode(ItemList(items: found, index: 0))), names: addresses) { _ in
@@ -59,7 +60,7 @@ package struct PortCommand: AsyncParsableCommand {
         let parts = port.split(separator: "/", omittingEmptySubsequences: false)
         let kind = parts.count > 1 ? PortProtocol(rawValue: parts[1].lowercased()) : PortProtocol(rawValue: kind)
         guard parts.count < 3, let number = UInt16(parts[0]), number > 0, let kind else {
-            throw .usage("`\(port)` is not a port", hint: "write 80 or 53/udp")
+            throw .usage("invalid port `\(port)`", hint: "use a value such as 80 or 53/udp")
         }
         return (number, kind)
     }
@@ -78,7 +79,7 @@ package struct PortCommand: AsyncParsableCommand {
         guard let service = app.value.services.first(where: { $0.name == parts[1] }) else {
             throw CLIError(
                 .notFound, "app `\(parts[0])` has no service `\(parts[1])`",
-                hint: "it has \(app.value.services.map(\.name).joined(separator: ", "))")
+                hint: "use one of: \(app.value.services.map(\.name).joined(separator: ", "))")
         }
         return (word, service.ports)
     }

@@ -9,7 +9,7 @@ internal import Parse
 
 package struct PsCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "ps", abstract: "List tasks: the running replicas.",
+        commandName: "ps", abstract: "List tasks (running replicas).",
         discussion: """
             Examples:
               hivemind ps
@@ -17,16 +17,16 @@ package struct PsCommand: AsyncParsableCommand {
             """)
 
     @Argument(
-        help: "APP, APP/SERVICE, APP.N for its N-th replica, or the id of a task.",
+        help: "APP, APP/SERVICE, APP.N (replica N) or a task ID.",
         completion: .custom(completeTargets))
     var targets: [String] = []
     @Option(name: .customLong("name"), help: .hidden) package var name: String?
-    @Flag(name: [.customShort("a"), .long], help: "Also those that have ended.")
+    @Flag(name: [.customShort("a"), .long], help: "Also show stopped and failed tasks.")
     var all = false
     @Option(
         name: [.customShort("f"), .long],
         help: ArgumentHelp(
-            "Only those of this name, status, node, image, id or health; repeatable.", valueName: "key=value"))
+            "Filter by name, status, node, image, id or health; repeatable.", valueName: "key=value"))
     package var filter: [String] = []
     @Flag(help: .hidden) var noTrunc = false
     /// Of `docker compose ps`: names of services, and nothing else.
@@ -119,7 +119,7 @@ package struct PsCommand: AsyncParsableCommand {
         } catch {
             // The list itself is shown: this is only a note.
             let text: String = (error as? CLIError)?.message ?? "\(error)"
-            output.note("whether a release waits cannot be told: \(text)")
+            output.note("cannot check for waiting releases: \(text)")
         }
     }
 

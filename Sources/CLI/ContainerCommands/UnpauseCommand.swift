@@ -5,16 +5,17 @@ package import Console
 
 package struct UnpauseCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "unpause", abstract: "Let paused containers go on.",
+        commandName: "unpause", abstract: "Resume paused containers.",
         discussion: """
-            A target is APP, APP/SERVICE, APP.N for its N-th replica, or the id of a task.
+            A target is APP, APP/SERVICE, APP.N (replica N) or a task ID.
 
             Example:
               hivemind unpause web
             """)
 
-    @Argument(help: "What is meant.", completion: .custom(completeTargets)) var targets: [String]
-    @Flag(help: "Return at once.") var noWait = false
+    @Argument(help: "Apps, services, replicas or tasks to resume.", completion: .custom(completeTargets)) var targets:
+        [String]
+    @Flag(help: "Do not wait until the containers have resumed.") var noWait = false
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") package var scope: NamespaceOption
 

@@ -8,19 +8,20 @@ internal import Model
 
 package struct WaitCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "wait", abstract: "Wait until containers have ended, and print their exit codes.",
+        commandName: "wait", abstract: "Wait for containers to exit and print their exit codes.",
         discussion: """
-            A target is APP, APP/SERVICE, APP.N for its N-th replica, or the id of a task.
-            A line for each: where it means several containers, the first code that is not
-            0. With one target the command ends with that code. A container that is started
-            again has ended, too.
+            A target is APP, APP/SERVICE, APP.N (replica N) or a task ID. Prints one line
+            per target. For a target with several containers, that is the first non-zero
+            exit code. With a single target, this command also exits with that code. A
+            container that is restarted counts as exited.
 
             Examples:
               hivemind wait import
               hivemind wait web.1 web.2
             """)
 
-    @Argument(help: "What is meant.", completion: .custom(completeTargets)) var targets: [String]
+    @Argument(help: "Apps, services, replicas or tasks to wait for.", completion: .custom(completeTargets)) var targets:
+        [String]
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") package var scope: NamespaceOption
 
@@ -117,8 +118,8 @@ private struct EndWatch {
                 guard terminal.elapsed() - since < RolloutWatch.toleratedAbsence else { throw error }
             } catch let error as CLIError where error.exit == .notFound {
                 throw CLIError(
-                    .notFound, "task `\(task.id)` was removed, with its exit code",
-                    hint: "its app was deleted; `hivemind app stop` keeps them")
+                    .notFound, "task `\(task.id)` of app `\(task.app)` was removed, so its exit code is not available",
+                    hint: "the app was deleted; to keep exit codes, use `hivemind app stop` instead")
             }
         }
         return last

@@ -23,20 +23,20 @@ public struct ClusterAuthority: Sendable {
         let offered = try await list(remote(context))
         guard !offered.isEmpty else {
             throw CLIError(
-                .general, "\(addresses[0]) has no authority",
-                hint: "is it a node of a cluster? see `hivemind cluster status` there")
+                .general, "\(addresses[0]) returned no CA certificate",
+                hint: "run `hivemind cluster status` on that machine to check that it is a node of a cluster")
         }
         let digests = try offered.map { pem in
             do { return try AuthorityPin.digest(of: pem) } catch {
-                throw CLIError(.general, "the authority of \(addresses[0]) cannot be read: \(error)")
+                throw CLIError(.general, "cannot read the CA certificate of \(addresses[0]): \(error)")
             }
         }
         if let digest {
             guard let index = digests.firstIndex(of: digest) else {
                 throw CLIError(
                     .authentication,
-                    "\(addresses[0]) is not the cluster that is meant: its authority has digest \(digests[0])",
-                    hint: "check the address and --ca-digest; nothing secret was sent")
+                    "\(addresses[0]) is not the expected cluster: its CA certificate has the digest \(digests[0])",
+                    hint: "check the address and --ca-digest; no credentials were sent")
             }
             context.authority = offered[index]
             context.digest = digest
@@ -55,7 +55,7 @@ public struct ClusterAuthority: Sendable {
         do {
             return ClusterAuthority(certificates: text, digest: try AuthorityPin.digest(of: text))
         } catch {
-            throw .usage("\(path) holds no certificate that can be read: \(error)", hint: "it must be PEM")
+            throw .usage("\(path) contains no valid certificate: \(error)", hint: "use a certificate in PEM format")
         }
     }
 

@@ -35,7 +35,7 @@ public struct Context: Hashable, Codable, Sendable, CustomStringConvertible, Cus
     public static func checkName(_ name: String) throws(CLIError) {
         guard name != local else {
             throw .usage(
-                "`\(local)` is always this machine's daemon, over its socket",
+                "the context name `\(local)` is reserved for the daemon on this machine",
                 hint: "choose another name for the context")
         }
         let isPlain = name.utf8.allSatisfy {
@@ -43,22 +43,22 @@ public struct Context: Hashable, Codable, Sendable, CustomStringConvertible, Cus
         }
         guard (1...63).contains(name.utf8.count), isPlain else {
             throw .usage(
-                "`\(name)` is not a name for a context", hint: "use letters, digits, `-`, `_` and `.`, at most 63")
+                "invalid context name `\(name)`", hint: "use at most 63 letters, digits, `-`, `_` and `.`")
         }
     }
 
     /// `host:port`, port 4483 when none is said.
     public static func address(_ text: String) throws(CLIError) -> String {
-        let hint = "write it as 10.0.0.1:4483 or [fd00::1]:4483"
+        let hint = "use the format 10.0.0.1:4483 or [fd00::1]:4483"
         let isPlain = text.utf8.allSatisfy { $0 > 32 && $0 < 127 && $0 != UInt8(ascii: "/") && $0 != UInt8(ascii: "@") }
         guard isPlain, (1...255).contains(text.utf8.count) else {
-            throw .usage("`\(text)` is not an address", hint: hint)
+            throw .usage("invalid address `\(text)`", hint: hint)
         }
         guard let colon = text.lastIndex(of: ":"), !text.hasSuffix("]") else { return "\(text):\(StandardPorts.api)" }
         let (host, port) = (text[..<colon], text[text.index(after: colon)...])
         let isWhole = !host.isEmpty && (!host.contains(":") || host.hasPrefix("[") && host.hasSuffix("]"))
         guard isWhole, let number = UInt16(port), number > 0 else {
-            throw .usage("`\(text)` is not an address", hint: hint)
+            throw .usage("invalid address `\(text)`", hint: hint)
         }
         return text
     }
@@ -86,10 +86,11 @@ public struct SavedContexts: Hashable, Codable, Sendable {
     public func required(_ name: String) throws(CLIError) -> Context {
         guard let context = self[name] else {
             throw CLIError(
-                .notFound, "there is no context `\(name)`",
+                .notFound, "context `\(name)` does not exist",
                 hint: contexts.isEmpty
-                    ? "add one: hivemind context add \(name) --address HOST:4483 --token hm_…"
-                    : "there are \(contexts.map(\.name).joined(separator: ", ")); `hivemind context ls` shows them")
+                    ? "add it: hivemind context add \(name) --address HOST:4483 --token hm_…"
+                    : "use one of: \(contexts.map(\.name).joined(separator: ", ")); run `hivemind context ls` for "
+                        + "details")
         }
         return context
     }

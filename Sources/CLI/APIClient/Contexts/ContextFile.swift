@@ -33,12 +33,13 @@ public struct ContextFile: Sendable {
         guard fstat(file, &status) == 0 else { throw Self.fault("read", path, errno) }
         guard status.st_mode & 0o077 == 0 else {
             throw CLIError(
-                .general, "\(path) holds tokens and can be read by others",
-                hint: "chmod 600 \(path), then revoke the tokens")
+                .general, "\(path) contains tokens and is accessible to other users",
+                hint: "run chmod 600 \(path), then revoke the tokens")
         }
         guard status.st_size <= Self.bytesMax else {
             throw CLIError(
-                .general, "\(path) is larger than \(Self.bytesMax) bytes", hint: "remove it and add the contexts again")
+                .general, "\(path) is larger than \(Self.bytesMax) bytes",
+                hint: "delete the file and add the contexts again")
         }
         var bytes = [UInt8](repeating: 0, count: Int(status.st_size))
         var filled = 0
@@ -54,19 +55,19 @@ public struct ContextFile: Sendable {
             return try JSON.decode(SavedContexts.self, from: Data(bytes.prefix(filled)))
         } catch {
             throw CLIError(
-                .general, "\(path) cannot be understood: \(error)", hint: "move it away and add the contexts again")
+                .general, "cannot parse \(path): \(error)", hint: "rename the file and add the contexts again")
         }
     }
 
     /// Whole or not at all: another process never sees a half of it.
     public func write(_ list: SavedContexts) throws {
         guard let directory else {
-            throw CLIError(.general, "there is no place for contexts: HOME is not set", hint: "set HIVEMIND_CONFIG_DIR")
+            throw CLIError(.general, "cannot save contexts: HOME is not set", hint: "set HIVEMIND_CONFIG_DIR")
         }
         guard list.contexts.count <= SavedContexts.countMax else {
             throw CLIError(
-                .conflict, "there are \(SavedContexts.countMax) contexts already",
-                hint: "remove some: hivemind context rm NAME")
+                .conflict, "the limit of \(SavedContexts.countMax) contexts is reached",
+                hint: "remove unused contexts: hivemind context rm NAME")
         }
         try Self.makeDirectory(directory)
         let file = try NewFile(path(directory)) { Self.fault("write", $1, $2) }
@@ -95,6 +96,6 @@ public struct ContextFile: Sendable {
         CLIError(
             number == EACCES || number == EPERM ? .permission : .general,
             "cannot \(verb) \(path): \(String(cString: strerror(number)))",
-            hint: "check its rights, or name another place with HIVEMIND_CONFIG_DIR")
+            hint: "check its permissions, or set HIVEMIND_CONFIG_DIR to another directory")
     }
 }

@@ -11,11 +11,13 @@ struct CronCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "create", abstract: "Create a schedule that runs a job.",
         discussion: """
-            The five fields of a crontab, or @hourly, @daily, @weekly, @monthly, @yearly.
-            Each time comes once, whichever node leads; after an outage the last one that
-            was missed is made up for. Where clocks go forward, what falls into the missing
-            hour runs at its end; where they go back, it runs once. Takes the flags of
-            `hivemind job run`; each run takes what the image's tag means then.
+            The schedule is a five-field crontab expression, or @hourly, @daily, @weekly,
+            @monthly or @yearly. Each scheduled time runs once, even if the leader changes.
+            After an outage, only the last missed run is started. When daylight saving time
+            skips an hour, a run in that hour starts at its end. When an hour repeats, the
+            job runs once.
+
+            Accepts the flags of `hivemind job run`. Each run resolves the image tag again.
 
             Examples:
               hivemind cron create backup --schedule "0 3 * * *" --zone Europe/Berlin --image backup:2 --volume data:/data:ro
@@ -23,17 +25,20 @@ struct CronCreate: AsyncParsableCommand {
             """)
 
     @OptionGroup var cron: NameArgument
-    @Option(help: ArgumentHelp("Minute, hour, day, month, weekday.", valueName: "0 3 * * *"))
+    @Option(help: ArgumentHelp("Cron expression: minute, hour, day, month, weekday.", valueName: "0 3 * * *"))
     var schedule: String
-    @Option(help: ArgumentHelp("Whose clocks count (default UTC).", valueName: "Europe/Berlin"))
+    @Option(help: ArgumentHelp("Time zone of the schedule (default UTC).", valueName: "Europe/Berlin"))
     var zone: String?
     @Option(
-        help: "When it is due while its last job is not over: leave it out, wait, or end the last one (default skip).")
+        help: """
+            Action when a run is due and the previous job has not finished: skip the run, wait, or replace the \
+            previous job (default skip).
+            """)
     var overlap: JobOverlap?
     @Option(
-        help: ArgumentHelp("Do not make up for what was missed longer ago (default: always).", valueName: "duration"))
+        help: ArgumentHelp("Skip a missed run that is older than this (default: no limit).", valueName: "duration"))
     var window: String?
-    @Flag(help: "In place of the schedule that has this name; what is not named again is lost.")
+    @Flag(help: "Replace the schedule of the same name; settings that you omit are reset.")
     var replace = false
     @OptionGroup(title: "Which job") var options: JobOptions
     @OptionGroup(title: "What runs") var service: ServiceOptions
@@ -43,7 +48,9 @@ struct CronCreate: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
-    @Argument(parsing: .postTerminator, help: ArgumentHelp("After --: command and arguments in place of the image's."))
+    @Argument(
+        parsing: .postTerminator,
+        help: ArgumentHelp("Command and arguments, after --, that override the image's command."))
     var command: [String] = []
 
     func run() async throws {
@@ -59,8 +66,8 @@ struct CronCreate: AsyncParsableCommand {
             spec: try options.spec(try JobService.spec(flags, name: name, command: command, terminal: terminal)))
         if !replace, try await Self.isThere(name, client) {
             throw CLIError(
-                .conflict, "there is a schedule `\(name)` already",
-                hint: "hivemind cron info \(name) shows it, --replace puts this one in its place")
+                .conflict, "schedule `\(name)` already exists",
+                hint: "add --replace to overwrite it, or run `hivemind cron info \(name)` to see it")
         }
         let view: Answer<CronView>
         do {

@@ -8,11 +8,11 @@ internal import Model
 
 struct CronDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Delete a schedule; its jobs stay.",
+        commandName: "delete", abstract: "Delete a schedule and keep its jobs.",
         discussion: "Example:\n  hivemind cron delete backup --yes", aliases: ["rm"])
 
     @OptionGroup var crons: NamesArgument
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask.")
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
     var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -29,7 +29,7 @@ struct CronDelete: AsyncParsableCommand {
         try output.terminal.confirm("delete \(kind) \(EachOf.list(names))", yes: yes)
         try await EachOf.run(names) { name in
             let reply = try await client.send(CronAPI.delete, name)
-            try output.show(json: reply.body, names: [name]) { _ in "schedule `\(name)` is deleted\n" }
+            try output.show(json: reply.body, names: [name]) { _ in "schedule `\(name)` deleted\n" }
             try await OpenRuns.tell(of: name, client, output)
         }
         output.next("cron ls")

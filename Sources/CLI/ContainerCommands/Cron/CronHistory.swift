@@ -9,7 +9,7 @@ internal import Model
 struct CronHistory: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "history", abstract: "List the jobs of a schedule, newest first.",
-        discussion: "Also the times that were left out, and why.\n\nExample:\n  hivemind cron history backup")
+        discussion: "Also lists skipped runs and why they were skipped.\n\nExample:\n  hivemind cron history backup")
 
     @OptionGroup var cron: NameArgument
     @OptionGroup(title: "Common") var global: GlobalOptions

@@ -8,7 +8,8 @@ internal import Model
 
 struct CronInfo: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "info", abstract: "Show a schedule.", discussion: "Example:\n  hivemind cron info backup")
+        commandName: "info", abstract: "Show the details of a schedule.",
+        discussion: "Example:\n  hivemind cron info backup")
 
     @OptionGroup var crons: NamesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions

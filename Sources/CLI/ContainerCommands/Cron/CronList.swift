@@ -7,7 +7,7 @@ internal import Model
 
 struct CronList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List schedules: when each comes next, and how its last job ended.",
+        commandName: "ls", abstract: "List schedules with their next run and last result.",
         discussion: "Example:\n  hivemind cron ls", aliases: ["list"])
 
     @OptionGroup var watch: WatchOption

@@ -8,8 +8,9 @@ internal import Model
 
 struct CronPause: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "pause", abstract: "Let a schedule pass its times until it is resumed.",
-        discussion: "Jobs that wait or run go on.\n\nExample:\n  hivemind cron pause backup")
+        commandName: "pause", abstract: "Pause a schedule.",
+        discussion: "No new jobs are created until you resume the schedule. Queued and running "
+            + "jobs\ncontinue.\n\nExample:\n  hivemind cron pause backup")
 
     @OptionGroup var crons: NamesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -22,7 +23,7 @@ struct CronPause: AsyncParsableCommand {
         let client = global.client(namespace: scope.namespace)
         try await EachOf.run(names) { name in
             let view = try await client.call(CronAPI.pause, name)
-            try output.show(json: view.body, names: [name]) { _ in "schedule `\(name)` is paused\n" }
+            try output.show(json: view.body, names: [name]) { _ in "schedule `\(name)` paused\n" }
             try await OpenRuns.tell(of: name, client, output)
         }
         output.next("cron resume \(names.joined(separator: " "))")

@@ -8,8 +8,8 @@ internal import Model
 
 struct CronResume: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "resume", abstract: "Let a schedule come due again, from now on.",
-        discussion: "Times that passed meanwhile are not made up for.\n\nExample:\n  hivemind cron resume backup")
+        commandName: "resume", abstract: "Resume a paused schedule.",
+        discussion: "Runs that were missed during the pause are skipped.\n\nExample:\n  hivemind cron resume backup")
 
     @OptionGroup var crons: NamesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -22,7 +22,7 @@ struct CronResume: AsyncParsableCommand {
         let client = global.client(namespace: scope.namespace)
         try await EachOf.run(names) { name in
             let view = try await client.call(CronAPI.resume, name)
-            try output.show(json: view.body, names: [name]) { _ in "schedule `\(name)` goes on\n" }
+            try output.show(json: view.body, names: [name]) { _ in "schedule `\(name)` resumed\n" }
         }
         output.next("cron info \(names.joined(separator: " "))")
     }

@@ -9,7 +9,7 @@ struct CronTrigger: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "trigger", abstract: "Run the job of a schedule now.",
         discussion: """
-            Beside its times, which stay as they are.
+            Starts an extra run. The scheduled runs are not affected.
 
             Example:
               hivemind cron trigger backup
@@ -17,7 +17,7 @@ struct CronTrigger: AsyncParsableCommand {
 
     @OptionGroup var crons: NamesArgument
     @OptionGroup var parameters: ParameterOption
-    @Flag(name: .customLong("no-wait"), help: "Print its id and return at once.")
+    @Flag(name: .customLong("no-wait"), help: "Print the job ID and return immediately.")
     var isNotWaiting = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption

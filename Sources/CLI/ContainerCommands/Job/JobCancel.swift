@@ -8,10 +8,9 @@ internal import Model
 
 struct JobCancel: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "cancel", abstract: "End a job that waits or runs.",
+        commandName: "cancel", abstract: "Cancel a queued or running job.",
         discussion: """
-            Its containers are told to stop. Jobs that were to follow it are cancelled,
-            too.
+            Stops the job's containers. Jobs that wait for it (--after) are also cancelled.
 
             Example:
               hivemind job cancel import-512

@@ -5,7 +5,7 @@ package struct JobCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "job", abstract: "Run work that ends.",
+        commandName: "job", abstract: "Run and manage one-off jobs.",
         subcommands: [
             JobRun.self, JobList.self, JobInfo.self, JobLogs.self, JobResult.self, JobWait.self, JobCancel.self,
             JobRetry.self,

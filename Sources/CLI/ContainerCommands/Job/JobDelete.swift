@@ -8,11 +8,11 @@ internal import Model
 
 struct JobDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Forget a job that has ended, with its output.",
+        commandName: "delete", abstract: "Delete a finished job and its output.",
         discussion: "Example:\n  hivemind job delete import-512 --yes", aliases: ["rm"])
 
     @OptionGroup var jobs: NamesArgument
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask.")
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
     var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -38,7 +38,7 @@ struct JobDelete: AsyncParsableCommand {
             guard let id = try found[name]?.get(), left.contains(id) else { return }
             left.removeAll { $0 == id }
             let reply = try await client.send(JobAPI.delete, id)
-            try output.show(json: reply.body, names: [id]) { _ in "job `\(id)` is deleted\n" }
+            try output.show(json: reply.body, names: [id]) { _ in "job `\(id)` deleted\n" }
         }
         output.next("job ls")
     }

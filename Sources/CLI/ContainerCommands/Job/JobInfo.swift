@@ -8,9 +8,10 @@ internal import Model
 
 struct JobInfo: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "info", abstract: "Show a job: how far it is, how it ended, why it waits.",
+        commandName: "info", abstract: "Show the status and details of a job.",
         discussion: """
-            A name stands for its newest job.
+            Shows the job's progress, how it finished, or why it is waiting. A name instead
+            of an ID selects the newest job with that name.
 
             Example:
               hivemind job info migrate
@@ -44,7 +45,7 @@ struct JobInfo: AsyncParsableCommand {
                 .call(JobAPI.results, job.id, query: [("consistency", "local")])
                 .value
         } catch let error as CLIError {
-            output.terminal.note("note: its results are not known: \(error.message.printable)")
+            output.terminal.note("note: cannot read the job's results: \(error.message.printable)")
             return nil
         }
     }

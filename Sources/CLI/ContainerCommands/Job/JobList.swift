@@ -10,8 +10,8 @@ struct JobList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List jobs, newest first.",
         discussion: """
-            Of each name the last 20 that have ended are kept, and up to 1000 for an hour.
-            The installation of a model is among them, as NAME.install.
+            For each job name, the last 20 finished jobs are kept, and up to 1000 are kept
+            for an hour. Model installations are listed too, as NAME.install.
 
             Examples:
               hivemind job ls
@@ -19,11 +19,11 @@ struct JobList: AsyncParsableCommand {
               hivemind job ls backup --limit 5
             """, aliases: ["list", "history"])
 
-    @Argument(help: "Only those of this name or schedule.")
+    @Argument(help: "Show only the jobs with this name or from this schedule.")
     var name: String?
-    @Option(help: "Only those in this state.")
+    @Option(help: "Show only the jobs in this state.")
     var state: JobState?
-    @Option(help: ArgumentHelp("So many at most, the newest (default all).", valueName: "n"))
+    @Option(help: ArgumentHelp("Maximum number of jobs to show, newest first (default all).", valueName: "n"))
     var limit: Int?
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions

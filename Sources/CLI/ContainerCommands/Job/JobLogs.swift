@@ -9,9 +9,10 @@ internal import Parse
 
 struct JobLogs: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "logs", abstract: "Print what a job wrote, also after its end.",
+        commandName: "logs", abstract: "Show the logs of a running or finished job.",
         discussion: """
-            A name stands for its newest job. Everything else `hivemind logs ID` does, too.
+            A name instead of an ID selects the newest job with that name. For more options,
+            use `hivemind logs ID`.
 
             Example:
               hivemind job logs migrate --tail 100
@@ -20,11 +21,11 @@ struct JobLogs: AsyncParsableCommand {
     @OptionGroup var job: NameArgument
     @Option(
         name: [.customShort("n"), .long],
-        help: ArgumentHelp("Last lines of each copy only, or all.", valueName: "lines"))
+        help: ArgumentHelp("Number of lines to show from the end of each copy's log, or `all`.", valueName: "lines"))
     var tail: TailCount?
-    @Flag(name: [.customShort("f"), .long], help: "Go on with new lines until the job ends.")
+    @Flag(name: [.customShort("f"), .long], help: "Follow the log output until the job finishes.")
     var follow = false
-    @Flag(name: [.customShort("t"), .long], help: "Start lines with their time.")
+    @Flag(name: [.customShort("t"), .long], help: "Show timestamps.")
     var timestamps = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
@@ -53,7 +54,8 @@ struct JobLogs: AsyncParsableCommand {
             return
         }
         guard view.value.startedAt != nil else {
-            return output.note("job `\(view.value.id)` has not begun: \(view.value.reason?.message ?? "it is queued")")
+            return output.note(
+                "job `\(view.value.id)` has not started: \(view.value.reason?.message ?? "it is queued")")
         }
         var writer = TaskLogPrinter(output: output, isTimed: timestamps)
         // From the first line on, whichever copy wrote it.

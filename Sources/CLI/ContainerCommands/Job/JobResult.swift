@@ -8,12 +8,12 @@ internal import Model
 
 struct JobResult: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "result", abstract: "Print what a job gave as its result.",
+        commandName: "result", abstract: "Print the result of a job.",
         discussion: """
-            That is the last line `::result TEXT` in the output of each copy, up to 4096
-            bytes. Of several copies each has a line: its number, a tab, its result. The
-            exit code is 1 when one is missing or cut; -o json shows what there is, with
-            the exit code of each copy.
+            The result is the last `::result TEXT` line in the output of each copy of the
+            job, up to 4096 bytes. With several copies, each line has the copy's number, a
+            tab and its result. Exits with code 1 if a result is missing or truncated.
+            -o json shows the available results and the exit code of each copy.
 
             Example:
               hivemind job result count-512
@@ -47,15 +47,16 @@ struct JobResult: AsyncParsableCommand {
     private static func requireWhole(_ results: JobResults) throws {
         if let cut = results.items.first(where: \.truncated) {
             throw CLIError(
-                .general, "the result of copy \(cut.copy) is too long, and was cut",
-                hint: "hivemind job logs \(results.job) has the line; keep what is larger in a volume")
+                .general, "the result of copy \(cut.copy) is too long and was truncated",
+                hint: "run `hivemind job logs \(results.job)` to see the full line; store larger results in a "
+                    + "volume")
         }
         let missing = results.copies - results.items.count(where: { $0.result != nil })
         guard missing > 0 else { return }
-        let whose = results.copies > 1 ? " of \(missing) of its \(results.copies) copies" : ""
+        let whose = results.copies > 1 ? " from \(missing) of its \(results.copies) copies" : ""
         throw CLIError(
             .general, "job `\(results.job)` is \(results.state.rawValue) and has no result\(whose)",
             hint: results.state.isEnded
-                ? "a job gives one by printing a line `::result TEXT`" : "hivemind job wait \(results.job)")
+                ? "to return a result, make the job print a line `::result TEXT`" : "hivemind job wait \(results.job)")
     }
 }

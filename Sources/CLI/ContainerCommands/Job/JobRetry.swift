@@ -7,9 +7,9 @@ internal import Model
 
 struct JobRetry: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "retry", abstract: "Run a job that has ended once more.",
+        commandName: "retry", abstract: "Run a finished job again.",
         discussion: """
-            As a job of its own, from the same image and settings.
+            Creates a new job with the same image and settings.
 
             Examples:
               hivemind job retry import-512
@@ -18,7 +18,7 @@ struct JobRetry: AsyncParsableCommand {
 
     @OptionGroup var jobs: NamesArgument
     @OptionGroup var parameters: ParameterOption
-    @Flag(name: .customLong("no-wait"), help: "Print its id and return at once.")
+    @Flag(name: .customLong("no-wait"), help: "Print the job ID and return immediately.")
     var isNotWaiting = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption

@@ -9,15 +9,16 @@ internal import Parse
 
 struct JobRun: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "run", abstract: "Run a job: containers that end.",
+        commandName: "run", abstract: "Run a job to completion.",
         discussion: """
-            Takes the flags of `hivemind app deploy`. It waits for its turn, runs once, on
-            any node, and is kept with its output; this command shows that and ends with
-            its exit code. --no-wait prints its id and returns.
+            Accepts the flags of `hivemind app deploy`. The job is queued, runs once on any
+            node, and is kept with its output. This command shows the output and exits with
+            the job's exit code. With --no-wait, it prints the job ID and returns.
 
-            With --replicas all copies have to end well; each finds its number, from 1 on,
-            in HIVEMIND_REPLICA. A line `::progress 42 words` in the output says how far it
-            is, and `::result TEXT` what came of it, for `hivemind job result`.
+            With --replicas, the job runs several copies, and all of them must succeed.
+            HIVEMIND_REPLICA holds the number of each copy, starting at 1. A job reports
+            progress by printing a line such as `::progress 42 words`, and a result for
+            `hivemind job result` by printing `::result TEXT`.
 
             Examples:
               hivemind job run migrate --image shop:1.4 -- ./manage.py migrate
@@ -27,22 +28,24 @@ struct JobRun: AsyncParsableCommand {
 
     @OptionGroup var job: NameArgument
     @OptionGroup(title: "Which job") var options: JobOptions
-    @Option(help: ArgumentHelp("Start once this job has completed; repeatable.", valueName: "id"))
+    @Option(help: ArgumentHelp("Start only after the job with this ID has completed; repeatable.", valueName: "id"))
     var after: [String] = []
-    @Option(help: ArgumentHelp("When to ask the registry (default missing).", valueName: "when"))
+    @Option(help: ArgumentHelp("When to pull the image (default missing).", valueName: "when"))
     var pull: PullPolicy?
     @OptionGroup(title: "What runs") var service: ServiceOptions
     @OptionGroup(visibility: .hidden) var docker: DockerOptions
     @OptionGroup(title: "What runs") var health: HealthOptions
     @OptionGroup(title: "What few need") var container: ContainerFlags
-    @Flag(name: .customLong("no-wait"), help: "Print its id and return at once.")
+    @Flag(name: .customLong("no-wait"), help: "Print the job ID and return immediately.")
     var isNotWaiting = false
-    @Option(help: ArgumentHelp("Stop waiting after this time (default: never).", valueName: "duration"))
+    @Option(help: ArgumentHelp("Maximum time to wait for the job (default: no limit).", valueName: "duration"))
     var timeout: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
-    @Argument(parsing: .postTerminator, help: ArgumentHelp("After --: command and arguments in place of the image's."))
+    @Argument(
+        parsing: .postTerminator,
+        help: ArgumentHelp("Command and arguments, after --, that override the image's command."))
     var command: [String] = []
 
     func run() async throws {

@@ -9,16 +9,18 @@ internal import Parse
 
 struct JobWait: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "wait", abstract: "Follow a job to its end, and end with its exit code.",
+        commandName: "wait", abstract: "Wait for a job and exit with its exit code.",
         discussion: """
-            A name stands for its newest job. Of several the first that failed counts.
+            Shows the job's output until it finishes. A name instead of an ID selects the
+            newest job with that name. With several jobs, the exit code is that of the first
+            one that failed.
 
             Example:
               hivemind job wait import-512
             """, aliases: ["watch"])
 
     @OptionGroup var jobs: NamesArgument
-    @Option(help: ArgumentHelp("Stop waiting after this time (default: never).", valueName: "duration"))
+    @Option(help: ArgumentHelp("Maximum time to wait for the job (default: no limit).", valueName: "duration"))
     var timeout: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption

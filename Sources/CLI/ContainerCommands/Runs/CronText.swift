@@ -41,13 +41,16 @@ enum CronText {
                 guard halves.count == 2, let step = Int(halves[1]), step > stepsMax[index] else { continue }
                 let name: String = names[index]
                 doubts.append(
-                    "`\(part)` is not every \(step) \(name)s: a step counts within its field, so only the first \(name) fits"
+                    "`\(part)` does not mean every \(step) \(name)s: a step applies only within its field, so only "
+                        + "the first \(name) matches"
                 )
             }
         }
         func isNamed(_ field: Substring) -> Bool { field.first != "*" && field.first != "?" }
         if isNamed(fields[2]), isNamed(fields[4]) {
-            doubts.append("it runs when the day is `\(fields[2])` or the weekday is `\(fields[4])`: either will do")
+            doubts.append(
+                "the job runs when either the day is `\(fields[2])` or the weekday is `\(fields[4])`, not only "
+                    + "when both match")
         }
         return doubts
     }

@@ -8,22 +8,24 @@ internal import Parse
 
 /// What a job has beside what runs.
 struct JobOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("Try again so often when it fails, 0 to 100 (default 0).", valueName: "n"))
+    @Option(help: ArgumentHelp("Number of times to retry a failed job, 0 to 100 (default 0).", valueName: "n"))
     var retries: Int = 0
     @Option(
         help: ArgumentHelp(
-            "Before it is tried again (default 10s), doubled each time up to an hour.", valueName: "duration"))
+            "Delay before the first retry (default 10s); it doubles with each retry, up to an hour.",
+            valueName: "duration"))
     var retryPause: String?
-    @Option(help: ArgumentHelp("It has failed when it runs for longer.", valueName: "duration"))
+    @Option(help: ArgumentHelp("Fail the job if it runs longer than this.", valueName: "duration"))
     var deadline: String?
-    @Option(help: ArgumentHelp("Copies at the same time (default all of --replicas).", valueName: "n"))
+    @Option(help: ArgumentHelp("Number of copies to run at the same time (default: all --replicas).", valueName: "n"))
     var parallel: Int?
-    @Option(help: ArgumentHelp("Higher ones start first, -100 to 100 (default 0).", valueName: "n"))
+    @Option(help: ArgumentHelp("Queue priority, -100 to 100; higher starts first (default 0).", valueName: "n"))
     var priority: Int = 0
-    @Flag(help: "Borrow devices of models when none is free, until it has ended.")
+    @Flag(help: "If no device is free, borrow one from a served model until the job finishes.")
     var borrow = false
     @Option(
-        help: ArgumentHelp("A file in the container whose last line says how far it is: `42 words`.", valueName: "path")
+        help: ArgumentHelp(
+            "File in the container whose last line reports the job's progress, such as `42 words`.", valueName: "path")
     )
     var progressFile: String?
     @OptionGroup var parameters: ParameterOption
@@ -48,8 +50,8 @@ enum JobService {
     ) throws -> ServiceSpec {
         if let restart = flags.restart, restart != .no {
             throw CLIError.usage(
-                "--restart \(restart.rawValue) does not go with a job, which ends",
-                hint: "try it again when it fails: --retries 3")
+                "cannot use --restart \(restart.rawValue) with a job, which runs to completion",
+                hint: "to retry a failed job, use --retries 3")
         }
         return try flags.spec(name: name, command: command, terminal: terminal)
     }

@@ -109,7 +109,10 @@ struct JobWatch: Sendable {
                     bar.clear()
                     bell?.end()
                     bell = nil
-                    if lostAt == nil { terminal.note("note: the daemon is away; `\(id)` is followed when it is back") }
+                    if lostAt == nil {
+                        terminal.note(
+                            "note: the daemon is unreachable; will continue to follow job `\(id)` when it is back")
+                    }
                     let since = lostAt ?? terminal.elapsed()
                     lostAt = since
                     guard terminal.elapsed() - since < Self.patience else { throw error }
@@ -122,12 +125,12 @@ struct JobWatch: Sendable {
         guard let result = ended else {
             let verb = "\(Output.program) job"
             throw CLIError(
-                .interrupted, "stopped watching; job `\(id)` goes on",
+                .interrupted, "stopped watching; job `\(id)` continues",
                 hint: "\(verb) wait \(id)\(output.context), or \(verb) cancel \(id)\(output.context)")
         }
         guard let job = result else {
             throw CLIError(
-                .timeout, "job `\(id)` is not over yet", hint: "\(Output.program) job wait \(id)\(output.context)")
+                .timeout, "job `\(id)` has not finished yet", hint: "\(Output.program) job wait \(id)\(output.context)")
         }
         return job
     }
@@ -139,7 +142,7 @@ struct JobWatch: Sendable {
         job.progress = nil
         job.progressText = nil
         job.copies.running = 0
-        job.reason = Reason(.stopped, "its model is removed")
+        job.reason = Reason(.stopped, "its model was removed")
         let body: [UInt8] = Array(try JSON.encode(job))
         return Answer(value: job, body: body, status: 200, operation: nil)
     }
@@ -167,7 +170,7 @@ struct JobWatch: Sendable {
         if output.format.isForPrograms { try output.show(json: job.body, names: [job.value.id]) { _ in "" } }
         let took = JobText.took(job.value, now: output.terminal.now()).map { " after \($0)" } ?? ""
         guard job.value.state != .completed else {
-            return output.note("job `\(job.value.id)` has completed\(took)")
+            return output.note("job `\(job.value.id)` completed\(took)")
         }
         let reason = job.value.reason
         output.terminal.note(

@@ -16,7 +16,7 @@ enum OpenRuns {
         do {
             jobs = try await client.silent.call(JobAPI.list, query: [("name", schedule)])
         } catch let error as CLIError {
-            return output.note("note: whether jobs of it go on is not known: \(error.message.printable)")
+            return output.note("note: cannot check the schedule for unfinished jobs: \(error.message.printable)")
         }
         var ids: [String] = []
         for job in jobs.value.items where job.cron == schedule && job.namespace == namespace && !job.state.isEnded {
@@ -24,7 +24,8 @@ enum OpenRuns {
         }
         guard !ids.isEmpty else { return }
         output.note(
-            "note: \(ids.count) of its jobs \(ids.count == 1 ? "is not over and goes" : "are not over and go") on")
+            "note: \(ids.count) unfinished "
+                + "\(ids.count == 1 ? "job of this schedule continues" : "jobs of this schedule continue")")
         let named: String = ids.prefix(namedMax).joined(separator: " ")
         output.note("hint: \(Output.program) job cancel \(named)\(output.context)")
         if ids.count > namedMax {

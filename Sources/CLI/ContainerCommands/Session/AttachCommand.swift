@@ -9,11 +9,12 @@ internal import Transfers
 
 package struct AttachCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "attach", abstract: "Follow a running container, and talk to it where it listens.",
+        commandName: "attach", abstract: "Attach to the input and output of a container.",
         discussion: """
-            Shows what its program writes from now on and ends with its exit code. Ctrl-C
-            and other signals are the program's; Ctrl-P Ctrl-Q leaves and lets it go on.
-            Most apps have no input; what `hivemind run -dit` started gets yours.
+            Shows the container's output from now on, and exits with its exit code. Ctrl-C
+            and other signals are forwarded to the container. Ctrl-P Ctrl-Q detaches and
+            leaves it running. Most apps have no standard input; a container started with
+            `hivemind run -dit` receives your input.
 
             Examples:
               hivemind attach web
@@ -21,14 +22,15 @@ package struct AttachCommand: AsyncParsableCommand {
             """)
 
     @Argument(
-        help: "APP, APP/SERVICE, APP.N for its N-th replica, or the id of a task.",
+        help: "APP, APP/SERVICE, APP.N (replica N) or a task ID.",
         completion: .custom(completeTargets))
     var target: String
     @Option(
         name: .customLong("sig-proxy"),
-        help: ArgumentHelp("Pass signals on; false: they end this command alone.", valueName: "true|false"))
+        help: ArgumentHelp(
+            "Forward signals to the container; if false, a signal stops only this command.", valueName: "true|false"))
     var passesSignals = true
-    @Flag(help: "Leave its input alone.") var noStdin = false
+    @Flag(help: "Do not attach standard input.") var noStdin = false
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") package var scope: NamespaceOption
 
@@ -49,10 +51,13 @@ package struct AttachCommand: AsyncParsableCommand {
             if ended == 0 { ended = try await attachment.exitCode() ?? 0 }
             code = ended.map { .some($0) }
         } else {
-            if !noStdin { terminal.note("note: `\(whom)` has no input; `hivemind exec -it` starts a program that has") }
+            if !noStdin {
+                terminal.note(
+                    "note: `\(whom)` has no standard input; use `hivemind exec -it` to run an interactive command")
+            }
             code = try await attachment.watch()
         }
-        guard let code else { return terminal.note("note: `\(whom)` goes on") }
+        guard let code else { return terminal.note("note: detached; `\(whom)` is still running") }
         try (code ?? 0).asExitCode()
     }
 }

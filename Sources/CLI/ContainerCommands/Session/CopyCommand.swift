@@ -11,14 +11,16 @@ internal import Transfers
 
 package struct CopyCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "cp", abstract: "Copy files into a running container or out of it.",
+        commandName: "cp", abstract: "Copy files to or from a running container.",
         discussion: """
-            One side is TARGET:/path: an app, APP/SERVICE, APP.N or a task id. As for
-            `cp -r`, what is copied goes into a directory that is there, else it gets that
-            name; DIR/. copies what is in DIR. Volumes are reached like all other files. In
-            place of a file `-` takes or gives a tar stream. A mounted file is written in
-            place; a read-only one is an error. Without -a, files that come out lose set-id
-            bits and capabilities, and devices are skipped.
+            One side is TARGET:/path, where TARGET is APP, APP/SERVICE, APP.N or a task ID.
+            As with `cp -r`, the source is copied into the destination if that is an
+            existing directory, and otherwise gets the destination's name. DIR/. copies the
+            contents of DIR. Use `-` instead of a local path to read or write a tar stream.
+
+            Files in volumes are copied like any others. A mounted file is written in place;
+            writing to a read-only file fails. Without -a, files copied from a container
+            lose their setuid and setgid bits and capabilities, and devices are skipped.
 
             Examples:
               hivemind cp db:/var/lib/dump.sql .
@@ -26,13 +28,13 @@ package struct CopyCommand: AsyncParsableCommand {
               hivemind cp web:/etc/nginx - | tar -t
             """)
 
-    @Flag(name: [.customShort("a"), .long], help: "Keep user and group of the files.")
+    @Flag(name: [.customShort("a"), .long], help: "Preserve the owner and group of the files.")
     var archive = false
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") package var scope: NamespaceOption
-    @Argument(help: "File or directory, TARGET:/path or -.", completion: .file())
+    @Argument(help: "Source: a local file or directory, TARGET:/path, or -.", completion: .file())
     package var source: String
-    @Argument(help: "Where to, TARGET:/path, file, directory or -.", completion: .file())
+    @Argument(help: "Destination: a local file or directory, TARGET:/path, or -.", completion: .file())
     var destination: String
 
     package init() {}
@@ -74,18 +76,18 @@ package struct CopyCommand: AsyncParsableCommand {
             try tell(task)
         case (.here, .here):
             throw CLIError.usage(
-                "neither side is in a container",
-                hint: "write it as APP:/path: hivemind cp \(source) APP:\(destination)")
+                "neither the source nor the destination is in a container",
+                hint: "write the container path as APP:/path: hivemind cp \(source) APP:\(destination)")
         case (.there, .there):
             throw CLIError.usage(
-                "both sides are in containers",
+                "cannot copy directly between two containers",
                 hint:
-                    "pass it on: hivemind cp \(source) - | hivemind cp - \(destination); a file here whose name has a colon "
-                    + "is ./NAME")
+                    "use a pipe: hivemind cp \(source) - | hivemind cp - \(destination); for a local file with a "
+                    + "colon in its name, use ./NAME")
         }
     }
 
-    private static let partial = "what was copied until then is there"
+    private static let partial = "the files that were already copied are kept"
 
     /// As `cp` understands it: `DIR/.` means what is in it.
     private static func isContent(_ path: String) -> Bool {

@@ -10,11 +10,12 @@ internal import Transfers
 
 package struct ExecCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "exec", abstract: "Run a program in a running container.",
+        commandName: "exec", abstract: "Run a command in a running container.",
         discussion: """
-            Takes an app, APP/SERVICE, APP.N for its N-th replica, or the id of a task; of
-            several the first that answers. Ends with the program's exit code, 127 when
-            there is no such program; the program ends when this command does, but with -d.
+            The target is APP, APP/SERVICE, APP.N (replica N) or a task ID. If it matches
+            several containers, the first one that responds is used. Exits with the
+            command's exit code, or 127 if the command is not found. Without -d, the command
+            is terminated when the CLI exits.
 
             Examples:
               hivemind exec web -- ls -l /srv
@@ -22,26 +23,29 @@ package struct ExecCommand: AsyncParsableCommand {
               hivemind exec -i db -- psql -U postgres < dump.sql
             """)
 
-    @Flag(name: [.customShort("i"), .long], help: "Give it this command's standard input.")
+    @Flag(name: [.customShort("i"), .long], help: "Pass standard input to the command.")
     var interactive = false
-    @Flag(name: [.customShort("t"), .long], help: "Give it a terminal.")
+    @Flag(name: [.customShort("t"), .long], help: "Allocate a terminal (TTY).")
     var tty = false
-    @Flag(name: [.customShort("d"), .long], help: "Leave it to itself, without input and output.")
+    @Flag(name: [.customShort("d"), .long], help: "Run the command in the background, without input or output.")
     var detach = false
     @Option(
         name: [.customShort("e"), .long],
-        help: ArgumentHelp("Set a variable, or pass on yours by its name; repeatable.", valueName: "name[=value]"))
+        help: ArgumentHelp(
+            "Set an environment variable; a name alone passes your own value; repeatable.", valueName: "name[=value]"))
     var env: [String] = []
-    @Option(name: [.customShort("u"), .long], help: ArgumentHelp("User in the container.", valueName: "user[:group]"))
+    @Option(
+        name: [.customShort("u"), .long], help: ArgumentHelp("User to run the command as.", valueName: "user[:group]"))
     var user: String?
-    @Option(name: [.customShort("w"), .long], help: ArgumentHelp("Working directory.", valueName: "path"))
+    @Option(
+        name: [.customShort("w"), .long], help: ArgumentHelp("Working directory in the container.", valueName: "path"))
     var workdir: String?
     /// Of `docker compose exec`, which gives a program the input, and a terminal where there is one, unless told not to.
     @Flag(name: [.customShort("T"), .customLong("no-tty"), .customLong("no-TTY")], help: .hidden) var noTerminal = false
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") package var scope: NamespaceOption
     @Argument(
-        parsing: .captureForPassthrough, help: ArgumentHelp("The target, then the program and its arguments."),
+        parsing: .captureForPassthrough, help: ArgumentHelp("The target, followed by the command and its arguments."),
         completion: .custom(completeTargets))
     package var words: [String] = []
 
@@ -53,7 +57,7 @@ package struct ExecCommand: AsyncParsableCommand {
         if let words = CommandWords.inOrder(words, terminal.arguments) { return try await Self.asyncParse(words).run() }
         let (subject, command) = CommandWords.split(words)
         guard let target = subject, target != "--" else {
-            throw CLIError.usage("in which app? none is named", hint: "write `hivemind exec APP -- PROGRAM`")
+            throw CLIError.usage("no app specified", hint: "use `hivemind exec APP -- PROGRAM`")
         }
         // A flag that is none of this verb's is taken for its first word.
         guard !target.hasPrefix("-") else {
@@ -61,8 +65,8 @@ package struct ExecCommand: AsyncParsableCommand {
         }
         guard !command.isEmpty else {
             throw CLIError.usage(
-                "which program? none is named",
-                hint: "write `hivemind exec \(target) -- ls`, or `hivemind shell \(target)`")
+                "no command specified",
+                hint: "add a command, such as `hivemind exec \(target) -- ls`, or run `hivemind shell \(target)`")
         }
         let client = global.client(namespace: scope.namespace)
         let task = try await TaskTarget.named(target).container(client, terminal)

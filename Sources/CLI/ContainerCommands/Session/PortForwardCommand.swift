@@ -9,22 +9,24 @@ internal import Transfers
 
 package struct PortForwardCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "port-forward", abstract: "Reach a port of a container from this machine, published or not.",
+        commandName: "port-forward", abstract: "Forward local ports to a container.",
         discussion: """
-            Until Ctrl-C. Also what listens on the container's own 127.0.0.1 is reached.
-            With -o json it prints the ports once they listen.
+            Runs until you press Ctrl-C. The port does not have to be published, and ports
+            that listen only on the container's 127.0.0.1 work too. With -o json, prints the
+            local ports as soon as they are listening.
 
             Examples:
               hivemind port-forward db 5432
               hivemind port-forward web.2 8080:80
             """)
 
-    @Argument(help: "App, APP/SERVICE, APP.N or task id.", completion: .custom(completeTargets))
+    @Argument(help: "APP, APP/SERVICE, APP.N (replica N) or a task ID.", completion: .custom(completeTargets))
     var target: String
     @Argument(
-        help: ArgumentHelp("Port here and in the container; `:80` takes a free one here.", valueName: "[[local]:]port"))
+        help: ArgumentHelp("Local port and container port; `:80` picks a free local port.", valueName: "[[local]:]port")
+    )
     var ports: [String]
-    @Option(help: ArgumentHelp("Address to listen on (default 127.0.0.1).", valueName: "address"))
+    @Option(help: ArgumentHelp("Local address to listen on (default 127.0.0.1).", valueName: "address"))
     package var address: String = "127.0.0.1"
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") package var scope: NamespaceOption
@@ -38,7 +40,7 @@ package struct PortForwardCommand: AsyncParsableCommand {
         init(_ text: String) throws(CLIError) {
             let parts = text.split(separator: ":", omittingEmptySubsequences: false)
             let fault = CLIError.usage(
-                "`\(text)` is not a pair of ports", hint: "write 8080:80, or 80 for the same port here")
+                "invalid port mapping `\(text)`", hint: "use a value such as 8080:80, or 80 for the same local port")
             guard (1...2).contains(parts.count), let remote = parts.last.flatMap({ UInt16($0) }), remote > 0 else {
                 throw fault
             }
@@ -65,7 +67,8 @@ package struct PortForwardCommand: AsyncParsableCommand {
         let output = try global.result(namespace: scope.namespace)
         guard let address = IPv4Address(address == "localhost" ? "127.0.0.1" : address) else {
             throw CLIError.usage(
-                "--address `\(address)` is not an IPv4 address", hint: "write 127.0.0.1, or 0.0.0.0 for all")
+                "invalid --address `\(address)`: expected an IPv4 address",
+                hint: "use 127.0.0.1, or 0.0.0.0 for all interfaces")
         }
         let pairs = try ports.map { (text) throws(CLIError) in try Pair(text) }
         let client = global.client(namespace: scope.namespace)
@@ -76,7 +79,7 @@ package struct PortForwardCommand: AsyncParsableCommand {
         }
         func announce() throws {
             for (listener, port) in listeners {
-                terminal.note("\(address):\(listener.port) leads to port \(port) of \(task.app) (task \(task.id))")
+                terminal.note("forwarding \(address):\(listener.port) to port \(port) of \(task.app) (task \(task.id))")
             }
             if output.format.isForPrograms {
                 let forwards = listeners.map { Forward(local: Int($0.listener.port), remote: Int($0.port)) }
@@ -128,7 +131,7 @@ package struct PortForwardCommand: AsyncParsableCommand {
         } catch is CancellationError {
         } catch {
             terminal.note(
-                "a connection to port \(port) ended: \((error as? CLIError)?.message.printable ?? "\(error)")")
+                "a connection to port \(port) failed: \((error as? CLIError)?.message.printable ?? "\(error)")")
         }
     }
 }
@@ -150,7 +153,7 @@ private actor Destination {
         if task.id == old {
             let found = try await target.one(client, terminal)
             guard found.id != old else { return nil }
-            terminal.note("connections lead to task \(found.id) now")
+            terminal.note("now forwarding to task \(found.id) of app `\(found.app)`")
             task = found
         }
         return task.id

@@ -10,12 +10,13 @@ internal import Transfers
 
 package struct RunCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "run", abstract: "Run one container to its end.",
+        commandName: "run", abstract: "Run a one-off container.",
         discussion: """
-            Takes the flags of `hivemind app deploy`, before the image. Its output and exit
-            code are this command's, and it ends with it; with -d it goes on by itself, and
-            `hivemind logs` shows its output. With -dit it keeps a terminal, for
-            `hivemind attach`. What is not removed by --rm stays listed.
+            Accepts the flags of `hivemind app deploy` before the image. Shows the
+            container's output and exits with its exit code. The container stops when this
+            command exits. With -d, it runs in the background, and `hivemind logs` shows its
+            output. With -dit, it keeps a terminal for `hivemind attach`. Without --rm, it
+            stays in the list of apps after it exits.
 
             Examples:
               hivemind run --rm busybox:1.36 -- echo hello
@@ -23,13 +24,14 @@ package struct RunCommand: AsyncParsableCommand {
               hivemind run -d --name backup --volume data:/data:ro registry:5000/backup:3
             """)
 
-    @Flag(name: .customLong("rm"), help: "Remove it when it has ended.")
+    @Flag(name: .customLong("rm"), help: "Remove the container's app when it exits.")
     var isRemoved = false
-    @Flag(name: [.customShort("i"), .long], help: "Give it this command's standard input.")
+    @Flag(name: [.customShort("i"), .long], help: "Pass standard input to the container.")
     var interactive = false
-    @Flag(name: [.customShort("t"), .long], help: "Give it a terminal.")
+    @Flag(name: [.customShort("t"), .long], help: "Allocate a terminal (TTY).")
     var tty = false
-    @Option(help: ArgumentHelp("Name of the app it is (default made from the image's).", valueName: "name"))
+    @Option(
+        help: ArgumentHelp("Name of the app to create (default: generated from the image name).", valueName: "name"))
     package var name: String?
     @Option(help: ArgumentHelp("When to pull the image (default always).", valueName: "when"))
     var pull: PullPolicy?
@@ -41,7 +43,8 @@ package struct RunCommand: AsyncParsableCommand {
     @OptionGroup(title: "Common") package var scope: NamespaceOption
     @Argument(
         parsing: .captureForPassthrough,
-        help: ArgumentHelp("The image, then command and arguments in place of its own."))
+        help: ArgumentHelp(
+            "The image, followed by an optional command and arguments that override the image's command."))
     package var words: [String] = []
 
     package init() {}
@@ -62,7 +65,7 @@ package struct RunCommand: AsyncParsableCommand {
         }
         guard let image, image != "--" else {
             throw CLIError.usage(
-                "which image? none is named", hint: "write `hivemind run --rm busybox:1.36 -- echo hello`")
+                "no image specified", hint: "add an image, such as `hivemind run --rm busybox:1.36 -- echo hello`")
         }
         // A flag that is none of this verb's is taken for its first word.
         guard !image.hasPrefix("-") else {
@@ -79,7 +82,8 @@ package struct RunCommand: AsyncParsableCommand {
         spec.restart = service.restart ?? .no
         guard !isRemoved || spec.restart != .always else {
             throw CLIError.usage(
-                "--rm removes it when it has ended, and with --restart always it never does", hint: "leave one out")
+                "cannot use --rm with --restart always, because the container would never be removed",
+                hint: "remove one of the two flags")
         }
         let run = SingleRun(client: client, terminal: terminal, app: name, isRemoved: isRemoved, pull: pull)
         if isDetached {

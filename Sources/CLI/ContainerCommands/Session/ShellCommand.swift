@@ -10,16 +10,17 @@ package struct ShellCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "shell", abstract: "Open a shell in a running container.",
         discussion: """
-            Bash where the image has it, else its sh.
+            Runs bash if the image has it, and sh otherwise.
 
             Examples:
               hivemind shell web
               hivemind shell db.2 --user postgres
             """, aliases: ["sh"])
 
-    @Argument(help: "App, APP/SERVICE, APP.N or task id.", completion: .custom(completeTargets))
+    @Argument(help: "APP, APP/SERVICE, APP.N (replica N) or a task ID.", completion: .custom(completeTargets))
     var target: String
-    @Option(name: [.customShort("u"), .long], help: ArgumentHelp("User in the container.", valueName: "user[:group]"))
+    @Option(
+        name: [.customShort("u"), .long], help: ArgumentHelp("User to run the shell as.", valueName: "user[:group]"))
     var user: String?
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") package var scope: NamespaceOption

@@ -137,15 +137,15 @@ package final class FileSystemArchive {
             found = try TarReader.survey(file: file.descriptor, for: names) { content.update(bufferPointer: $0) }
         } catch {
             throw CLIError(
-                .general, "`\(source)` is not the tar file of a root file system: \(error.message)",
-                hint: "make one: tar -C DIRECTORY -c . | hivemind image import - NAME")
+                .general, "`\(source)` is not a tar archive of a root file system: \(error.message)",
+                hint: "create one: tar -C DIRECTORY -c . | hivemind image import - NAME")
         }
         // Apps for the web have a `manifest.json`, too.
         let isSaved = found.contains("manifest.json") && found.isDisjoint(with: Self.directories)
         guard !isSaved, !found.isSuperset(of: ["oci-layout", "index.json"]) else {
             throw .usage(
-                "`\(source)` is the archive of an image, not of a root file system",
-                hint: "load it as it is: hivemind image import FILE --name NAME")
+                "`\(source)` is an image archive, not a root file system",
+                hint: "import it as an image: hivemind image import FILE --name NAME")
         }
         return "sha256:\(Hexadecimal.text(content.finalize()))"
     }
@@ -170,7 +170,7 @@ package final class FileSystemArchive {
 
     private static func encoded(_ value: some Encodable) throws(CLIError) -> [UInt8] {
         do { return Array(try JSON.encodeExact(value)) } catch {
-            throw CLIError(.general, "the image cannot be described: \(error)")
+            throw CLIError(.general, "cannot encode the image metadata: \(error)")
         }
     }
 }

@@ -45,8 +45,8 @@ extension ImageBuild {
 
         package func save(_ image: String, to archive: String, _ terminal: Terminal) throws(CLIError) {
             try ImageBuild.execute(
-                saving(image, archive: archive), terminal, fault: "image `\(image)` is not imported",
-                hint: "what it wrote says why; see what it has: \(rawValue) images")
+                saving(image, archive: archive), terminal, fault: "image `\(image)` was not imported",
+                hint: "check its output above, and list its images with: \(rawValue) images")
         }
     }
 
@@ -55,7 +55,7 @@ extension ImageBuild {
         let path = terminal.environment("PATH")
         if let wanted = terminal.setting("HIVEMIND_BUILDER") {
             guard let builder = Builder(rawValue: wanted) else {
-                throw .usage("HIVEMIND_BUILDER is `\(wanted)`", hint: "use docker, podman, buildah or buildctl")
+                throw .usage("invalid HIVEMIND_BUILDER `\(wanted)`", hint: "use docker, podman, buildah or buildctl")
             }
             return builder
         }
@@ -65,8 +65,8 @@ extension ImageBuild {
             || access("/var/run/docker.sock", F_OK) == 0
         guard let builder = Builder.choose(among: there, hasDocker: hasDocker) else {
             throw CLIError(
-                .general, "this machine has no program that builds images",
-                hint: "install one: apt install buildah; docker, podman and buildctl do as well")
+                .general, "no image builder is installed on this machine",
+                hint: "install one, for example with apt install buildah; docker, podman and buildctl also work")
         }
         return builder
     }
@@ -78,7 +78,7 @@ extension ImageBuild {
         let code = try ChildProgram.run([program] + command.dropFirst())
         guard code == 0 else {
             let shown = command.prefix(2).joined(separator: " ")
-            throw CLIError(.general, "`\(shown)` ended with \(code): \(fault)", hint: hint)
+            throw CLIError(.general, "`\(shown)` exited with code \(code): \(fault)", hint: hint)
         }
     }
 
@@ -92,8 +92,9 @@ extension ImageBuild {
             ?? [BuildKitCommand.words(self, archive: archive.path, environment: terminal.environment)]
         for command in commands {
             try Self.execute(
-                command, terminal, fault: "image `\(image)` is not made",
-                hint: "what it wrote says why; HIVEMIND_BUILDER=buildah takes another program")
+                command, terminal, fault: "image `\(image)` was not built",
+                hint: "check the builder's output above, or select another builder, such as "
+                    + "HIVEMIND_BUILDER=buildah")
         }
         let reply = try await ImageUpload(client: client).send(archive.path, name: image, timeout: .seconds(1_800)) {
             terminal.note("\(image): \($0)")

@@ -40,9 +40,9 @@ package struct ImageChanges: Hashable, Encodable, Sendable {
         while value.last?.isWhitespace == true { value.removeLast() }
         let known = ["CMD", "ENTRYPOINT", "ENV", "EXPOSE", "LABEL", "USER", "VOLUME", "WORKDIR"]
         guard known.contains(word) else {
-            throw Self.fault(line, "begins with no word that is known here", "use \(known.joined(separator: ", "))")
+            throw Self.fault(line, "unknown instruction", "use one of: \(known.joined(separator: ", "))")
         }
-        guard !value.isEmpty else { throw Self.fault(line, "says nothing", "write --change '\(word) …'") }
+        guard !value.isEmpty else { throw Self.fault(line, "the instruction has no value", "use --change '\(word) …'") }
         switch word {
         case "CMD": command = try Self.program(value, line)
         case "ENTRYPOINT": entrypoint = try Self.program(value, line)
@@ -84,22 +84,23 @@ package struct ImageChanges: Hashable, Encodable, Sendable {
     private static func list(_ value: String, _ line: String) throws(CLIError) -> [String]? {
         guard value.hasPrefix("["), value.hasSuffix("]") else { return nil }
         do { return try JSON.decodeExact([String].self, from: Data(value.utf8)) } catch {
-            throw fault(line, "has a list that cannot be read", #"write it with double quotes: ["echo", "hello"]"#)
+            throw fault(line, "the list is not valid JSON", #"use double quotes: ["echo", "hello"]"#)
         }
     }
 
     private static func pairs(_ value: String, _ line: String) throws(CLIError) -> [(name: String, text: String)] {
         let words: CommandText.Words
         do throws(CommandText.Failure) { words = try CommandText.split(value) } catch {
-            throw fault(line, "has a quote or bracket that is not closed", "write NAME=\"a value\"")
+            throw fault(line, "unclosed quote or bracket", "use the format NAME=\"a value\"")
         }
         guard words.dropped.isEmpty else {
-            throw fault(line, "has a sign that needs quotes: `\(words.dropped.prefix(1))`", "write NAME=\"a value\"")
+            throw fault(
+                line, "the character `\(words.dropped.prefix(1))` must be quoted", "use the format NAME=\"a value\"")
         }
         var pairs: [(name: String, text: String)] = []
         for word in words.words {
             guard let equals = word.firstIndex(of: "="), equals != word.startIndex else {
-                throw fault(line, "has `\(word)`, which gives no name a value", "write NAME=\"a value\"")
+                throw fault(line, "expected NAME=VALUE, got `\(word)`", "use the format NAME=\"a value\"")
             }
             pairs.append((String(word[..<equals]), String(word[word.index(after: equals)...])))
         }
@@ -113,11 +114,11 @@ package struct ImageChanges: Hashable, Encodable, Sendable {
         let kind = parts.count > 1 ? parts[1].lowercased() : "tcp"
         guard parts.count <= 2, ["tcp", "udp", "sctp"].contains(kind), ends.count <= 2, let first = ends.first,
             let last = ends.last, first > 0, first <= last
-        else { throw fault(line, "has `\(text)`, which is no port", "write 8080, 53/udp or 8000-8010") }
+        else { throw fault(line, "`\(text)` is not a port", "use a value such as 8080, 53/udp or 8000-8010") }
         return (first...last).map { "\($0)/\(kind)" }
     }
 
     private static func fault(_ line: String, _ what: String, _ hint: String) -> CLIError {
-        .usage("--change `\(line)` \(what)", hint: hint)
+        .usage("invalid --change `\(line)`: \(what)", hint: hint)
     }
 }

@@ -42,7 +42,7 @@ package struct ImageUpload {
             do { return try await post(part.path, name, timeout) } catch let error as CLIError
                 where Self.isAboutArchive(error)
             {
-                note("the node needs all of it")
+                note("the node needs the complete image; uploading all layers")
             }
         }
         return try await post(path, name, timeout)
@@ -76,7 +76,7 @@ package struct ImageUpload {
         guard !leftOut.isEmpty else { return nil }
         let part = try Self.copy(members, of: file, without: leftOut)
         let size = leftOut.reduce(Int64(0)) { $0 + $1.size }
-        note("\(Format.bytes(size)) of it are there already")
+        note("skipping \(Format.bytes(size)) that the node already has")
         return part
     }
 
@@ -124,7 +124,7 @@ package struct ImageUpload {
         while offset < range.upperBound {
             let wanted = Int(min(Int64(bytes.count), range.upperBound - offset))
             let count = pread(file, &bytes, wanted, off_t(offset))
-            guard count > 0 else { throw CLIError(.general, "the archive cannot be read to its end") }
+            guard count > 0 else { throw CLIError(.general, "cannot read the archive to its end") }
             try each(Array(bytes.prefix(count)))
             offset += Int64(count)
         }

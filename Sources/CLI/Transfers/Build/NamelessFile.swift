@@ -34,7 +34,7 @@ final class NamelessFile: Sendable {
 
     static func fault(_ number: Int32) -> CLIError {
         CLIError(
-            .general, "the image cannot be put together: \(String(cString: strerror(number)))",
-            hint: "name a directory with room for it: TMPDIR=/var/tmp")
+            .general, "cannot assemble the image: \(String(cString: strerror(number)))",
+            hint: "use a temporary directory with enough disk space, such as TMPDIR=/var/tmp")
     }
 }

@@ -12,8 +12,8 @@ package struct TemporaryFile {
         var template = Array("\(parent)/hivemind-\(name)-XXXXXX".utf8CString)
         guard mkdtemp(&template) != nil else {
             throw CLIError(
-                .general, "cannot make a directory in `\(parent)`: \(String(cString: strerror(errno)))",
-                hint: "name another one: TMPDIR=/var/tmp")
+                .general, "cannot create a temporary directory in `\(parent)`: \(String(cString: strerror(errno)))",
+                hint: "use another directory, such as TMPDIR=/var/tmp")
         }
         directory = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }

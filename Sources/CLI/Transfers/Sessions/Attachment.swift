@@ -105,7 +105,7 @@ package struct Attachment: Sendable {
                 do {
                     _ = try await client.send(TaskAPI.kill, task.id.raw, body: SignalRequest(signal: name))
                 } catch {
-                    terminal.note("warning: \(name) was not sent: \((error as? CLIError)?.message ?? "\(error)")")
+                    terminal.note("warning: cannot send \(name): \((error as? CLIError)?.message ?? "\(error)")")
                 }
             }
         }

@@ -15,6 +15,6 @@ package final class CopyFaults: Sendable {
 
     package func error(hint: String) -> CLIError {
         let text = text.withLock { $0 }.split(separator: "\n").first.map { String($0).printable }
-        return CLIError(.general, text ?? "the files could not be copied", hint: hint)
+        return CLIError(.general, text ?? "cannot copy the files", hint: hint)
     }
 }

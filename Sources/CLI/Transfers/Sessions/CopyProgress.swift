@@ -55,8 +55,8 @@ package final class CopyProgress: Sendable {
     package func result<Value: Decodable>(_ type: Value.Type, _ json: [UInt8]) throws -> Value {
         do { return try JSON.decode(type, from: Data(json)) } catch {
             throw CLIError(
-                .general, "it is over, and the daemon does not say what came of it",
-                hint: "do all nodes run the same version?")
+                .general, "the transfer finished, but the daemon returned no valid result",
+                hint: "check that all nodes run the same version")
         }
     }
 }

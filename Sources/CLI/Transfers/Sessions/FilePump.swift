@@ -63,7 +63,7 @@ package final class FilePump: Sendable {
         guard status == 0 else {
             close(other)
             close(root)
-            throw CLIError(.general, "no thread to copy: \(String(cString: strerror(status)))")
+            throw CLIError(.general, "cannot start a thread for the copy: \(String(cString: strerror(status)))")
         }
     }
 
@@ -74,7 +74,7 @@ package final class FilePump: Sendable {
         while done < bytes.count {
             let count = StreamSocket.send(socket, bytes.baseAddress.map { $0 + done }, count: bytes.count - done)
             if count < 0, errno == EINTR { continue }
-            guard count >= 0 else { throw ArchiveError("the copy broke off", errno: errno) }
+            guard count >= 0 else { throw ArchiveError("the copy was interrupted", errno: errno) }
             done += count
         }
     }

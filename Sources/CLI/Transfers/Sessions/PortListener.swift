@@ -34,7 +34,7 @@ package final class PortListener: Sendable {
             throw CLIError(
                 number == EADDRINUSE ? .conflict : .general,
                 "cannot listen on \(address):\(port): \(String(cString: strerror(number)))",
-                hint: "choose another local port, as in \(port == .max ? 1024 : port + 1):\(remote)")
+                hint: "choose another local port, such as \(port == .max ? 1024 : port + 1):\(remote)")
         }
         self.socket = socket
         self.port = UInt16(bigEndian: own.sin_port)

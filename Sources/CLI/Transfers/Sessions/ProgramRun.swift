@@ -20,7 +20,7 @@ package struct ProgramRun: Sendable {
         self.isInteractive = isInteractive
         hasTerminal = wantsTerminal && terminal.isInputTTY
         if wantsTerminal, !hasTerminal {
-            terminal.note("note: standard input is not a terminal, so the program gets none")
+            terminal.note("note: standard input is not a terminal, so no TTY is allocated")
         }
     }
 
@@ -37,7 +37,7 @@ package struct ProgramRun: Sendable {
         let signals = ProgramSignals(terminal)
         signals.begin()
         let code = try await signals.whileWaiting { try await connect(purpose, in: task, signals) }
-        guard let code else { throw CLIError(.interrupted, "the program was ended") }
+        guard let code else { throw CLIError(.interrupted, "the command was terminated") }
         return code
     }
 

@@ -52,7 +52,7 @@ package final class ProgramSignals: Sendable {
             guard name == "SIGINT" else { continue }
             reminder = Task { [terminal] in
                 do { try await terminal.sleep(Self.patience) } catch { return }
-                terminal.note("note: the program still runs; Ctrl-C once more ends it")
+                terminal.note("note: the command is still running; press Ctrl-C again to terminate it")
             }
         }
         throw CancellationError()

@@ -89,8 +89,8 @@ package struct SessionClient: Sendable {
         }
         guard let code else {
             throw CLIError(
-                .connection, "the connection to \(subject) broke off",
-                hint: "its node or the daemon ended; see `hivemind node ls`")
+                .connection, "lost the connection to \(subject)",
+                hint: "its node or the daemon may have stopped; run `hivemind node ls` to check the nodes")
         }
         return code
     }

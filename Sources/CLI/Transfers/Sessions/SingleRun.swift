@@ -73,8 +73,8 @@ package struct SingleRun: Sendable {
             }
         } catch let error as CLIError where error.code == Problem.Code.preconditionFailed.rawValue {
             throw CLIError(
-                .conflict, "there is an app `\(app)` already",
-                hint: "choose another --name, or hivemind app delete \(app)")
+                .conflict, "app `\(app)` already exists",
+                hint: "choose another --name, or run hivemind app delete \(app)")
         } catch let error as CLIError {
             throw await ImageProblem.deployError(error, app: app, client: client)
         }
@@ -99,7 +99,7 @@ package struct SingleRun: Sendable {
         guard let code else {
             // It ended with its session. Without one it would begin later, for nobody.
             await remove(evenIfKept: !signals.hasProgram)
-            throw CLIError(.interrupted, "`\(app)` was ended")
+            throw CLIError(.interrupted, "`\(app)` was terminated")
         }
         await remove()
         return code
@@ -134,12 +134,12 @@ package struct SingleRun: Sendable {
                     throw ExitCode(Int32(code))
                 }
                 throw CLIError(
-                    .deployFailed, "`\(app)` did not start: \(reason?.message.printable ?? "no reason was given")",
+                    .deployFailed, "`\(app)` did not start: \(reason?.message.printable ?? "no reason was reported")",
                     hint: reason?.hint?.printable)
             }
             if !isTold, terminal.elapsed() - begun > .seconds(2) {
                 isTold = true
-                let why = tasks.value.unplaced?.first?.reason.message ?? "its image is fetched or its container made"
+                let why = tasks.value.unplaced?.first?.reason.message ?? "pulling the image or creating the container"
                 terminal.note("waiting: \(why.printable)")
             }
             try await terminal.sleep(Self.pause)
@@ -152,7 +152,9 @@ package struct SingleRun: Sendable {
             let task = try await client.call(TaskAPI.get, id.raw, query: [("consistency", "local")])
             if let code = task.value.exitCode { return code }
             guard terminal.elapsed() - begun < Self.endLimit else {
-                throw CLIError(.timeout, "how `\(app)` ended is not known yet", hint: "see `hivemind ps \(app) --all`")
+                throw CLIError(
+                    .timeout, "the exit code of `\(app)` is not available yet",
+                    hint: "run `hivemind ps \(app) --all` to check its state")
             }
             try await terminal.sleep(Self.pause)
         }
@@ -163,7 +165,7 @@ package struct SingleRun: Sendable {
         do { _ = try await client.send(AppAPI.delete, app) } catch let error as CLIError where error.exit == .notFound {
             // The daemon saw this end first.
         } catch {
-            terminal.note("warning: `\(app)` is not removed: \((error as? CLIError)?.message ?? "\(error)")")
+            terminal.note("warning: cannot remove app `\(app)`: \((error as? CLIError)?.message ?? "\(error)")")
         }
     }
 }

@@ -18,7 +18,8 @@ package enum TarFile {
         var info = stat()
         guard fstat(descriptor, &info) == 0, info.st_mode & S_IFMT != S_IFDIR else {
             throw .usage(
-                "`\(path)` is a directory", hint: directoryHint ?? "make a tar file of it: tar -C \(path) -cf FILE .")
+                "`\(path)` is a directory",
+                hint: directoryHint ?? "create a tar archive of it: tar -C \(path) -cf FILE .")
         }
         // What comes out of a pipe can be read once.
         guard info.st_mode & S_IFMT == S_IFREG else { return }
@@ -31,7 +32,7 @@ package enum TarFile {
         do throws(ArchiveError) { try TarReader.check(start: Array(start.prefix(count))) } catch {
             throw CLIError(
                 .general, count == 0 ? "`\(path)` is empty" : "`\(path)` is not a tar file, or is damaged",
-                hint: "nothing was changed; see what it is: file \(path)")
+                hint: "nothing was changed; check the file type with: file \(path)")
         }
     }
     /// Debian packages have their files so.
@@ -41,7 +42,7 @@ package enum TarFile {
         let isXZ = start.starts(with: [0xfd, 0x37, 0x7a, 0x58, 0x5a])
         guard isXZ || start.starts(with: [0x42, 0x5a, 0x68]) else { return nil }
         return CLIError(
-            .general, "`\(path)` is packed with \(isXZ ? "xz" : "bzip2")",
-            hint: "unpack it first, with \(isXZ ? "unxz" : "bunzip2")")
+            .general, "`\(path)` is compressed with \(isXZ ? "xz" : "bzip2"), which is not supported",
+            hint: "decompress it first with \(isXZ ? "unxz" : "bunzip2")")
     }
 }
