@@ -19,16 +19,16 @@ import Testing
         - *changed*: accepted, but behaves differently than in Docker Compose.
         - *ignored*: accepted, but has no effect.
         - *refused*: not supported; nothing is deployed.
-        - *weighed*: depends on the value. An unsupported value is rejected with a message.
+        - *depends on the value*: supported for some values. `hivemind app check` reports the verdict for yours.
 
-        | key | verdict | |
+        | key | verdict | notes |
         |---|---|---|
 
         """
 
     @Test func `the page of keys is as the program acts`() throws {
         let rows = Project.Service.everyKey.sorted().map { key in
-            guard let entry = KeyTable.service[key] else { return "| `\(key)` | weighed | |\n" }
+            guard let entry = KeyTable.service[key] else { return "| `\(key)` | depends on the value | |\n" }
             return "| `\(key)` | \(entry.verdict.rawValue) | \(entry.message) |\n"
         }
         try expectGolden(Self.head + rows.joined(), "../../../docs/reference/compose.md")

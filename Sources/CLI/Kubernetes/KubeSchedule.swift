@@ -22,7 +22,7 @@ enum KubeSchedule {
         if fields.count == 5 { (fields[2], fields[4]) = days(fields[2], fields[4]) }
         let text = fields.joined(separator: " ")
         do throws(Schedule.Fault) { _ = try Schedule(text) } catch {
-            draft.say(.refused, node, "the schedule \(error.message); \(error.hint)")
+            draft.say(.refused, node, "invalid schedule: \(error.message); \(error.hint)")
             return nil
         }
         return (text, zone)

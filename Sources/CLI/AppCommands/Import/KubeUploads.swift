@@ -24,13 +24,16 @@ struct KubeUploads: Sendable {
                     .check(client, login: LoginHandover(client: client, terminal: terminal), timeout: timeout)
             } catch let error as CLIError where error.code == Problem.Code.portConflict.rawValue {
                 // Another app of this import may give the port up first.
-                guard
-                    plan.apps.contains(where: { other in
-                        ["`", "/"].contains { error.message.hasSuffix("\($0)\(other.name)`") }
-                    })
-                else { throw error }
+                guard plan.apps.contains(where: { Self.isPortOwner($0.name, in: error) }) else { throw error }
             }
         }
+    }
+
+    /// Whether a port conflict names this app as the one that publishes the port.
+    static func isPortOwner(_ app: String, in error: CLIError) -> Bool {
+        if let owner = error.owner { return owner.kind == "app" && owner.name == app }
+        // Released wording: below feature level 6, only the end of the message names the owner.
+        return ["`", "/"].contains { error.message.hasSuffix("\($0)\(app)`") }
     }
 
     /// Whether a file is written before the apps: no app brings it, or it is missing and a job may need it first.

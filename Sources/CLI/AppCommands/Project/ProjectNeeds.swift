@@ -19,11 +19,11 @@ extension ProjectPlan {
         let needsImport = refused.allSatisfy { $0.remedy == .importVolume }
         let other =
             needsImport
-            ? "run the import; the Compose file can stay as it is"
-            : "change it in the file, or in another one: -f compose.yaml -f here.yaml"
+            ? "run the `volume import` command above; the Compose file does not need to change"
+            : "edit the Compose file, or add an override file: -f compose.yaml -f override.yaml"
         throw .usage(
             "\(outcome): \(lines.joined(separator: "\n"))",
-            hint: isUnset ? "set it for this command, or in the file .env" : other)
+            hint: isUnset ? "set the environment variable in the shell or in the .env file" : other)
     }
 
     /// Images that would be made now: all, or those the node lacks.
@@ -54,7 +54,7 @@ extension ProjectPlan {
             })
         else { return }
         throw CLIError(
-            .notFound, "volume `\(missing)` is external, and there is none", hint: "hivemind volume create \(missing)")
+            .notFound, "external volume `\(missing)` does not exist", hint: "hivemind volume create \(missing)")
     }
 
     /// Paths that are mounted and not there, as Docker does it.
@@ -62,7 +62,7 @@ extension ProjectPlan {
         for path in directories {
             do { try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true) } catch {
                 throw CLIError(
-                    .general, "cannot make `\(path)`, which the file mounts: \(String(cString: strerror(errno)))")
+                    .general, "cannot create the bind mount source `\(path)`: \(String(cString: strerror(errno)))")
             }
         }
     }

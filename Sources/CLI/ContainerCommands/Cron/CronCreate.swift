@@ -40,11 +40,11 @@ struct CronCreate: AsyncParsableCommand {
     var window: String?
     @Flag(help: "Replace the schedule of the same name; settings that you omit are reset.")
     var replace = false
-    @OptionGroup(title: "Which job") var options: JobOptions
-    @OptionGroup(title: "What runs") var service: ServiceOptions
+    @OptionGroup(title: "Job options") var options: JobOptions
+    @OptionGroup(title: "Service options") var service: ServiceOptions
     @OptionGroup(visibility: .hidden) var docker: DockerOptions
-    @OptionGroup(title: "What runs") var health: HealthOptions
-    @OptionGroup(title: "What few need") var container: ContainerFlags
+    @OptionGroup(title: "Service options") var health: HealthOptions
+    @OptionGroup(title: "Advanced options") var container: ContainerFlags
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") var scope: NamespaceOption

@@ -27,15 +27,15 @@ struct JobRun: AsyncParsableCommand {
             """)
 
     @OptionGroup var job: NameArgument
-    @OptionGroup(title: "Which job") var options: JobOptions
+    @OptionGroup(title: "Job options") var options: JobOptions
     @Option(help: ArgumentHelp("Start only after the job with this ID has completed; repeatable.", valueName: "id"))
     var after: [String] = []
     @Option(help: ArgumentHelp("When to pull the image (default missing).", valueName: "when"))
     var pull: PullPolicy?
-    @OptionGroup(title: "What runs") var service: ServiceOptions
+    @OptionGroup(title: "Service options") var service: ServiceOptions
     @OptionGroup(visibility: .hidden) var docker: DockerOptions
-    @OptionGroup(title: "What runs") var health: HealthOptions
-    @OptionGroup(title: "What few need") var container: ContainerFlags
+    @OptionGroup(title: "Service options") var health: HealthOptions
+    @OptionGroup(title: "Advanced options") var container: ContainerFlags
     @Flag(name: .customLong("no-wait"), help: "Print the job ID and return immediately.")
     var isNotWaiting = false
     @Option(help: ArgumentHelp("Maximum time to wait for the job (default: no limit).", valueName: "duration"))

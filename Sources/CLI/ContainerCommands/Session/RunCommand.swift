@@ -35,10 +35,10 @@ package struct RunCommand: AsyncParsableCommand {
     package var name: String?
     @Option(help: ArgumentHelp("When to pull the image (default always).", valueName: "when"))
     var pull: PullPolicy?
-    @OptionGroup(title: "What runs") package var service: ServiceOptions
+    @OptionGroup(title: "Service options") package var service: ServiceOptions
     @OptionGroup(visibility: .hidden) var docker: DockerOptions
-    @OptionGroup(title: "What runs") package var health: HealthOptions
-    @OptionGroup(title: "What few need") var container: ContainerFlags
+    @OptionGroup(title: "Service options") package var health: HealthOptions
+    @OptionGroup(title: "Advanced options") var container: ContainerFlags
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") package var scope: NamespaceOption
     @Argument(
