@@ -53,7 +53,7 @@ soak: ## Run the soak tests, which take hours: SEEDS=10000 simulated clusters, R
 	@scripts/fuzz-api
 
 # All parts together take hours; `Benchmarks/run` without arguments runs them.
-PARTS ?= start daemon pull logs run network writes loss dns routes jobs aims nomad
+PARTS ?= start daemon pull logs run network writes loss routes aims nomad
 
 bench: ## Run the benchmarks for docs/explanation/performance.md (as root; PARTS="..." chooses other benchmarks)
 	@scripts/setup bench

@@ -11,12 +11,16 @@ struct NetworkBench {
     func run() throws {
         try node.put("net", services: ["client", "server"], replicas: 1, command: ["/bin/sleep", "100000"])
         let tasks = try node.waitRunning("net", 2)
-        let service = try node.call("GET", "/v1/services/server?app=net") as? [String: Any]
-        guard let virtual = service?["vip"] as? String,
-            let address = (service?["endpoints"] as? [String])?.first,
+        // A running task becomes an endpoint only when it is ready.
+        let service: [String: Any] = try eventually("the service has an endpoint") {
+            let service = try node.call("GET", "/v1/services/server?app=net") as? [String: Any]
+            return (service?["endpoints"] as? [String])?.isEmpty == false ? service : nil
+        }
+        guard let virtual = service["vip"] as? String,
+            let address = (service["endpoints"] as? [String])?.first,
             let server = tasks.first(where: { $0.address == address }),
             let client = tasks.first(where: { $0.address != address })
-        else { throw BenchError("the service shows no endpoint: \(service ?? [:])") }
+        else { throw BenchError("the service shows no endpoint: \(service)") }
 
         let program = CommandLine.arguments[0]
         let echo = try Program(["nsenter", "--net=/proc/\(server.pid)/ns/net", program, "serve"])
