@@ -67,7 +67,7 @@ struct DaemonProgramTests {
             #expect(result.status == 0 && result.out.contains("USAGE: hivemindd"), "\(result)")
         }
         let wrong = await hivemindd("ps")
-        #expect(wrong.status == 2 && wrong.err.contains("hint: see `hivemindd --help`"), "\(wrong)")
+        #expect(wrong.status == 2 && wrong.err.contains("hint: run `hivemindd --help`"), "\(wrong)")
     }
 
     @Test func `the client and the daemon have the same default socket`() {

@@ -41,7 +41,7 @@ extension BlackBox {
                 try await eventually("it runs", within: .seconds(30)) { try await third.cli("status").succeeded }
                 let token = try await first.joinToken()
                 let refused = try await third.cli("cluster", "join", token, "--advertise", third.address)
-                #expect(refused.status == 7 && refused.stderr.contains("no WireGuard"), "\(refused)")
+                #expect(refused.status == 7 && refused.stderr.contains("does not support WireGuard"), "\(refused)")
                 #expect(try await cluster.states(seenBy: first).keys.sorted() == ["node1", "node2"])
             }
         }

@@ -193,8 +193,8 @@ extension BlackBox {
                 #expect(away.status == 1 && away.stdout.contains("does not have the address"), "\(away)")
                 if !Host.hasWireGuard {
                     let unsafe = try await third.cli("cluster", "init", "--encrypt")
-                    #expect(unsafe.status == 7 && unsafe.stderr.contains("no WireGuard"), "\(unsafe)")
-                    #expect(unsafe.stderr.contains("hint: load its module"), "\(unsafe)")
+                    #expect(unsafe.status == 7 && unsafe.stderr.contains("does not support WireGuard"), "\(unsafe)")
+                    #expect(unsafe.stderr.contains("hint: load the module"), "\(unsafe)")
                 }
                 #expect(try await cluster.states(seenBy: first).keys.sorted() == ["node1", "node2"])
 

@@ -60,7 +60,7 @@ extension BlackBox {
                 let second = try await Self.take(4_790, on: daemon)
                 try await daemon.start()
                 let conditions = try await daemon.json("status")["conditions"].array.compactMap(\.string)
-                #expect(conditions.contains { $0.contains("UDP port 4790 of this node is taken") }, "\(conditions)")
+                #expect(conditions.contains { $0.contains("UDP port 4790 is in use") }, "\(conditions)")
                 try await daemon.cli("cluster", "set", "--overlay-port", "4791").checked()
                 try await eventually("the overlay is back") { try await Self.port(daemon) == "4791" }
                 for process in [first, second] { try await process.kill9() }

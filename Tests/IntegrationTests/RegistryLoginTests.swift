@@ -22,7 +22,7 @@ extension BlackBox {
 
                 let login = ["image", "login", locked.address, "-u", user, "--password-stdin"]
                 let wrong = try await daemon.cli(login, input: "guess\n")
-                #expect(wrong.status == 5 && wrong.stderr.contains("does not take this login"), "\(wrong)")
+                #expect(wrong.status == 5 && wrong.stderr.contains("rejected the credentials"), "\(wrong)")
                 #expect(try await daemon.json("image", "logins").items.isEmpty)
                 try await daemon.cli(login, input: "\(password)\n").checked()
                 try await deploy("web").checked()
@@ -37,7 +37,7 @@ extension BlackBox {
 
                 try await daemon.cli("image", "logout", locked.address).checked()
                 let late = try await deploy("late")
-                #expect(late.status == 9 && late.stderr.contains("whoever is not logged in"), "\(late)")
+                #expect(late.status == 9 && late.stderr.contains("denied anonymous access"), "\(late)")
 
                 // What Docker has here is handed over, and said.
                 try daemon.directory.write(

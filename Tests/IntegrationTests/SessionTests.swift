@@ -129,7 +129,7 @@ extension BlackBox {
             let nowhere = try await daemon.cli("cp", directory.file("tree"), "web:/proc")
             #expect(nowhere.status == 1 && nowhere.stderr.contains("tree"), "\(nowhere)")
             let absent = try await daemon.cli("cp", "web:/none", directory.path)
-            #expect(absent.status == 6 && absent.stderr.contains("has no `/none`"), "\(absent)")
+            #expect(absent.status == 6 && absent.stderr.contains("`/none` does not exist"), "\(absent)")
         }
 
         /// Back to what a volume had, with the app that uses it stopped for that time only.
@@ -149,7 +149,7 @@ extension BlackBox {
             #expect(other.status == 1 && other.stderr.contains("is not a tar file"), "\(other)")
             try await Shell.run(["sh", "-c", "head -c 700 \(file) >\(file).cut; gzip -k \(file)"]).checked()
             let damaged = try await daemon.cli("volume", "restore", "kept", "\(file).cut", "--yes", "--stop")
-            #expect(damaged.status == 1 && damaged.stderr.contains("cut off"), "\(damaged)")
+            #expect(damaged.status == 1 && damaged.stderr.contains("truncated"), "\(damaged)")
             #expect(try await run("ls /data") == "b\n", "it has what it had")
             try await daemon.cli("volume", "restore", "kept", "\(file).gz", "--yes", "--stop").checked()
             #expect(
@@ -192,7 +192,7 @@ extension BlackBox {
                 try await node.cli("cp", "\(target):/tmp/random", "\(file).\(replica)").checked()
                 try await Shell.run(["cmp", file, "\(file).\(replica)"]).checked()
                 let absent = try await node.cli("cp", "\(target):/none", "/tmp")
-                #expect(absent.status == 6 && absent.stderr.contains("has no `/none`"), "\(absent)")
+                #expect(absent.status == 6 && absent.stderr.contains("`/none` does not exist"), "\(absent)")
                 try await forward(target, "8080", node.socket, cluster.directory, answer: "hello 1.0")
             }
         }

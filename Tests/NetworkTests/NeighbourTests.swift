@@ -211,10 +211,11 @@ extension RealNetwork {
                 #expect(try await traffic.failures == broken)
                 #expect(
                     care.obstacles.map(\.message) == [
-                        "the firewall of this node stops names in containers: the policy of chain `input` of table "
+                        "the firewall on this node blocks DNS lookups from containers: the policy of chain `input` "
+                            + "of table `inet filter`",
+                        "the firewall on this node blocks traffic between containers, outbound traffic from "
+                            + "containers and published port 8080/tcp: the policy of chain `forward` of table "
                             + "`inet filter`",
-                        "the firewall of this node stops traffic between containers, the way out of containers and "
-                            + "the published port 8080/tcp: the policy of chain `forward` of table `inet filter`",
                     ])
                 // A table that is switched off stops nothing.
                 try node.run("/usr/sbin/nft", ["add table inet filter { flags dormant; }"])
@@ -316,7 +317,7 @@ extension RealNetwork {
 
                 try node.ip("link del hmb")
                 let care = try await networking.tend()
-                #expect(care.restored == ["the link hmb of task b"], "\(care)")
+                #expect(care.restored == ["interface hmb of task b"], "\(care)")
                 #expect(try await traffic.failures == [])
 
                 // The uplink is not ours to set.

@@ -42,8 +42,8 @@ import Testing
                 -A ours -j DROP
                 -A deep -o hm+ -j ACCEPT
                 """) == [
-                    "-A FORWARD -o eth0 -j REJECT --reject-with icmp-port-unreachable: the way out of containers",
-                    "-A ours -j DROP: the published port 8080/tcp",
+                    "-A FORWARD -o eth0 -j REJECT --reject-with icmp-port-unreachable: outbound traffic from containers",
+                    "-A ours -j DROP: published port 8080/tcp",
                 ])
     }
 
@@ -62,7 +62,8 @@ import Testing
     }
 
     @Test func `other nodes are let in one by one`() {
-        #expect(stopped(":INPUT DROP [0:0]\n-A INPUT -i hm+ -j ACCEPT") == ["policy: what the node at 192.0.2.2 sends"])
+        #expect(
+            stopped(":INPUT DROP [0:0]\n-A INPUT -i hm+ -j ACCEPT") == ["policy: traffic from the node at 192.0.2.2"])
         let rules = UfwRules.wanted(Self.situation)
         #expect(rules.contains("allow from 192.0.2.2 to any port 4789 proto udp comment 'hivemind'"))
         let shown =

@@ -167,14 +167,14 @@ extension RealNetwork {
                     _ = host.listening()
                     #expect(try await program(port(8080), nil) == [])
                     let care = try await node.networking.tend()
-                    #expect(care.obstacles.contains { $0.message.contains("8080/tcp is not published by IPv6") })
+                    #expect(care.obstacles.contains { $0.message.contains("cannot publish port 8080/tcp over IPv6") })
                     #expect(try await program(port(8080, at: "::1"), nil) == [])
-                    #expect(try await node.networking.tend().obstacles.contains { $0.message.contains("by IPv6") })
+                    #expect(try await node.networking.tend().obstacles.contains { $0.message.contains("over IPv6") })
                     withExtendedLifetime(host) {}
                 }
                 #expect(try await program(port(8080), nil) == [])
                 #expect(try ask(from: node.inside, Self.loopback) == "a")
-                #expect(try await !node.networking.tend().obstacles.contains { $0.message.contains("by IPv6") })
+                #expect(try await !node.networking.tend().obstacles.contains { $0.message.contains("over IPv6") })
             }
         }
     }

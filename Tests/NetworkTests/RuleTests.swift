@@ -465,7 +465,7 @@ private let dns = PublishedPort(hostPort: 5300, containerPort: 53, protocol: .ud
         let error = try #require(overlap("10.211.3.0", prefix: 24))
         #expect(error.code == .overlap)
         #expect(error.message == "range 10.211.0.0/16 overlaps the route 10.211.3.0/24 dev eth7 of this host")
-        #expect(error.hint == "10.192.0.0/16 is free here: hivemind daemon --virtual-subnet 10.192.0.0/16")
+        #expect(error.hint == "use the free range 10.192.0.0/16: hivemind daemon --virtual-subnet 10.192.0.0/16")
         #expect(overlap("10.210.0.0", prefix: 16)?.hint?.contains("--container-subnet") == true)
         #expect(overlap("10.210.0.7", prefix: 32)?.message.contains("10.210.0.7/32 dev eth7") == true)
     }
@@ -480,7 +480,7 @@ private let dns = PublishedPort(hostPort: 5300, containerPort: 53, protocol: .ud
             NodeSetup.overlap(.standard, routes: [route], linkNames: [2: "tun0"], isFixed: true))
         #expect(
             error.message
-                == "range 10.211.0.0/16 has the gateway 10.211.0.1 of this host in it (route 10.0.0.0/8 dev tun0)")
+                == "range 10.211.0.0/16 contains this host's gateway 10.211.0.1 (route 10.0.0.0/8 dev tun0)")
         #expect(error.hint?.contains("ip route delete 10.0.0.0/8 dev tun0") == true)
     }
 

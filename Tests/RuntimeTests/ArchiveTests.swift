@@ -118,7 +118,7 @@ import Threads
                 if bytes.count > 1_000_000 { truncate("\(directory.path)/a/file", 10) }
             }
         }
-        #expect(error?.message.contains("`a/file` became shorter") == true)
+        #expect(error?.message.contains("`a/file` shrank") == true)
         // What else there is has come whole.
         try shell("mkdir to", in: directory.path)
         try unpack(bytes, to: "/to", in: directory.path)

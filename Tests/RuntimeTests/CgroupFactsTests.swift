@@ -15,7 +15,8 @@ import Testing
         // The same with `swapaccount=0`.
         let unswapped = CgroupFacts.unified(controllers: "cpuset cpu io memory pids\n") { $0 == "memory.max" }
         #expect(!unswapped.limitsSwap)
-        #expect(unswapped.conditions == ["the kernel does not account swap: memory limits do not cover swap"])
+        #expect(
+            unswapped.conditions == ["swap accounting is disabled in the kernel: memory limits do not include swap"])
         // Raspberry Pi OS: no memory controller unless asked for.
         let pi = CgroupFacts.unified(controllers: "cpuset cpu io pids\n") { _ in false }
         #expect(pi.missing == ["memory"])

@@ -32,7 +32,7 @@ import Testing
         try shell("mkdir data && head -c 5000000 /dev/zero > data/a && echo last > data/z")
         #expect(try await copy(path, meanwhile: {}).code == 0)
         let replaced = try await copy(path) { try shell("mv data old && mkdir data && rm old/z") }
-        #expect(replaced.code == 1 && replaced.text.contains("replaced while it was read"), "\(replaced)")
+        #expect(replaced.code == 1 && replaced.text.contains("replaced while it was being read"), "\(replaced)")
         try shell("rm -r data && mv old data")
         let deleted = try await copy(path) { try shell("mv data old && rm -r old") }
         #expect(deleted.code == 1, "\(deleted)")

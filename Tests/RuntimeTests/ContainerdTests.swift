@@ -256,9 +256,9 @@ struct ContainerdTests {
                 }
             }
             let cases: [(String, String)] = [
-                ("/start/windows", "/start/windows begins with `#!/bin/sh\\r`: it has Windows line ends"),
-                ("/start/bash", "begins with `#!/bin/bash`, and the image has no `/bin/bash`"),
-                ("/start/env", "and the image has no `bash`"), ("/start/plain", "does not begin with `#!`"),
+                ("/start/windows", "/start/windows has Windows line endings: its first line is `#!/bin/sh\\r`"),
+                ("/start/bash", "starts with `#!/bin/bash`, but the image has no `/bin/bash`"),
+                ("/start/env", "but the image has no `bash`"), ("/start/plain", "does not start with `#!`"),
                 ("/start/dynamic", "which the image does not have"), ("/start", "is a directory"),
             ]
             for (program, cause) in cases {

@@ -142,7 +142,7 @@ import Testing
         let directory = try OwnedDirectory()
         let pax = TestTar.pax(["GNU.sparse.size": "8", "GNU.sparse.map": map])
         _ = try directory.write("t", pax + TestTar.entry("f", [1, 2]) + TestTar.end)
-        #expect(throws: ArchiveError("the tar stream has a damaged map of a sparse file")) {
+        #expect(throws: ArchiveError("invalid tar stream: corrupt sparse file map")) {
             try extract("t", to: "/", in: directory, .init())
         }
     }

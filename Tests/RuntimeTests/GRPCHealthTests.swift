@@ -43,11 +43,11 @@ import Testing
         }
         #expect(await call("") == ProbeResult(.passed))
         #expect(await call("down").detail.hasSuffix("reports NOT_SERVING"))
-        #expect(await call("other").detail.contains("does not know the service"))
-        #expect(await call("slow", within: 300).detail.contains("no answer within"))
+        #expect(await call("other").detail.contains("has no service `other`"))
+        #expect(await call("slow", within: 300).detail.contains("no response within"))
         // The kernel still accepts connections for a stopped process.
         child.signal(SIGSTOP)
-        #expect(await call("", within: 300).detail.contains("no answer within"))
+        #expect(await call("", within: 300).detail.contains("no response within"))
         try await child.kill9()
         #expect(await call("", within: 2000).outcome == .failed)
     }

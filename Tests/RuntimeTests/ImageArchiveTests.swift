@@ -112,7 +112,8 @@ struct ImageArchiveTests {
         for (name, bytes) in broken {
             let path = try directory.write(name, bytes)
             let error = #expect(throws: ImageError.self, "\(name)") { _ = try TarArchive(path: path) }
-            #expect(error?.reason.message == "the archive is damaged or cut off: it cannot be unpacked", "\(name)")
+            #expect(
+                error?.reason.message == "the archive is corrupt or truncated and cannot be decompressed", "\(name)")
         }
     }
 

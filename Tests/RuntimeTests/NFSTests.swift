@@ -24,7 +24,7 @@ import Testing
         #expect(exact.flags == UInt(MS_NOEXEC))
     }
 
-    @Test(arguments: [(ENODEV, "has no NFS"), (EACCES, "denied"), (ECONNREFUSED, "does not answer")])
+    @Test(arguments: [(ENODEV, "does not support NFS"), (EACCES, "denied"), (ECONNREFUSED, "is not responding")])
     func `a refusal is explained and leaves nothing`(number: Int32, words: String) async throws {
         let directory = try TemporaryDirectory("nfs")
         defer { directory.remove() }
@@ -48,7 +48,7 @@ import Testing
         let error = await #expect(throws: RuntimeError.self) {
             _ = try await hasty.mount(Self.request(server: "127.0.0.2"))
         }
-        #expect(error?.reason.message.contains("does not answer") == true)
+        #expect(error?.reason.message.contains("is not responding") == true)
         let patient = NFSMounts(dataDirectory: "/a", root: directory.path, call: call)
         let mounted = try await patient.mount(Self.request(server: "localhost"))
         #expect(mounted.point.hasPrefix(directory.path))

@@ -357,7 +357,7 @@ struct StartFailureTests {
         let flag = StartFailure.reason(text: "exec: \"-p\": executable file not found in $PATH: unknown")
         #expect(flag.hint?.contains("before the image") == true)
         let long = StartFailure.reason(text: "runc create failed: exec /bin/sh: argument list too long: unknown")
-        #expect(long.code == .startFailed && long.message.contains("longer than Linux takes"), "\(long)")
+        #expect(long.code == .startFailed && long.message.contains("exceed the Linux size limit"), "\(long)")
         #expect(StartFailure.reason(text: String(repeating: "x", count: 5000)).message.count < 500)
     }
 }

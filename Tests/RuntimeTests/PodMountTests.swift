@@ -27,7 +27,7 @@ struct PodMountTests {
         #expect(try mount("a/b", 0) && !mount("file", 1) && mount("inside/c", 2))
         for path in ["up", "up/new", "absolute", "absolute/new"] {
             let error = #expect(throws: RuntimeError.self) { try mount(path, 3) }
-            #expect(error?.reason.message.contains("leads out") == true, "\(path)")
+            #expect(error?.reason.message.contains("points outside its volume") == true, "\(path)")
         }
         // The mount stays where it was checked, whatever takes the place of its path.
         let seen = try await shell(

@@ -40,9 +40,9 @@ struct ProbeTests {
         #expect(ports.result(for: [.init(80)]).outcome == .elsewhere)
         #expect(
             ports.result(for: [.init(80)]).detail
-                == "nothing listens at port 80/tcp yet; its program listens at 8080/tcp")
-        #expect(ports.result(for: [.init(53, .udp)]).detail == "nothing listens at port 53/udp yet")
-        #expect(ListeningPorts().result(for: [.init(80)]).detail == "nothing listens at port 80/tcp yet")
+                == "nothing is listening on port 80/tcp yet; the container listens on 8080/tcp")
+        #expect(ports.result(for: [.init(53, .udp)]).detail == "nothing is listening on port 53/udp yet")
+        #expect(ListeningPorts().result(for: [.init(80)]).detail == "nothing is listening on port 80/tcp yet")
     }
 
     @Test func `a list of sockets that ends with an error is not whole`() {

@@ -112,7 +112,7 @@ import Testing
         let server = try HTTPTestServer { _, connection in connection.answer(404) }
         defer { server.stop() }
         let error = await #expect(throws: ImageError.self) { try await client().check(ada, for: server.host) }
-        #expect(error?.reason.message.contains("does not answer as a registry does") == true)
+        #expect(error?.reason.message.contains("does not respond like an image registry") == true)
     }
 
     @Test func `a mirror is asked first and never shown the registry's login`() async throws {
@@ -185,9 +185,9 @@ import Testing
 
     @Test(
         arguments: [
-            (400, .registryDenied, "is it a registry"), (401, .registryDenied, "hivemind image login reg.example"),
-            (403, .registryDenied, "hivemind image login reg.example"), (404, .imageNotFound, "check name and tag"),
-            (429, .registryUnreachable, "wait and try again"), (500, .registryUnreachable, "the fault is there"),
+            (400, .registryDenied, "is an image registry"), (401, .registryDenied, "hivemind image login reg.example"),
+            (403, .registryDenied, "hivemind image login reg.example"), (404, .imageNotFound, "check the name and tag"),
+            (429, .registryUnreachable, "wait and try again"), (500, .registryUnreachable, "on the registry's side"),
             (503, .registryUnreachable, "try again later"),
         ] as [(Int, Reason.Code, String)])
     func `each refusal says what to do`(status: Int, code: Reason.Code, hint: String) throws {

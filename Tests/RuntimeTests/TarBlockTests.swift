@@ -22,7 +22,7 @@ struct TarBlockTests {
     @Test(arguments: ["-5", "x", "9223372036854775807"])
     func `a stream with an invalid pax size is rejected`(size: String) {
         let stream = TestTar.pax(["size": size]) + TestTar.entry("a", [1])
-        #expect(failure(stream) == "the tar stream has a damaged pax header")
+        #expect(failure(stream) == "invalid tar stream: corrupt pax header")
     }
 
     @Test func `a name may have 256 KiB`() {
@@ -30,7 +30,7 @@ struct TarBlockTests {
             TestTar.pax(["path": String(repeating: "a", count: count)]) + TestTar.entry("a")
         }
         #expect(failure(stream(262_144)) == nil)
-        #expect(failure(stream(262_145)) == "the tar stream has a name of 262145 bytes")
+        #expect(failure(stream(262_145)) == "invalid tar stream: a file name is too long (262145 bytes)")
     }
 
     @Test func `the extensions of one member are limited in total`() {
@@ -38,7 +38,7 @@ struct TarBlockTests {
         let member = pax + TestTar.entry("a")
         #expect(failure(Array(repeatElement(member, count: 4).joined())) == nil)
         let run = Array(repeatElement(pax, count: 3).joined()) + member
-        #expect(failure(run)?.hasPrefix("the tar stream has a header of") == true)
+        #expect(failure(run)?.hasPrefix("invalid tar stream: a header is too large") == true)
     }
 
     @Test func `binary numbers are read, unless they are negative or too large`() throws {

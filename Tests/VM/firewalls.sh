@@ -52,7 +52,7 @@ check "ufw"
 ufw reload
 check "ufw reloaded"
 ufw status | grep hivemind
-journalctl -u hivemind -o cat | has 'ufw lets containers through'
+journalctl -u hivemind -o cat | has 'allowed container traffic in ufw'
 ufw --force disable
 
 apt-get install -qy --no-download --no-install-recommends firewalld

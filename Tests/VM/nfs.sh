@@ -44,7 +44,7 @@ refused 'denied' closed /srv/closed addr=127.0.0.1,nolock
 
 # The server falls silent.
 nft 'add table inet silent; add chain inet silent in { type filter hook input priority 0; }; add rule inet silent in tcp dport 2049 drop'
-refused 'does not answer' silent /srv/shared addr=127.0.0.1,nfsvers=4
+refused 'is not responding' silent /srv/shared addr=127.0.0.1,nfsvers=4
 timeout 150 hivemind app delete third --yes
 nft delete table inet silent
 eventually 240 "nothing is mounted" unmounted

@@ -73,7 +73,7 @@ nothing_left
 
 # A program that was copied by hand, as 0.1.0 was, would hide that of the package. The archive replaces it.
 install /bin/true /usr/local/bin/hivemind
-says 'would hide the program' apt-get install -qy --no-install-recommends ./hivemind.deb
+says 'would shadow the program' apt-get install -qy --no-install-recommends ./hivemind.deb
 
 # The archive, for systems without apt.
 tar -xzf hivemind.tar.gz
@@ -85,7 +85,7 @@ hash -r
 hivemind image import hello-1.0.tar
 hivemind app deploy web --image hivemind/hello:1.0 --port 8080:8080
 page 8080 | has hello
-says 'installed in /usr/local already' apt-get install -qy --no-install-recommends ./hivemind.deb
+says 'already installed in /usr/local' apt-get install -qy --no-install-recommends ./hivemind.deb
 [[ ! -e /usr/bin/hivemind ]] || fail "the package was installed beside a copy that hides it"
 page 8080 | has hello
 hivemind uninstall --yes

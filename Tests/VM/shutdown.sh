@@ -17,7 +17,7 @@ case $1 in
 2)
     for app in polite deaf stubborn; do eventually 600 "$app runs" runs $app 1; done
     [[ $(cat /var/lib/hivemind/volumes/default/polite/data/end) == ended ]]
-    journalctl -b -1 -u hivemind-containers -o cat | has '3 containers ended, 2 by force'
+    journalctl -b -1 -u hivemind-containers -o cat | has '3 containers stopped, 2 with SIGKILL'
     # From the first word of the end to the last one of the journal.
     begun=$(journalctl -b -1 -u hivemind-containers -o short-unix | awk '/Stopping/ && !seen++ { print int($1) }')
     ended=$(journalctl -b -1 -o short-unix -n 1 | awk 'NR == 1 { print int($1) }')

@@ -86,7 +86,7 @@ import Testing
             #expect(lost?.path == path)
             try temporary.write("{", to: "shop/data/volume.json")
             let damaged = await #expect(throws: VolumeError.self) { try await volumes.ensure(key) }
-            #expect(damaged?.message.contains("damaged") == true)
+            #expect(damaged?.message.contains("corrupt") == true)
             #expect(damaged?.hint != nil)
         }
     }

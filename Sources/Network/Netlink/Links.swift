@@ -48,7 +48,7 @@ extension NetlinkSocket {
     }
 
     func links() throws(NetworkError) -> [Link] {
-        try dump("links", { rtnl_link_alloc_cache($0, AF_UNSPEC, $1) }, make: Self.link)
+        try dump("network interfaces", { rtnl_link_alloc_cache($0, AF_UNSPEC, $1) }, make: Self.link)
     }
 
     /// One request makes both ends; the node's end comes up, the other is born in `namespace` as `eth0`, down.
