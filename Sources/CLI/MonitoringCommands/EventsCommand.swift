@@ -10,12 +10,12 @@ internal import Parse
 
 package struct EventsCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "events", abstract: "Follow what changes, until Ctrl-C.",
+        commandName: "events", abstract: "Stream cluster events until Ctrl-C.",
         discussion: """
-            A broken connection is taken up again where it ended: nothing is lost and
-            nothing comes twice. With --since it begins with what was, as `hivemind
-            timeline` tells it; with --after with events after that index, for instance the
-            `index` of a list. With -o json each line is one JSON document.
+            After a lost connection, the stream resumes without missing or repeating
+            events. With --since, past events from `hivemind timeline` are printed first.
+            With --after, the stream starts after that index, such as the `index` of a
+            list. With -o json, each line is one JSON document.
 
             Examples:
               hivemind events
@@ -23,19 +23,21 @@ package struct EventsCommand: AsyncParsableCommand {
               hivemind events --kind app,task --after 1200 -o json
             """)
 
-    @Option(help: ArgumentHelp("Begin after this index.", valueName: "index"))
+    @Option(help: ArgumentHelp("Show events after this index.", valueName: "index"))
     package var after: String?
     @Option(
         help: ArgumentHelp(
-            "Only these: app, service, task, node, volume, config, job, cron, cluster.", valueName: "kind,…"))
+            "Show only events of these kinds: app, service, task, node, volume, config, job, cron, cluster.",
+            valueName: "kind,…"))
     package var kind: [String] = []
     @Option(
         name: [.customShort("f"), .long],
-        help: ArgumentHelp("Only those of this type or app; repeatable.", valueName: "key=value"))
+        help: ArgumentHelp("Filter events by type or app (repeatable).", valueName: "key=value"))
     package var filter: [String] = []
-    @Option(help: ArgumentHelp("First what was since then: 10m, 2h, or an RFC 3339 time.", valueName: "when"))
+    @Option(
+        help: ArgumentHelp("Show past events since this time first: 10m, 2h or an RFC 3339 time.", valueName: "time"))
     package var since: String?
-    @Option(help: ArgumentHelp("End there instead of going on.", valueName: "when"))
+    @Option(help: ArgumentHelp("Stop streaming events at this time.", valueName: "time"))
     package var until: String?
     @OptionGroup package var part: ProjectServices
     @OptionGroup(title: "Common") package var global: GlobalOptions
@@ -57,7 +59,7 @@ package struct EventsCommand: AsyncParsableCommand {
         let isOver = end.map { $0 <= now } ?? false
         guard after == nil || from == nil && !isOver else {
             throw CLIError.usage(
-                "--after begins at an index, --since and --until at times", hint: "leave one of them out")
+                "--after cannot be combined with --since or --until", hint: "use either an index or a time")
         }
         let client = global.client(namespace: scope.namespace)
         let use = try await part.use(client, terminal)
@@ -77,7 +79,7 @@ package struct EventsCommand: AsyncParsableCommand {
                 var choice = choice
                 var tasks: Set<String> = []
                 let live: () -> Void = {
-                    if start != nil { output.note("note: that is what was; from here on it is live") }
+                    if start != nil { output.note("note: end of past events; live events follow") }
                 }
                 try await watch.follow(after: start, live: live) { event, bytes in
                     if let use, !use.concerns(event, tasks: &tasks) { return }
@@ -98,7 +100,7 @@ package struct EventsCommand: AsyncParsableCommand {
         ]
         let past = try await client.call(EventAPI.timeline, query: query + read.query)
         if past.value.items.count == Self.pastMax {
-            output.note("note: these are the last \(Self.pastMax); `hivemind timeline` shows others")
+            output.note("note: showing only the last \(Self.pastMax) past events; run `hivemind timeline` for others")
         }
         for item in past.value.items.reversed() where choice.keeps(item) {
             let json = Array(try JSON.encode(item))
@@ -166,7 +168,7 @@ package struct EventsCommand: AsyncParsableCommand {
         case .task(let task):
             "\(task.app) \(task.state)\(task.reason.map { ": \($0.message)" } ?? "")\(isWide ? " on \(task.node)" : "")"
         case .node(let node): node.state
-        case .cluster(let cluster): "\(cluster.members.count) members"
+        case .cluster(let cluster): "\(cluster.members.count) \(cluster.members.count == 1 ? "member" : "members")"
         case .job(let job): "\(job.state.rawValue)\(JobText.progress(job).map { " \($0)" } ?? "")"
         case .cron(let cron): cron.paused ? "paused" : cron.schedule
         case .volume, .config, nil: nil

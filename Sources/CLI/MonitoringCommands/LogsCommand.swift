@@ -9,10 +9,10 @@ package import Parse
 
 package struct LogsCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "logs", abstract: "Print what containers wrote, wherever they run.",
+        commandName: "logs", abstract: "Show container logs from any node.",
         discussion: """
-            Lines of several tasks are merged by time and begin with their task. With -f it
-            goes on until Ctrl-C. With -o json each line is one JSON document.
+            Lines from several tasks are merged by time and prefixed with the task. With
+            -f, output continues until Ctrl-C. With -o json, each line is one JSON document.
 
             Examples:
               hivemind logs web -f
@@ -22,27 +22,30 @@ package struct LogsCommand: AsyncParsableCommand {
             """)
 
     @Argument(
-        help: "APP, APP/SERVICE, APP.N for its N-th replica, or the id of a task.",
+        help: "APP, APP/SERVICE, APP.N (replica N) or a task ID.",
         completion: .custom(completeTargets))
     var targets: [String] = []
-    @Flag(name: [.customShort("a"), .long], help: "Every app, of the namespace if one is given.")
+    @Flag(name: [.customShort("a"), .long], help: "Show the logs of all apps, or of all apps in --namespace.")
     var all = false
-    @Flag(name: [.customShort("f"), .long], help: "Go on with new lines as they come.")
+    @Flag(name: [.customShort("f"), .long], help: "Follow log output.")
     package var follow = false
     @Option(
         name: [.customShort("n"), .long],
-        help: ArgumentHelp("Last lines of each task only, or all.", valueName: "lines"))
+        help: ArgumentHelp("Number of lines to show from the end of each task's log, or `all`.", valueName: "lines"))
     package var tail: TailCount?
-    @Option(help: ArgumentHelp("Lines from then on: 10m, 2h, or an RFC 3339 time.", valueName: "when"))
+    @Option(help: ArgumentHelp("Show logs since this time: 10m, 2h or an RFC 3339 time.", valueName: "time"))
     package var since: String?
-    @Option(help: ArgumentHelp("Lines up to then.", valueName: "when"))
+    @Option(help: ArgumentHelp("Show logs before this time.", valueName: "time"))
     package var until: String?
-    @Flag(name: [.customShort("p"), .long], help: "What the container before the present one wrote.")
+    @Flag(
+        name: [.customShort("p"), .long], help: "Show the logs of the previous container, from before the last restart."
+    )
     package var previous = false
     @Option(
-        help: ArgumentHelp("Lines that contain this regular expression; (?i) before it ignores case.", valueName: "re"))
+        help: ArgumentHelp(
+            "Show only lines that match this regular expression; prefix it with (?i) to ignore case.", valueName: "re"))
     package var grep: String?
-    @Flag(name: [.customShort("t"), .long], help: "Start lines with their time.")
+    @Flag(name: [.customShort("t"), .long], help: "Show timestamps.")
     package var timestamps = false
     /// Of `docker compose logs`.
     @Flag(help: .hidden) var noLogPrefix = false
@@ -82,16 +85,16 @@ package struct LogsCommand: AsyncParsableCommand {
     /// Checks what can be wrong without a daemon.
     private func range(of targets: [String], now: Timestamp) throws -> [(String, String?)] {
         guard targets.isEmpty || !all else {
-            throw CLIError.usage("--all and `\(targets[0])` exclude one another", hint: "leave one of them out")
+            throw CLIError.usage("--all cannot be combined with `\(targets[0])`", hint: "remove one of them")
         }
         guard !follow || (until == nil && !previous) else {
             throw CLIError.usage(
-                "-f goes on, \(previous ? "--previous" : "--until") has an end", hint: "leave one of them out")
+                "-f cannot be combined with \(previous ? "--previous" : "--until")", hint: "remove one of them")
         }
         let tail = try tail?.query()
         if let grep {
             do throws(LinePattern.Flaw) { _ = try LinePattern(grep) } catch {
-                throw CLIError.usage("--grep `\(grep)`: \(error.message)", hint: error.hint)
+                throw CLIError.usage("invalid --grep `\(grep)`: \(error.message)", hint: error.hint)
             }
         }
         return [
@@ -131,7 +134,8 @@ package struct LogsCommand: AsyncParsableCommand {
             let ended = try await target.tasks(client, all: true)
             guard follow else { return ended }
             Terminal.current.note(
-                "note: nothing of `\(target.text)` runs now, this waits for it; what it wrote: hivemind logs \(target.text)"
+                "note: `\(target.text)` has no running task, waiting for one; for earlier logs, run: hivemind logs "
+                    + "\(target.text)"
             )
             return []
         }

@@ -9,15 +9,14 @@ internal import Parse
 
 package struct MetricsCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "metrics", abstract: "Show what tasks and nodes have used, with a chart.",
+        commandName: "metrics", abstract: "Chart the resource usage of tasks and nodes.",
         discussion: """
-            A target is APP, APP/SERVICE, APP.N for its N-th replica, the id of a task, a
-            domain, or the name of a node; none means all nodes. 100 % of CPU is one core.
-            Each node keeps values of every 10 seconds for a day and of every minute for 30
-            days, also of tasks that are gone.
+            A target is APP, APP/SERVICE, APP.N (replica N), a task ID, a domain or a node
+            name. The default is all nodes. 100% CPU is one core. Each node keeps 10-second
+            samples for one day and 1-minute samples for 30 days, also for deleted tasks.
 
-            --name takes names of metrics with commas, as cpu_percent,processes, or a part
-            of PromQL: with a name that is unknown the error lists all.
+            --name accepts comma-separated metric names, such as cpu_percent,processes, or
+            a subset of PromQL. The error for an unknown name lists all metrics.
 
             Examples:
               hivemind metrics web
@@ -26,16 +25,18 @@ package struct MetricsCommand: AsyncParsableCommand {
             """)
 
     @Argument(
-        help: "What to show: APP, APP/SERVICE, APP.N, the id of a task, a domain or the name of a node.",
+        help: "APP, APP/SERVICE, APP.N (replica N), a task ID, a domain or a node name.",
         completion: .custom(completeTargets))
     package var target: String?
     @Option(
         help: ArgumentHelp(
-            "Metrics to show (default processor, memory, network, requests and connections).", valueName: "names"))
+            "Metrics to show (default: CPU, memory, network, requests and connections).", valueName: "names"))
     package var name: String?
-    @Option(help: ArgumentHelp("From then on: 10m, 7d, or an RFC 3339 time (default 1h).", valueName: "when"))
+    @Option(
+        help: ArgumentHelp("Show metrics since this time: 10m, 7d or an RFC 3339 time (default 1h).", valueName: "time")
+    )
     package var since: String?
-    @Flag(name: [.customShort("a"), .long], help: "Also tasks that have ended since.")
+    @Flag(name: [.customShort("a"), .long], help: "Include tasks that have exited.")
     var all = false
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") package var scope: NamespaceOption
@@ -62,14 +63,16 @@ package struct MetricsCommand: AsyncParsableCommand {
         let text = MetricsText(shown)
         try output.show(json: answer.body, names: text.names) { text.table.rendered($0) }
         for silent in answer.value.silent ?? [] {
-            output.note("note: node `\(silent.node)` does not tell what was used there: \(silent.why)")
+            output.note("note: cannot get metrics from node `\(silent.node)`: \(silent.why)")
         }
         let ended =
             Set(answer.value.series.compactMap { $0.labels["task"] }).count
             - Set(shown.series.compactMap { $0.labels["task"] }).count
         if ended > 0 {
-            output.note("note: \(ended) that ended since \(ended == 1 ? "is" : "are") left out; --all shows them")
+            output.note(
+                "note: \(plural(ended, "exited task is", "exited tasks are")) hidden; use --all to include "
+                    + "exited tasks")
         }
-        if answer.value.series.isEmpty { output.note("nothing was measured then") }
+        if answer.value.series.isEmpty { output.note("no metrics in this time range") }
     }
 }

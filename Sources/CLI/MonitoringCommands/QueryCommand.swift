@@ -8,16 +8,16 @@ internal import Parse
 
 package struct QueryCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "query", abstract: "Ask the cluster's state with SQL; nothing can be changed.",
+        commandName: "query", abstract: "Query the cluster state with read-only SQL.",
         discussion: """
-            At most 10,000 rows. With -o name the first column.
+            Returns at most 10,000 rows. With -o name, prints only the first column.
 
             Examples:
               hivemind query "select node, count(*) from tasks group by node"
               hivemind query "select name from sqlite_master where type = 'table'"
             """)
 
-    @Argument(help: "One SELECT, or - to read it from standard input.")
+    @Argument(help: "A SELECT statement, or - to read it from standard input.")
     var sql: String
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") package var read: ReadOption
@@ -42,7 +42,9 @@ package struct QueryCommand: AsyncParsableCommand {
         let names = view.rows.compactMap(\.first).map { Self.cell($0).text }
         try output.show(json: answer.body, names: names) { table.rendered($0) }
         if view.truncated {
-            output.terminal.note("warning: there are more rows than these \(view.rows.count); add a limit or a where")
+            output.terminal.note(
+                "warning: the result was truncated to \(plural(view.rows.count, "row")); add a LIMIT or WHERE "
+                    + "clause")
         }
     }
 

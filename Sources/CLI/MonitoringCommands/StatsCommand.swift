@@ -9,13 +9,13 @@ internal import Model
 
 package struct StatsCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "stats", abstract: "Show what running tasks use: processor, memory, network, disk.",
+        commandName: "stats", abstract: "Show live CPU, memory, network and disk usage.",
         discussion: """
-            A target is APP, APP/SERVICE, APP.N for its N-th replica, or the id of a task;
-            none means all tasks, on every node. The table is renewed every second until
-            Ctrl-C. 100 % of CPU is one core. Memory leaves out the page cache that can be
-            given back; without a limit of its own a task has that of its machine. With -o
-            json each line is one JSON document.
+            A target is APP, APP/SERVICE, APP.N (replica N) or a task ID. The default is
+            all tasks on all nodes. The table refreshes every second until Ctrl-C. 100% CPU
+            is one core. Memory excludes reclaimable page cache. A task without a memory
+            limit shows the node's memory as its limit. With -o json, each line is one JSON
+            document.
 
             Examples:
               hivemind stats
@@ -26,12 +26,12 @@ package struct StatsCommand: AsyncParsableCommand {
     enum Grouping: String, CaseIterable, ExpressibleByArgument { case app, node }
 
     @Argument(
-        help: ArgumentHelp("What to show: APP, APP/SERVICE, APP.N or the id of a task.", valueName: "target"),
+        help: ArgumentHelp("APP, APP/SERVICE, APP.N (replica N) or a task ID.", valueName: "target"),
         completion: .custom(completeTargets))
     var targets: [String] = []
-    @Flag(name: .customLong("no-stream"), help: "Show it once.")
+    @Flag(name: .customLong("no-stream"), help: "Print the statistics once and exit.")
     var isOnce = false
-    @Option(name: .customLong("by"), help: ArgumentHelp("Sum up what each app uses, or each node.", valueName: "what"))
+    @Option(name: .customLong("by"), help: ArgumentHelp("Show total usage per app or per node.", valueName: "what"))
     var grouping: Grouping?
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") package var scope: NamespaceOption
@@ -50,7 +50,7 @@ package struct StatsCommand: AsyncParsableCommand {
             let result = try UsageReport(first, grouping)
             try output.show(json: result.json, names: result.names) { result.table.rendered($0) }
             for silent in result.silent { output.note("note: \(silent)") }
-            if first.value.items.isEmpty { output.note("note: no task that is meant runs") }
+            if first.value.items.isEmpty { output.note("note: no matching task is running") }
             return
         }
         let (grouping, terminal) = (grouping, output.terminal)
@@ -69,7 +69,7 @@ package struct StatsCommand: AsyncParsableCommand {
                     // An app may be gone for good, or only between two deploys.
                     if !isTold {
                         screen.leave()
-                        terminal.note("nothing new to show: \(error.message); trying again")
+                        terminal.note("cannot refresh statistics: \(error.message); retrying")
                     }
                     (answer, isTold) = (nil, true)
                 }
@@ -89,7 +89,7 @@ private struct UsageReport {
 
     init(_ answer: Answer<NodesList<TaskStatsView>>, _ grouping: StatsCommand.Grouping?) throws {
         let list = answer.value
-        silent = (list.silent ?? []).map { "node `\($0.node)` does not tell what its tasks use: \($0.why)" }
+        silent = (list.silent ?? []).map { "cannot get statistics from node `\($0.node)`: \($0.why)" }
         guard let grouping else {
             (json, names, table) = (answer.body, list.items.map(\.task.raw), UsageText.tasks(list.items))
             return

@@ -24,8 +24,8 @@ struct StatsTargets: Sendable {
         let ids = Set(found.map(\.id.raw)).sorted()
         guard ids.count <= Self.tasksMax else {
             throw CLIError.usage(
-                "\(ids.count) tasks are meant, more than \(Self.tasksMax)",
-                hint: "name one app, or nothing for all tasks")
+                "\(ids.count) tasks match, but the limit is \(Self.tasksMax)",
+                hint: "specify one app, or omit the targets to show all tasks")
         }
         return [("task", ids.joined(separator: ","))]
     }

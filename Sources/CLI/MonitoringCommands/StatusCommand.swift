@@ -7,7 +7,7 @@ package import Model
 
 package struct StatusCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "status", abstract: "Show how the node behind the socket is.",
+        commandName: "status", abstract: "Show the status of this node.",
         discussion: "Example:\n  hivemind status -o json")
 
     @OptionGroup package var watch: WatchOption
@@ -44,7 +44,7 @@ package struct StatusCommand: AsyncParsableCommand {
         let obstacles = status.obstacles ?? []
         for condition in status.conditions where !status.runtime.conditions.contains(condition) {
             block.add("condition", condition, .bad)
-            block.add("what helps", obstacles.first { $0.message == condition }?.hint)
+            block.add("hint", obstacles.first { $0.message == condition }?.hint)
         }
         try output.show(json: view.body, names: [status.node]) { block.rendered($0) }
         output.next(status.apps == 0 ? "app deploy NAME --image IMAGE" : "app ls", afterReading: true)

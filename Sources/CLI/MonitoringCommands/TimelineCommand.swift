@@ -9,11 +9,11 @@ internal import Parse
 
 package struct TimelineCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "timeline", abstract: "Show what happened, and who did it.",
+        commandName: "timeline", abstract: "Show past events and who caused them.",
         discussion: """
-            Deploys and how they ended, scaling, failures of tasks, nodes that went and
-            came, jobs, secrets: one line of time over the whole cluster. --at shows ten
-            minutes around a moment.
+            Lists events of the whole cluster in time order: deploys and their results,
+            scaling, task failures, nodes that went down or came back, jobs and secrets.
+            --at shows the ten minutes around a time.
 
             Examples:
               hivemind timeline
@@ -21,13 +21,17 @@ package struct TimelineCommand: AsyncParsableCommand {
               hivemind timeline --at 03:10
             """)
 
-    @Argument(help: "Only what concerns this app.", completion: .custom(completeAppNames))
+    @Argument(help: "Show only the events of this app.", completion: .custom(completeAppNames))
     package var app: String?
-    @Option(help: ArgumentHelp("From then on: 10m, 2h, or an RFC 3339 time.", valueName: "when"))
+    @Option(help: ArgumentHelp("Show events since this time: 10m, 2h or an RFC 3339 time.", valueName: "time"))
     package var since: String?
-    @Option(help: ArgumentHelp("Around then: 03:10 (UTC, the last one), or an RFC 3339 time.", valueName: "when"))
+    @Option(
+        help: ArgumentHelp(
+            "Show events around this time: 03:10 (the most recent, in UTC) or an RFC 3339 time.", valueName: "time"))
     var at: String?
-    @Option(name: [.customShort("n"), .long], help: ArgumentHelp("At most so many, the last ones.", valueName: "n"))
+    @Option(
+        name: [.customShort("n"), .long],
+        help: ArgumentHelp("Maximum number of events to show; the newest are kept.", valueName: "n"))
     package var limit: Int = 200
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") package var read: ReadOption
@@ -54,7 +58,7 @@ package struct TimelineCommand: AsyncParsableCommand {
             // As one reads: what came last stands last.
             TimelineText.table(items.value.items.reversed(), now: now).rendered($0)
         }
-        if items.value.items.isEmpty { output.note("nothing happened then") }
+        if items.value.items.isEmpty { output.note("no events in this time range") }
     }
 
     /// The last time clocks showed `03:10`, in UTC; or a whole time.
@@ -66,7 +70,8 @@ package struct TimelineCommand: AsyncParsableCommand {
             (0..<60).contains(second)
         else {
             throw CLIError.usage(
-                "--at `\(text)` is not a time", hint: "write --at 03:10, or --at 2026-03-01T03:10:00Z; both are UTC")
+                "invalid --at `\(text)`: expected a time",
+                hint: "use --at 03:10 or --at 2026-03-01T03:10:00Z; both are UTC")
         }
         let day: Int64 = 86_400_000
         let today = Timestamp(milliseconds: now.milliseconds / day * day + (hour * 3600 + minute * 60 + second) * 1000)

@@ -8,12 +8,12 @@ internal import Model
 
 package struct TopCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "top", abstract: "List the processes inside a task.",
+        commandName: "top", abstract: "List the processes running in a task.",
         discussion: """
-            A target is APP, APP/SERVICE, APP.N for its N-th replica, or the id of a task;
-            of several tasks it is the first that is ready. The image needs no `ps`.
-            Without one it is the app of the Compose file here, with all its tasks.
-            Columns are named as for ps:
+            A target is APP, APP/SERVICE, APP.N (replica N) or a task ID. If several tasks
+            match, the first ready one is used. The image does not need `ps`. The default is
+            all tasks of the app in the current directory's Compose file.
+            Column names are the same as for ps:
             \(ProcessColumn.allCases.map(\.rawValue).joined(separator: ", ")).
 
             Examples:
@@ -22,10 +22,10 @@ package struct TopCommand: AsyncParsableCommand {
             """)
 
     @Argument(
-        help: ArgumentHelp("Task to look into: APP, APP/SERVICE, APP.N or its id.", valueName: "target"),
+        help: ArgumentHelp("APP, APP/SERVICE, APP.N (replica N) or a task ID.", valueName: "target"),
         completion: .custom(completeTargets))
     package var target: String?
-    @Argument(help: ArgumentHelp("What to show of each process.", valueName: "column"))
+    @Argument(help: ArgumentHelp("Columns to show for each process.", valueName: "column"))
     package var columns: [String] = []
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") package var scope: NamespaceOption
@@ -100,7 +100,8 @@ package struct TopCommand: AsyncParsableCommand {
                     processes: answer.value.items))
         }
         guard let last else {
-            throw CLIError(.conflict, "no container of it runs", hint: "`hivemind ps --all` shows what there is")
+            throw CLIError(
+                .conflict, "the target has no running container", hint: "run `hivemind ps --all` to list the tasks")
         }
         guard report.items.count > 1 else { return try show(last, chosen, output) }
         let items = report.items
@@ -141,9 +142,9 @@ package struct TopCommand: AsyncParsableCommand {
 
     private func appHere(_ terminal: Terminal) throws(CLIError) -> String {
         guard let app = LocalProject.app(terminal) else {
-            throw .usage("which task? none is named", hint: "write `hivemind top APP`")
+            throw .usage("no app or task specified", hint: "run `hivemind top APP`")
         }
-        terminal.note("note: no app is named, so it is `\(app)`, that of the Compose file here")
+        terminal.note("note: no app specified; using `\(app)` from the Compose file in this directory")
         return app
     }
 }
@@ -168,7 +169,7 @@ enum ProcessColumn: String, CaseIterable {
         for word in words.flatMap({ $0.split(separator: ",") }).map({ $0.lowercased() }) {
             guard let column = Self(rawValue: word) ?? others[word] else {
                 throw .usage(
-                    "there is no column `\(word)`", hint: "use \(allCases.map(\.rawValue).joined(separator: ", "))")
+                    "unknown column `\(word)`", hint: "use \(allCases.map(\.rawValue).joined(separator: ", "))")
             }
             columns.append(column)
         }

@@ -8,19 +8,19 @@ internal import Model
 
 package struct UICommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "ui", abstract: "Open the web page of this node.",
+        commandName: "ui", abstract: "Open the web UI.",
         discussion: """
-            Prints a link that logs you in once, within two minutes, as who you are here,
-            and opens it where there is a browser. On the node itself the page is served on
-            127.0.0.1 alone; from elsewhere take `ssh -L 4480:127.0.0.1:4480 NODE`, or the
-            port of the API, which every node of a cluster has:
+            Prints a login link and opens it in a browser, if one is available. The link
+            works once, expires after two minutes, and grants your current permissions.
+            The node serves the web UI only on 127.0.0.1. For remote access, use
+            `ssh -L 4480:127.0.0.1:4480 NODE`, or the API port of any node in a cluster:
             `hivemind --context NAME ui`.
 
             Example:
               hivemind ui
             """)
 
-    @Flag(help: "Only print the link.")
+    @Flag(help: "Print the login link without opening a browser.")
     var noOpen = false
     @OptionGroup(title: "Common") package var global: GlobalOptions
 

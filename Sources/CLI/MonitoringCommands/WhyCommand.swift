@@ -9,8 +9,10 @@ internal import Spelling
 
 package struct WhyCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "why", abstract: "Tell why an app, a task, a node or a job is as it is.",
+        commandName: "why", abstract: "Explain the state of an app, task, node or job.",
         discussion: """
+            Prints each problem once, with its cause, the last log lines and the fix.
+
             Examples:
               hivemind why app web
               hivemind why node alpha
@@ -19,9 +21,10 @@ package struct WhyCommand: AsyncParsableCommand {
 
     static let kinds = ["app", "task", "node", "job"]
 
-    @Argument(help: "app, task, node or job; an app may be named alone.", completion: .custom(completeWhy))
+    @Argument(
+        help: "Kind of object (app, task, node or job), or just the name of an app.", completion: .custom(completeWhy))
     package var kind: String
-    @Argument(help: "Name; of a task its id or the beginning of it.", completion: .custom(completeWhy))
+    @Argument(help: "Name of the object; for a task, its ID or an ID prefix.", completion: .custom(completeWhy))
     package var name: String?
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") package var scope: NamespaceOption
@@ -37,8 +40,8 @@ package struct WhyCommand: AsyncParsableCommand {
         let kinds = Self.kinds
         guard self.name == nil ? !kinds.contains(self.kind) : kinds.contains(self.kind) else {
             throw CLIError.usage(
-                self.name == nil ? "which \(self.kind)? its name is missing" : "unknown kind `\(self.kind)`",
-                hint: "ask about an app, a task, a node or a job: hivemind why app web")
+                self.name == nil ? "missing \(self.kind) name" : "unknown kind `\(self.kind)`",
+                hint: "specify app, task, node or job and a name, as in `hivemind why app web`")
         }
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
@@ -58,13 +61,7 @@ package struct WhyCommand: AsyncParsableCommand {
             throw told
         }
         let view = answer.value
-        try output.show(json: answer.body, names: [view.name]) { style in
-            var table = Table(["ABOUT", "WHY", "WHAT HELPS"])
-            table.rows = view.items.map { item in
-                [Cell(item.about), Cell(item.reason?.message ?? "nothing is in the way"), Cell(item.reason?.hint)]
-            }
-            return view.answer + "\n" + (view.items.isEmpty ? "" : "\n" + table.rendered(style))
-        }
+        try output.show(json: answer.body, names: [view.name]) { WhyText.rendered(view, $0) }
     }
 
     /// `APP/SERVICE` is answered with its app, `APP.N` with its task.
@@ -84,7 +81,7 @@ package struct WhyCommand: AsyncParsableCommand {
         }
         let services: [String] = app.value.services.map(\.name)
         if let service = target.service, !services.contains(service) {
-            let known = "there is " + services.map { "\(target.app)/\($0)" }.joined(separator: ", ")
+            let known = "the app's services are " + services.map { "\(target.app)/\($0)" }.joined(separator: ", ")
             let nearest: String? = Suggestion.nearest(to: service, among: services)
             throw CLIError(
                 .notFound, "app `\(target.app)` has no service `\(service)`",

@@ -56,7 +56,7 @@ extension NodeBackend {
         }
         var told: Set<String> = []
         conditions.removeAll { !told.insert($0).inserted }
-        return StatusView(
+        var view = StatusView(
             node: identity.name, role: role(of: core.member, status), term: status.term, appliedIndex: index,
             commitIndex: status.commitIndex, leader: leaderName(status), version: BuildInfo.version, runtime: info,
             apps: apps, tasksRunning: tasks,
@@ -67,6 +67,12 @@ extension NodeBackend {
             fsync: core.fsync.view(now: Clock.monotonic()),
             snapshot: core.snapshots.store.newest.map { SnapshotView($0, .log, in: core.snapshots.store) },
             conditions: conditions, obstacles: obstacles.isEmpty ? nil : obstacles)
+        if membership.isRemoved() { view.removed = true }
+        if let condition = membership.overlayCondition() {
+            let own: NodeRow? = try await state.read { try $0.nodes() }.first { $0.id == identity.id }
+            if own?.address.hasPrefix("127.") == true { view.loopbackCondition = condition }
+        }
+        return view
     }
 
     /// Size of the log's files. Read on a thread of its own, as the file system may block.

@@ -12,13 +12,16 @@ extension NodeBackend {
     /// - Parameter kind: app, task or node.
     package func why(kind: String, name: String, namespace: String) async throws -> WhyView {
         var view = try await answer(kind: kind, name: name, namespace: namespace)
+        var general: [WhyView.Item] = []
+        if let alone = leaderlessMilliseconds, let item = WhyApp.leaderless(alone) { general.append(item) }
         if let condition = core.status.condition {
             let reason = Reason(
                 .noSpace, condition,
-                hint: "`hivemind system df` shows what takes it, `hivemind system prune` frees some")
-            view.items.insert(WhyView.Item(about: "disk of node \(identity.name)", reason: reason), at: 0)
+                hint: "run `hivemind system df` to show disk usage, and `hivemind system prune` to free space")
+            general.append(WhyView.Item(about: "disk of node \(identity.name)", reason: reason))
         }
-        if let alone = leaderlessMilliseconds, let item = WhyApp.leaderless(alone) { view.items.insert(item, at: 0) }
+        view.causes = WhyView.Cause.grouped(general) + (view.causes ?? WhyView.Cause.grouped(view.items))
+        view.items = general + view.items
         return view
     }
 
@@ -31,23 +34,29 @@ extension NodeBackend {
         default:
             throw Problem(
                 .badRequest, "unknown kind \(Validation.shown(kind))",
-                hint: "ask for app, task, node or job")
+                hint: "specify app, task, node or job")
         }
     }
 
     private func whyApp(_ key: ObjectKey) async throws -> WhyView {
         let app = try await app(key)
         let now = Clock.now()
-        var (items, homes, loops) = try await state.read { state in
+        var (items, homes, loops, faults, grouped, failed) = try await state.read { state in
             guard let picture = try AppPicture(state, key) else { throw NodeBackend.unknownApp(key) }
             let names = Dictionary(try state.nodes().map { ($0.id, $0.name) }, uniquingKeysWith: { first, _ in first })
             let homes = Set(picture.tasks.filter { $0.goal == .run }.map(\.node))
             let scheduler = Scheduler(try ClusterPicture(state), now: now)
             let incidents = try state.incidents()
+            let loops = picture.tasks.compactMap { CrashLoop($0, in: picture, now: now) }
+            let looping = Set(loops.map(\.task.id))
+            var faults = WhyCauses()
+            // The items that `faults` covers.
+            var grouped: Set<WhyView.Item> = []
             var items: [WhyView.Item] = try WhyApp.stopped(picture, state)
             items += try Self.lostVolumes(state) { $0.key.namespace == key.namespace && $0.users.contains(key.name) }
             for service in picture.services where !service.removed {
                 let wanted = picture.tasks.filter { $0.service == service.name && $0.goal == .run }
+                let start = items.count
                 for task in wanted {
                     let reason =
                         Views.silence(of: task, picture.silent) ?? (task.status.ready ? nil : task.status.reason)
@@ -59,7 +68,10 @@ extension NodeBackend {
                         last.reason = WhyApp.explained(last.reason, of: task)
                         items.append(Self.item(task.id, last))
                     }
+                    let last: [TaskIncident] = Array((incidents[task.id] ?? []).prefix(1))
+                    faults.add(task, current: reason, incidents: last, isLooping: looping.contains(task.id))
                 }
+                grouped.formUnion(items[start...])
                 // Nodes are judged only while replicas are missing.
                 guard wanted.count(where: { !$0.isQuiet }) < service.replicas, !picture.isStopped,
                     !picture.stoppedServices.contains(service.name)
@@ -79,10 +91,12 @@ extension NodeBackend {
             items += try state.goneDevices().filter { $0.app == key }.map { Self.item($0, on: names[$0.node]) }
             items += try NodeBackend.refusals(of: key, state)
             items += try NodeBackend.scalingFaults(of: key, state)
-            let loops = picture.tasks.compactMap { CrashLoop($0, in: picture, now: now) }
-            return (items, names.filter { homes.contains($0.key) }, loops)
+            let failed: TaskRow? = picture.tasks.first { $0.id == app.rollout?.failedTask }
+            return (items, names.filter { homes.contains($0.key) }, loops, faults, grouped, failed)
         }
-        items = await crashLoopItems(loops, besides: app.rollout?.failedTask) + items
+        let failure: WhyView.Item? = app.rollout.flatMap { WhyApp.failure(of: $0, key) }
+        var causes = await withLogs(faults.causes(rollout: failure == nil ? nil : app.rollout, failed: failed), key)
+        let looping = await crashLoopItems(loops, besides: app.rollout?.failedTask, causes)
         // Every node publishes the ports. This one is looked at even when it has no task of the app.
         if !app.ports.isEmpty { homes[identity.id] = identity.name }
         let obstacles = await obstacles(of: Set(homes.keys))
@@ -95,42 +109,50 @@ extension NodeBackend {
             items += WhyApp.taken(ports, of: app, on: node)
         }
         items += WhyApp.domains(try await webRoutes(namespace: key.namespace).items, of: key)
-        if let rollout = app.rollout, let failure = WhyApp.failure(of: rollout, key) {
-            if let task = rollout.failedTask, let words = await lastWords(of: task, key) {
+        causes += WhyView.Cause.grouped(items.filter { !grouped.contains($0) })
+        items = looping + items
+        if let rollout = app.rollout, let failure {
+            if let task = rollout.failedTask, let words = await lastWords(of: task, key, causes) {
                 let reason = Reason(failure.reason?.code ?? .exited, words)
-                items.insert(WhyView.Item(about: "last words of task \(task)", reason: reason), at: 0)
+                items.insert(WhyView.Item(about: "last log lines of task \(task)", reason: reason), at: 0)
             }
             items.insert(failure, at: 0)
         }
-        if let standing = app.rollout?.standing(of: key.name) {
-            items.insert(WhyView.Item(about: "release \(app.release)", reason: standing), at: 0)
+        for case let reason? in [app.rollout?.standing(of: key.name), app.rollout?.waitsFor] {
+            items.insert(WhyView.Item(about: "release \(app.release)", reason: reason), at: 0)
+            causes.insert(WhyView.Cause(about: "release \(app.release)", reason: reason), at: 0)
         }
-        if let awaited = app.rollout?.waitsFor {
-            items.insert(WhyView.Item(about: "release \(app.release)", reason: awaited), at: 0)
+        if let reason = app.reason, !WhyApp.isReported(reason, by: items) {
+            causes.insert(WhyView.Cause(about: "app \(key.name)", reason: reason), at: 0)
         }
-        let counts = app.replicas
-        var answer =
-            "app `\(key.name)` is \(app.status.rawValue): \(counts.ready) of \(counts.desired) replicas are ready"
-        if let reason = app.reason { answer += "; \(reason.message)" }
-        if app.status == .stopped { answer += "; it runs again after `hivemind start \(key.name)`" }
-        let stopped: [String] = app.services.filter { $0.stopped == true }.map { "`\($0.name)`" }
-        if !stopped.isEmpty { answer += "; stopped: \(stopped.joined(separator: ", "))" }
-        if let rollout = app.rollout, rollout.state == .rolledBack, !rollout.isTakenBack {
-            answer += "; release \(rollout.release) failed, and the one before it runs"
+        return WhyView(
+            kind: "app", name: key.name, answer: WhyApp.answer(app, cause: app.reason), items: items,
+            summary: WhyApp.answer(app, cause: nil), causes: causes)
+    }
+
+    /// Adds the end of the log to the first causes that have a task.
+    func withLogs(_ causes: [WhyView.Cause], _ key: ObjectKey) async -> [WhyView.Cause] {
+        var causes = causes
+        let places: [Int] = causes.indices.filter { causes[$0].task != nil }
+        for place in places.prefix(WhyApp.logsMax) {
+            guard let task = causes[place].task else { continue }
+            causes[place].log = WhyApp.excerpt(await lastLines(of: task, key))
         }
-        return WhyView(kind: "app", name: key.name, answer: answer, items: items)
+        return causes
     }
 
     /// One task of each service that is in a crash loop, with the end of its log.
     /// - Parameter failed: its log is shown with its release.
-    private func crashLoopItems(_ loops: [CrashLoop], besides failed: TaskID?) async -> [WhyView.Item] {
+    private func crashLoopItems(_ loops: [CrashLoop], besides failed: TaskID?, _ causes: [WhyView.Cause]) async
+        -> [WhyView.Item]
+    {
         var items: [WhyView.Item] = []
         var services: Set<String> = []
-        for loop in loops where services.count < 3 && services.insert(loop.task.service).inserted {
+        for loop in loops where services.count < WhyApp.logsMax && services.insert(loop.task.service).inserted {
             let task = loop.task
             items.append(WhyView.Item(about: "service \(task.service)", reason: loop.reason))
-            guard task.id != failed, let words = await lastWords(of: task.id, task.app) else { continue }
-            items.append(WhyView.Item(about: "last words of task \(task.id)", reason: Reason(.crashLoop, words)))
+            guard task.id != failed, let words = await lastWords(of: task.id, task.app, causes) else { continue }
+            items.append(WhyView.Item(about: "last log lines of task \(task.id)", reason: Reason(.crashLoop, words)))
         }
         return items
     }
@@ -161,8 +183,10 @@ extension NodeBackend {
     }
 
     /// What a task wrote at its end; nil where that is not kept, or its node does not tell.
-    private func lastWords(of task: TaskID, _ key: ObjectKey) async -> String? {
-        WhyApp.lastWords(await lastLines(of: task, key))
+    /// - Parameter causes: a log that one of them has is not read again.
+    private func lastWords(of task: TaskID, _ key: ObjectKey, _ causes: [WhyView.Cause]) async -> String? {
+        if let log = causes.first(where: { $0.task == task })?.log { return WhyApp.lastWords(log) }
+        return WhyApp.lastWords(await lastLines(of: task, key))
     }
 
     /// The end of a task's log, each line cut to a length that fits a report.
@@ -177,7 +201,7 @@ extension NodeBackend {
             }
         } catch {
             // The rest of the answer is as true without them.
-            log.debug("the last words of a task cannot be read", metadata: ["task": "\(task)", "error": "\(error)"])
+            log.debug("cannot read the last log lines of a task", metadata: ["task": "\(task)", "error": "\(error)"])
         }
         return said.suffix(WhyApp.lastLines).map { String($0.suffix(WhyApp.lastCharacters + 1)) }
     }
@@ -200,17 +224,20 @@ extension NodeBackend {
         return WhyView.Item(
             about: "task \(held.task)",
             reason: Reason(
-                .deviceGone, "its device \(held.device) is gone from node `\(node)`, which gives it to nobody else",
-                hint: "look at the card, its driver and /etc/cdi there; `hivemind node info \(node)` shows what it has")
+                .deviceGone,
+                "device \(held.device) has disappeared from node `\(node)` and is not assigned to other tasks",
+                hint: "check the device, its driver and /etc/cdi on that node; `hivemind node info \(node)` lists "
+                    + "its devices")
         )
     }
 
     private func whyTask(_ idOrPrefix: String) async throws -> WhyView {
         let task = try await task(idOrPrefix)
         let node = try await nodeRow(task.node)
-        var answer = "task `\(task.id)` of service `\(task.service)` is \(task.state) on node `\(node.name)`"
-        if let reason = task.reason { answer += "; \(reason.message)" }
         let row: TaskRow? = try await state.read { try $0.tasks(prefix: task.id.raw).first }
+        let name: String = row.map(WhyCauses.name) ?? task.id.raw
+        let summary = "task `\(name)` of app `\(task.app)` is \(task.state) on node `\(node.name)`"
+        let answer: String = task.reason.map { "\(summary); \($0.message)" } ?? summary
         func explained(_ reason: Reason) -> Reason { row.map { WhyApp.explained(reason, of: $0) } ?? reason }
         var items = [WhyView.Item(about: "task \(task.id)", reason: task.reason.map(explained))]
         for incident in task.incidents ?? [] {
@@ -218,6 +245,14 @@ extension NodeBackend {
             told.reason = explained(incident.reason)
             items.append(Self.item(task.id, told))
         }
+        var causes: [WhyView.Cause] = WhyView.Cause.grouped(items)
+        if let row, !row.hasEndedWell {
+            var faults = WhyCauses()
+            faults.add(row, current: task.reason, incidents: task.incidents ?? [], isLooping: false)
+            causes = await withLogs(faults.causes(), row.app)
+            for place in causes.indices { (causes[place].about, causes[place].replicas) = ("task \(name)", nil) }
+        }
+        let own = items.count
         items += try await state.read { try $0.goneDevices(on: node.id) }.filter { $0.task == task.id }.map {
             Self.item($0, on: node.name)
         }
@@ -230,7 +265,8 @@ extension NodeBackend {
             WhyView.Item(about: "traffic on node \(node.name)", reason: $0)
         }
         items += try await namesAndClocks(of: [node.id], app: row?.app)
-        return WhyView(kind: "task", name: task.id.raw, answer: answer, items: items)
+        causes += WhyView.Cause.grouped(Array(items[own...]))
+        return WhyView(kind: "task", name: task.id.raw, answer: answer, items: items, summary: summary, causes: causes)
     }
 
     private func whyNode(_ nameOrID: String) async throws -> WhyView {
@@ -239,10 +275,10 @@ extension NodeBackend {
             (try $0.livingTasks(node: node.id), try $0.goneDevices(on: node.id))
         }
         let takes = node.liveness == .ready && node.availability == .active
-        var answer =
-            "node `\(node.name)` is \(node.state) and takes \(takes ? "" : "no ")new tasks; it has \(living.count)"
+        let tasks: String = living.count == 1 ? "1 task" : "\(living.count) tasks"
+        var answer = "node `\(node.name)` is \(node.state), has \(tasks) and accepts \(takes ? "" : "no ")new tasks"
         if !node.taints.isEmpty {
-            answer += "; only what tolerates \(node.taints.joined(separator: ", ")) may run there"
+            answer += "; only services that tolerate \(node.taints.joined(separator: ", ")) can run on it"
         }
         var items = [WhyView.Item(about: "node \(node.name)", reason: Self.trouble(of: node))]
         items += (await obstacles(of: [node.id])[node.id] ?? []).map {
@@ -290,21 +326,22 @@ extension NodeBackend {
                     Reason(.nodeDrained, "is stopping")
                 } else if jobs.contains(task.app) {
                     Reason(
-                        .nodeDrained, "goes on to the end of its job",
-                        hint: "to end it now: hivemind job cancel \(task.app.name)")
+                        .nodeDrained, "keeps running until its job finishes",
+                        hint: "to cancel the job, run: hivemind job cancel \(task.app.name)")
                 } else if task.spec.isGlobal, !staying.contains(task.id) {
                     Reason(.nodeDrained, "is about to stop")
                 } else if task.spec.isBoundToNodes, !task.spec.isGlobal {
                     Self.bond(of: task, to: node.name, refuge: refuge)
                 } else if staying.contains(task.id) {
                     Reason(
-                        .nodeDrained, "runs once, and goes on to its end here",
-                        hint: "to begin it anew on another node: hivemind app restart \(target)")
+                        .nodeDrained, "runs once and stays on this node until it finishes",
+                        hint: "to restart it on another node, run: hivemind app restart \(target)")
                 } else if let refusal = refusals[task.id] {
                     Reason(
-                        refusal.code, "stays: no node takes its replacement: \(refusal.message)", hint: refusal.hint)
+                        refusal.code, "stays because no node can run its replacement: \(refusal.message)",
+                        hint: refusal.hint)
                 } else {
-                    Reason(.nodeDrained, "waits for its replacement to be ready")
+                    Reason(.nodeDrained, "is waiting for its replacement to be ready")
                 }
             items.append(WhyView.Item(about: "task \(task.id) of app \(task.app.name)", reason: reason))
         }
@@ -320,24 +357,25 @@ extension NodeBackend {
         }
         guard let first = volumes.first, !hasPath else {
             return Reason(
-                .volumeElsewhere, "writes a volume or path of `\(node)` and stays with it",
+                .volumeElsewhere, "cannot move because it writes to a volume or path on node `\(node)`",
                 hint: "hivemind app delete \(task.app.name), or hivemind app scale \(task.app.name) 0")
         }
         let names = volumes.map { "`\($0)`" }.joined(separator: ", ")
         let move = "hivemind volume move \(first) --to \(refuge ?? "NODE")"
         return Reason(
-            .volumeElsewhere, "stays with volume\(volumes.count > 1 ? "s" : "") \(names), which `\(node)` has",
-            hint: (refuge == nil ? "no other node takes tasks; once one does: \(move)" : move)
+            .volumeElsewhere, "stays with volume\(volumes.count > 1 ? "s" : "") \(names) on node `\(node)`",
+            hint: (refuge == nil ? "no other node accepts tasks; when one does, run: \(move)" : move)
                 + (task.app.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(task.app.namespace)"))
     }
 
     private static func trouble(of node: NodeRow) -> Reason? {
         switch node.liveness {
-        case .suspect: return Reason(.nodeDown, "does not answer right now")
+        case .suspect: return Reason(.nodeDown, "is not responding")
         case .down:
             return Reason(
-                .nodeDown, "is down: its tasks run elsewhere, but for those that write a volume there",
-                hint: "start its daemon, or if it is gone for ever: hivemind node remove \(node.name)")
+                .nodeDown, "is down; its tasks run on other nodes, except those that write to a volume on it",
+                hint: "start the daemon on that node; if the node is permanently lost, run: hivemind node remove "
+                    + "\(node.name)")
         case .ready: break
         }
         switch node.availability {

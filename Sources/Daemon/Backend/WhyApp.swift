@@ -9,6 +9,8 @@ enum WhyApp {
     /// What a task wrote last: so many lines and characters of it.
     static let lastLines = 3
     static let lastCharacters = 400
+    /// The number of logs that one answer reads.
+    static let logsMax = 3
     /// The members choose another leader within it, most often.
     private static let electionMilliseconds: Int64 = 1_000
 
@@ -17,13 +19,39 @@ enum WhyApp {
         key.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(key.namespace)"
     }
 
+    /// The state of the app in one sentence.
+    static func answer(_ app: AppView, cause: Reason?) -> String {
+        let counts = app.replicas
+        let noun: String = counts.desired == 1 ? "replica" : "replicas"
+        var answer = "app `\(app.name)` is \(app.status.rawValue): \(counts.ready) of \(counts.desired) \(noun) ready"
+        if let cause { answer += "; \(cause.message)" }
+        if app.status == .stopped { answer += "; start it with `hivemind start \(app.name)`" }
+        let stopped: [String] = app.services.filter { $0.stopped == true }.map { "`\($0.name)`" }
+        if !stopped.isEmpty { answer += "; stopped: \(stopped.joined(separator: ", "))" }
+        if let rollout = app.rollout, rollout.state == .rolledBack, !rollout.isTakenBack {
+            answer += "; release \(rollout.release) failed and was rolled back"
+        } else if let rollout = app.rollout, rollout.state == .failed {
+            answer += "; release \(rollout.release) failed"
+        }
+        return answer
+    }
+
+    /// Whether the items already explain the app's own reason, which may have other words or a later restart count.
+    static func isReported(_ reason: Reason, by items: [WhyView.Item]) -> Bool {
+        items.contains { item in
+            guard let other = item.reason, other.code == reason.code else { return false }
+            // Many unrelated reasons have this code.
+            return reason.code != .waiting || other.message == reason.message
+        }
+    }
+
     /// The app, or services of it, that people have stopped.
     static func stopped(_ picture: AppPicture, _ state: StateView) throws -> [WhyView.Item] {
         let key = picture.app.key
         if picture.isStopped {
             let since: String = try state.stopTime(of: key).map { " at \($0)" } ?? ""
             let reason = Reason(
-                .stopped, "somebody stopped it\(since)", hint: "hivemind start \(key.name)\(context(of: key))")
+                .stopped, "stopped manually\(since)", hint: "hivemind start \(key.name)\(context(of: key))")
             return [WhyView.Item(about: "app \(key.name)", reason: reason)]
         }
         let times: [String: Timestamp] = try state.serviceStopTimes(of: key)
@@ -32,14 +60,14 @@ enum WhyApp {
             let reason: Reason
             if let since = times[service.name] {
                 reason = Reason(
-                    .stopped, "somebody stopped it at \(since)",
+                    .stopped, "stopped manually at \(since)",
                     hint: "hivemind start \(key.name)/\(service.name)\(context(of: key))")
             } else {
                 // A guest is where its host is, and nobody stopped it itself.
                 let host: String = service.spec.options?.networkOf ?? ""
                 let command = times[host] == nil ? "app scale \(key.name)/\(host) 1" : "start \(key.name)/\(host)"
                 reason = Reason(
-                    .stopped, "it has the network of `\(host)`, of which nothing runs",
+                    .stopped, "shares the network of service `\(host)`, which has no running replica",
                     hint: "hivemind \(command)\(context(of: key))")
             }
             items.append(WhyView.Item(about: "service \(service.name)", reason: reason))
@@ -51,14 +79,14 @@ enum WhyApp {
     static func failure(of rollout: RolloutView, _ key: ObjectKey) -> WhyView.Item? {
         let outcome: String
         switch rollout.state {
-        case .rolledBack where !rollout.isTakenBack: outcome = "it failed, and the release before it runs again"
-        case .failed: outcome = "it failed"
+        case .rolledBack where !rollout.isTakenBack: outcome = "failed and was rolled back"
+        case .failed: outcome = "failed"
         default: return nil
         }
-        let cause: String = rollout.reason?.message ?? "no reason was given"
+        let cause: String = rollout.reason?.message ?? "no reason was recorded"
         let end = context(of: key)
-        var hint = "`hivemind app history \(key.name)\(end)` lists what was released, "
-        hint += "`hivemind logs \(key.name) --previous\(end)` prints what ended"
+        var hint = "run `hivemind app history \(key.name)\(end)` to list the releases, "
+        hint += "or `hivemind logs \(key.name) --previous\(end)` for the logs of exited containers"
         if let first = rollout.reason?.hint { hint = "\(first); \(hint)" }
         let time: String = rollout.endedAt.map { " at \($0)" } ?? ""
         return WhyView.Item(
@@ -75,6 +103,13 @@ enum WhyApp {
         return text.count > lastCharacters ? "…\(text.suffix(lastCharacters))" : text
     }
 
+    /// The last lines that are not empty. A line that each restart prints again appears once.
+    static func excerpt(_ lines: [String]) -> [String] {
+        var kept: [String] = []
+        for line in lines where line.contains(where: { !$0.isWhitespace }) && line != kept.last { kept.append(line) }
+        return kept.suffix(lastLines).map { $0.count > lastCharacters ? "…\($0.suffix(lastCharacters))" : $0 }
+    }
+
     /// With the limit that a task met, and the command for a higher one. At its end it had used all of it.
     static func explained(_ reason: Reason, of task: TaskRow) -> Reason {
         // In a pod the limit may be that of another container.
@@ -86,8 +121,8 @@ enum WhyApp {
             "hivemind app update \(task.app.name) --service \(task.service) --memory \(mebibytes * 2)m"
             + context(of: task.app)
         return Reason(
-            reason.code, "\(reason.message) (it may have \(mebibytes) MiB)",
-            hint: "find the leak, or give it more: \(command)")
+            reason.code, "\(reason.message) (the limit is \(mebibytes) MiB)",
+            hint: "fix the memory leak or raise the limit: \(command)")
     }
 
     /// What every node publishes of it.
@@ -110,8 +145,8 @@ enum WhyApp {
             let isOurs = app.ports.contains { $0.hostPort == port.hostPort && $0.protocol == port.protocol }
             guard isOurs else { continue }
             let reason = Reason(
-                .portInUse, "another program of the node uses it",
-                hint: "`sudo ss -lntup` names the program there: stop it, or publish another port")
+                .portInUse, "another program on the node is using this port",
+                hint: "run `sudo ss -lntup` on that node to find the program and stop it, or publish another port")
             items.append(
                 WhyView.Item(about: "port \(port.hostPort)/\(port.protocol.rawValue) on node \(node)", reason: reason))
         }
@@ -134,10 +169,10 @@ enum WhyApp {
     static func leaderless(_ milliseconds: Int64) -> WhyView.Item? {
         guard milliseconds >= electionMilliseconds else { return nil }
         let message =
-            "it has had no leader for \(milliseconds / 1_000) s: nothing is started, moved or changed until a majority "
-            + "of its voters answers"
+            "no leader for \(milliseconds / 1_000) s: nothing can be started, moved or changed until a majority of "
+            + "the voters responds"
         let hint =
-            "`hivemind cluster status` names who is silent; if they are lost for ever: "
+            "run `hivemind cluster status` to see which nodes are unreachable; if they are permanently lost, run: "
             + "sudo hivemind cluster recover --dry-run"
         return WhyView.Item(about: "the cluster", reason: Reason(.waiting, message, hint: hint))
     }

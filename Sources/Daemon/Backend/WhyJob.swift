@@ -22,9 +22,18 @@ extension NodeBackend {
             case .running, .completed, .failed, .cancelled: return try Self.tries(of: id, state)
             }
         }
-        var answer = "job `\(job.id)` is \(job.state.rawValue)"
-        if let reason = job.reason { answer += ": \(reason.message)" }
-        return WhyView(kind: "job", name: job.id, answer: answer, items: items)
+        let summary = "job `\(job.id)` is \(job.state.rawValue)"
+        let answer: String = job.reason.map { "\(summary): \($0.message)" } ?? summary
+        var view = WhyView(kind: "job", name: job.id, answer: answer, items: items)
+        guard job.state == .failed, let reason = job.reason else { return view }
+        // The job's reason already reports the attempts that failed in the same way.
+        let tasks: [TaskRow] = try await state.read { try $0.tasks(app: id) }
+        var cause = WhyView.Cause(about: "job \(job.id)", reason: reason)
+        cause.task = tasks.filter { $0.status.state == .failed }.max { $0.sequence < $1.sequence }?.id
+        view.summary = summary
+        view.causes =
+            await withLogs([cause], id) + WhyView.Cause.grouped(items.filter { $0.reason?.code != reason.code })
+        return view
     }
 
     private static func turn(of key: ObjectKey, priority: Int, _ state: StateView) throws -> [WhyView.Item] {
@@ -33,24 +42,25 @@ extension NodeBackend {
             return try followed.map { other in
                 let state = try state.job(other)?.state.rawValue ?? "gone"
                 return WhyView.Item(
-                    about: "job \(other.name)", reason: Reason(.waiting, "it has to end first and is \(state)"))
+                    about: "job \(other.name)", reason: Reason(.waiting, "must finish first and is \(state)"))
             }
         }
         if let cron = try state.job(key)?.cron,
             let run = try state.endingRun(of: ObjectKey(namespace: key.namespace, name: cron))
         {
-            let reason = Reason(.waiting, "it has ended, and the next run waits until its containers have, too")
+            let reason = Reason(.waiting, "has finished, but the next run waits for its containers to stop")
             return [WhyView.Item(about: "job \(run)", reason: reason)]
         }
         // Names of another namespace are its own business.
         return try state.jobs(before: key, limit: namedMax).map { other in
             let isOwn = other.job.namespace == key.namespace
             return WhyView.Item(
-                about: isOwn ? "job \(other.job.name)" : "a job of another namespace",
+                about: isOwn ? "job \(other.job.name)" : "a job in another namespace",
                 reason: Reason(
                     .waiting,
                     other.priority > priority
-                        ? "it starts before, by its priority of \(other.priority)" : "it starts before, as it is older")
+                        ? "is ahead in the queue because it has priority \(other.priority)"
+                        : "is ahead in the queue because it was submitted earlier")
             )
         }
     }

@@ -27,18 +27,19 @@ enum WhyNodes {
 
     static func upstream(of node: String, _ lookups: NameLookups) -> WhyView.Item? {
         guard lookups.failuresInRow >= failuresMin else { return nil }
-        let about = "name lookup on node \(node)"
+        let about = "DNS on node \(node)"
         guard let first = lookups.upstreams.first else {
             let reason = Reason(
-                .networkFailed, "the machine has no name server: names outside the cluster are not found",
-                hint: "add a line `nameserver ADDRESS` to /etc/resolv.conf there")
+                .networkFailed, "the node has no DNS server, so names outside the cluster cannot be resolved",
+                hint: "add a line `nameserver ADDRESS` to /etc/resolv.conf on that node")
             return WhyView.Item(about: about, reason: reason)
         }
         let servers = lookups.upstreams.joined(separator: ", ")
         let reason = Reason(
             .networkFailed,
-            "the machine's name servers (\(servers)) did not answer the last \(lookups.failuresInRow) questions",
-            hint: "try `dig @\(first) example.org` there; open port 53 to them, or name others in /etc/resolv.conf")
+            "the node's DNS servers (\(servers)) did not respond to the last \(lookups.failuresInRow) queries",
+            hint: "run `dig @\(first) example.org` on that node; allow port 53 to these servers, or set others in "
+                + "/etc/resolv.conf")
         return WhyView.Item(about: about, reason: reason)
     }
 
@@ -49,25 +50,25 @@ enum WhyNodes {
         let known: [String] = own + neighbours.map(\.app.name)
         guard !known.contains(name) else { return nil }
         func item(_ cause: String, _ hint: String) -> WhyView.Item {
-            let reason = Reason(.nameNotFound, "the app asks in vain for `\(name)`: \(cause)", hint: hint)
-            return WhyView.Item(about: "name lookup of app \(app.name)", reason: reason)
+            let reason = Reason(.nameNotFound, "cannot resolve `\(name)`: \(cause)", hint: hint)
+            return WhyView.Item(about: "DNS lookup by app \(app.name)", reason: reason)
         }
         let context = WhyApp.context(of: app)
-        let change = "`hivemind app export \(app.name)\(context)` shows its settings"
+        let change = "`hivemind app export \(app.name)\(context)` shows the app's settings"
         if let other = neighbours.first(where: { $0.service == name }) {
             return item(
-                "that is a service of app `\(other.app.name)`", "have it ask for `\(name).\(other.app.name)`; \(change)"
+                "it is a service of app `\(other.app.name)`", "use the host name `\(name).\(other.app.name)`; \(change)"
             )
         }
         // Which one is not said: whoever asks may be bound to this namespace.
         if services.contains(where: { $0.app.name == name || $0.service == name }) {
             return item(
-                "that is a name in another namespace",
-                "have it ask for `APP.NAMESPACE` or `SERVICE.APP.NAMESPACE.\(NameTable.zone)`; \(change)")
+                "it is in another namespace",
+                "use the host name `APP.NAMESPACE` or `SERVICE.APP.NAMESPACE.\(NameTable.zone)`; \(change)")
         }
         let spellings: [String] = known.map { $0.replacing("-", with: "_") }
         guard let near = Suggestion.nearest(to: name, among: spellings), let place = spellings.firstIndex(of: near)
         else { return nil }
-        return item("there is `\(known[place])`", "have it ask for `\(known[place])`; \(change)")
+        return item("the closest name is `\(known[place])`", "use the host name `\(known[place])`; \(change)")
     }
 }

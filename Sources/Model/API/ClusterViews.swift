@@ -30,6 +30,10 @@ public struct StatusView: Hashable, Codable, Sendable {
     public var conditions: [String]
     /// Those of them that keep traffic of containers from its way, with what helps; left out when there are none.
     public var obstacles: [Reason]?
+    /// True when the cluster has removed this node; otherwise left out.
+    public var removed: Bool?
+    /// The one of `conditions` that a loopback address for `--advertise` causes; left out when there is none.
+    public var loopbackCondition: String?
 
     public init(
         node: String, role: String, term: UInt64, appliedIndex: UInt64, commitIndex: UInt64 = 0, leader: String?,
@@ -57,7 +61,7 @@ public struct StatusView: Hashable, Codable, Sendable {
 
     private enum CodingKeys: String, CodingKey {
         case node, role, term, appliedIndex, commitIndex, leader, version, runtime, apps, tasksRunning, uptimeSeconds
-        case log, fsync, snapshot, conditions, obstacles
+        case log, fsync, snapshot, conditions, obstacles, removed, loopbackCondition
     }
 
     public func encode(to encoder: any Encoder) throws {
@@ -78,6 +82,8 @@ public struct StatusView: Hashable, Codable, Sendable {
         try container.encode(snapshot, forKey: .snapshot)
         try container.encode(conditions, forKey: .conditions)
         try container.encodeIfPresent(obstacles, forKey: .obstacles)
+        try container.encodeIfPresent(removed, forKey: .removed)
+        try container.encodeIfPresent(loopbackCondition, forKey: .loopbackCondition)
     }
 }
 

@@ -15,14 +15,70 @@ public struct WhyView: Hashable, Codable, Sendable {
         }
     }
 
+    /// One cause, however many tasks or nodes it affects.
+    public struct Cause: Hashable, Codable, Sendable {
+        /// `service web`, `release 3`, `node alpha, beta`
+        public var about: String
+        public var reason: Reason
+        /// The service whose replicas it affects, and how many of them.
+        public var service: String?
+        public var replicas: Int?
+        /// When it last occurred; nil while it lasts.
+        public var at: Timestamp?
+        /// The release that failed because of it.
+        public var failedRelease: Int?
+        /// The task whose log explains it, and its name, such as `web.2`.
+        public var task: TaskID?
+        public var taskName: String?
+        /// The last lines of that log.
+        public var log: [String]?
+
+        private static let namedMax = 8
+
+        public init(about: String, reason: Reason) {
+            self.about = about
+            self.reason = reason
+        }
+
+        /// One cause for each distinct reason of the items, in their order.
+        public static func grouped(_ items: [Item]) -> [Cause] {
+            var reasons: [Reason] = []
+            var subjects: [Reason: [String]] = [:]
+            for item in items {
+                guard let reason = item.reason else { continue }
+                if subjects[reason] == nil { reasons.append(reason) }
+                if subjects[reason]?.contains(item.about) != true { subjects[reason, default: []].append(item.about) }
+            }
+            return reasons.map { Cause(about: joined(subjects[$0] ?? []), reason: $0) }
+        }
+
+        /// `node a` and `node b` become `node a, b`.
+        private static func joined(_ subjects: [String]) -> String {
+            let words: [[Substring]] = subjects.prefix(namedMax).map { $0.split(separator: " ") }
+            guard let first = words.first else { return "" }
+            let isAlike: Bool = words.allSatisfy { $0.dropLast() == first.dropLast() }
+            let others: [String] = words.dropFirst().map { (isAlike ? Array($0.suffix(1)) : $0).joined(separator: " ") }
+            let named: String = ([subjects[0]] + others).joined(separator: ", ")
+            return subjects.count > namedMax ? "\(named) and \(subjects.count - namedMax) more" : named
+        }
+    }
+
     /// app, task or node.
     public var kind: String
     public var name: String
     /// One sentence.
     public var answer: String
     public var items: [Item]
+    /// `answer` without the cause; nil when they are the same.
+    public var summary: String?
+    /// `items` grouped by cause; nil from a node before 0.3.0.
+    public var causes: [Cause]?
 
-    public init(kind: String, name: String, answer: String, items: [Item]) {
+    public init(
+        kind: String, name: String, answer: String, items: [Item], summary: String? = nil, causes: [Cause]? = nil
+    ) {
+        self.summary = summary
+        self.causes = causes
         self.kind = kind
         self.name = name
         self.answer = answer

@@ -8,10 +8,10 @@ internal import Model
 
 struct AlertAck: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "ack", abstract: "Say that you look after an alert.",
+        commandName: "ack", abstract: "Acknowledge an alert.",
         discussion: "Example:\n  hivemind alert ack node_down/node-2")
 
-    @Argument(help: "Its id, as `hivemind alert ls` shows it; or several.", completion: .custom(completeNames))
+    @Argument(help: "One or more alert IDs, as shown by `hivemind alert ls`.", completion: .custom(completeNames))
     var ids: [String]
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -22,7 +22,7 @@ struct AlertAck: AsyncParsableCommand {
         try await EachOf.run(ids) { id in
             let request = AlertAnswerRequest(id: id)
             let alert = try await client.call(AlertAPI.answer, body: request)
-            try output.show(json: alert.body, names: [id]) { _ in "alert `\(id)` is seen\n" }
+            try output.show(json: alert.body, names: [id]) { _ in "alert `\(id)` acknowledged\n" }
         }
         output.next("alert ls")
     }

@@ -5,7 +5,7 @@ package struct AlertCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "alert", abstract: "See what needs somebody's attention.",
+        commandName: "alert", abstract: "Manage alerts.",
         subcommands: [AlertList.self, AlertAck.self, AlertSilence.self, AlertRuleCommand.self])
 }
 
@@ -13,6 +13,6 @@ package struct NotifyCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "notify", abstract: "Have people told of alerts.",
+        commandName: "notify", abstract: "Manage notification targets.",
         subcommands: [NotifyAdd.self, NotifyList.self, NotifyTest.self, NotifyDelete.self])
 }

@@ -7,18 +7,18 @@ internal import Model
 
 struct AlertList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List alerts: what needs attention now, and since when.",
+        commandName: "ls", abstract: "List alerts.",
         discussion: """
-            There are alerts for apps with too few replicas, that crash again and again or
-            run out of memory, for nodes that do not answer, disks that fill, certificates
-            that end, schedules whose last job failed, and voters that must not be lost.
-            `hivemind alert rule ls` names all that is watched.
+            Alerts fire for apps that have too few replicas, crash repeatedly or run out of
+            memory, and for unreachable nodes, disks that are filling up, expiring
+            certificates, schedules whose last job failed, and voters that the quorum
+            cannot afford to lose. `hivemind alert rule ls` lists all rules.
 
             Example:
               hivemind alert ls
             """, aliases: ["list"])
 
-    @Flag(help: "Also those that are over.")
+    @Flag(help: "Include resolved alerts.")
     var all = false
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -32,7 +32,7 @@ struct AlertList: AsyncParsableCommand {
         let now = output.terminal.now()
         let shown = alerts.value.items
         try output.show(json: alerts.body, names: shown.map(\.id)) { style in
-            guard !shown.isEmpty else { return "nothing needs attention\n" }
+            guard !shown.isEmpty else { return "no active alerts\n" }
             let rows = shown.map { alert in
                 [
                     Cell(alert.id, alert.endedAt == nil ? .bad : .dim), Cell(Format.age(alert.since, now: now)),
@@ -47,6 +47,6 @@ struct AlertList: AsyncParsableCommand {
     private static func state(_ alert: AlertView, now: Timestamp) -> String {
         if alert.endedAt != nil { return "over" }
         if let until = alert.silencedUntil, until > now { return "silenced" }
-        return alert.ackedBy.map { "seen by \($0)" } ?? "open"
+        return alert.ackedBy.map { "acknowledged by \($0)" } ?? "open"
     }
 }

@@ -8,14 +8,14 @@ internal import Model
 
 struct AlertRuleCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rule", abstract: "See what is watched, and say what is not to be.",
+        commandName: "rule", abstract: "List, enable or disable alert rules.",
         subcommands: [AlertRuleList.self, AlertRuleEnable.self, AlertRuleDisable.self])
 }
 
 /// The rules a verb is about, one or more.
 struct AlertRulesArgument: ParsableArguments {
     @Argument(
-        help: "Its name, as `hivemind alert rule ls` shows it; or several.",
+        help: "One or more rule names, as shown by `hivemind alert rule ls`.",
         completion: .list(AlertRule.allCases.map(\.rawValue)))
     var names: [String]
 
@@ -26,7 +26,7 @@ struct AlertRulesArgument: ParsableArguments {
             let request = AlertRuleRequest(enabled: enabled)
             let rule = try await client.call(AlertAPI.putRule, name, body: request)
             try output.show(json: rule.body, names: [name]) { _ in
-                enabled ? "`\(name)` is watched\n" : "`\(name)` is not watched any more\n"
+                enabled ? "alert rule `\(name)` enabled\n" : "alert rule `\(name)` disabled\n"
             }
         }
         output.next("alert rule ls")

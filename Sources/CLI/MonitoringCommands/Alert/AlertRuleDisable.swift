@@ -4,10 +4,10 @@ internal import Console
 
 struct AlertRuleDisable: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "disable", abstract: "Watch something no more, in the whole cluster.",
+        commandName: "disable", abstract: "Disable an alert rule for the whole cluster.",
         discussion: """
-            What the rule has said ends, and nobody is told of that. For one alert and a
-            while there is `hivemind alert silence`.
+            The rule's active alerts are resolved without a notification. To mute a single
+            alert for a limited time, use `hivemind alert silence`.
 
             Example:
               hivemind alert rule disable schedule_held

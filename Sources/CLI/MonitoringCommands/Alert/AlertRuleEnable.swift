@@ -4,7 +4,7 @@ internal import Console
 
 struct AlertRuleEnable: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "enable", abstract: "Watch something again.",
+        commandName: "enable", abstract: "Enable an alert rule.",
         discussion: "Example:\n  hivemind alert rule enable disk_filling")
 
     @OptionGroup var rules: AlertRulesArgument

@@ -7,7 +7,7 @@ internal import Model
 
 struct AlertRuleList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List what is watched, and what is switched off.",
+        commandName: "ls", abstract: "List alert rules.",
         discussion: "Example:\n  hivemind alert rule ls", aliases: ["list"])
 
     @OptionGroup var watch: WatchOption

@@ -9,12 +9,14 @@ internal import Parse
 
 struct AlertSilence: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "silence", abstract: "Say nothing of an alert for a while.",
+        commandName: "silence", abstract: "Silence an alert for a limited time.",
         discussion: "Example:\n  hivemind alert silence app_short/default/web --for 2h")
 
-    @Argument(help: "Its id, as `hivemind alert ls` shows it; or several.", completion: .custom(completeNames))
+    @Argument(help: "One or more alert IDs, as shown by `hivemind alert ls`.", completion: .custom(completeNames))
     var ids: [String]
-    @Option(name: [.customLong("for"), .long], help: ArgumentHelp("For so long (default 1h).", valueName: "duration"))
+    @Option(
+        name: [.customLong("for"), .long],
+        help: ArgumentHelp("Duration of the silence (default 1h).", valueName: "duration"))
     var duration: String = "1h"
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -26,7 +28,7 @@ struct AlertSilence: AsyncParsableCommand {
         try await EachOf.run(ids) { id in
             let request = AlertAnswerRequest(id: id, silenceMilliseconds: time)
             let alert = try await client.call(AlertAPI.answer, body: request)
-            try output.show(json: alert.body, names: [id]) { _ in "alert `\(id)` is silent for \(duration)\n" }
+            try output.show(json: alert.body, names: [id]) { _ in "alert `\(id)` silenced for \(duration)\n" }
         }
         output.next("alert ls")
     }

@@ -8,33 +8,34 @@ internal import Parse
 
 /// A mail server, and whom it brings messages.
 struct MailOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("Who gets it; can be repeated.", valueName: "address"))
+    @Option(help: ArgumentHelp("Recipient's email address (repeatable).", valueName: "address"))
     var to: [String] = []
-    @Option(help: ArgumentHelp("Who it is from.", valueName: "address"))
+    @Option(help: ArgumentHelp("Sender's email address.", valueName: "address"))
     var from: String?
-    @Option(help: ArgumentHelp("The mail server, with port 587 unless it says another.", valueName: "host:port"))
+    @Option(help: ArgumentHelp("SMTP server (default port 587).", valueName: "host:port"))
     var smtp: String?
-    @Option(help: ArgumentHelp("User of the mail server.", valueName: "name"))
+    @Option(help: ArgumentHelp("User name for the SMTP server.", valueName: "name"))
     var user: String?
     @Option(
-        help: ArgumentHelp("File with that user's password, or - for standard input.", valueName: "path"),
+        help: ArgumentHelp("File with the SMTP password, or - for standard input.", valueName: "path"),
         completion: .file())
     var passwordFile: String?
     @Option(
         help: ArgumentHelp(
-            "starttls, tls or none, which everybody on the way can read (default tls on port 465, else starttls).",
+            "SMTP encryption: starttls, tls or none, which sends mail unencrypted (default tls on port 465, "
+                + "otherwise starttls).",
             valueName: "kind"))
     var tls: MailTarget.Encryption?
 
     func target(_ terminal: Terminal) throws -> MailTarget {
         guard let smtp, let from, !to.isEmpty else {
             throw CLIError.usage(
-                "mail takes --to, --from and --smtp",
+                "a mail target requires --to, --from and --smtp",
                 hint:
                     "hivemind notify add mail ops --to ops@example.com --from hivemind@example.com --smtp smtp.example.com"
             )
         }
-        guard user != nil || passwordFile == nil else { throw CLIError.usage("whose password? add --user NAME") }
+        guard user != nil || passwordFile == nil else { throw CLIError.usage("an SMTP password requires --user NAME") }
         let secret = try user.map { try password(of: $0, at: smtp, terminal) }
         do throws(Problem) {
             return try MailTarget(
@@ -45,7 +46,8 @@ struct MailOptions: ParsableArguments {
     /// - Throws: when there is an option that only mail has.
     func refuse(for kind: NotifyKind) throws {
         guard to.isEmpty, from == nil, smtp == nil, user == nil, passwordFile == nil, tls == nil else {
-            throw CLIError.usage("--to, --from, --smtp and their like are for mail, not for \(kind.rawValue)")
+            throw CLIError.usage(
+                "--to, --from, --smtp and the other mail options cannot be used with a \(kind.rawValue) target")
         }
     }
 
@@ -57,7 +59,7 @@ struct MailOptions: ParsableArguments {
             text = try TextFile.text(try terminal.readFile(source), name: source.name)
             while let last = text.last, last.isNewline { text.removeLast() }
         } else {
-            terminal.writeError(Array("password of \(user.printable) at \(server.printable): ".utf8))
+            terminal.writeError(Array("password for \(user.printable) at \(server.printable): ".utf8))
             text = terminal.readSecret() ?? ""
         }
         guard !text.isEmpty else { throw CLIError.usage("the password is empty", hint: "nothing was changed") }

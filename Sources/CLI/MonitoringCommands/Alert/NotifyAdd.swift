@@ -7,19 +7,19 @@ internal import Model
 
 struct NotifyAdd: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "add", abstract: "Tell a webhook, a Slack channel or people by mail of alerts.",
+        commandName: "add", abstract: "Send alerts to a webhook, Slack or email.",
         discussion: """
-            Once when one begins and once when it is over, from one node. A webhook gets
-            `{"event": "alert.began", "alert": {…}}`; slack is a line of text, which
-            Mattermost and others take as well. It is greeted first: an address that takes
-            nothing is refused. The address is kept like a secret; - reads it from standard
-            input.
+            One node sends a notification when an alert fires and when it is resolved. A
+            webhook receives `{"event": "alert.began", "alert": {…}}`. A slack target
+            receives a line of text, which Mattermost and others also accept. A test
+            message is sent first, and the target is not added if that fails. The URL is
+            stored as a secret; use - to read it from standard input.
 
-            With --events jobs somebody hears how jobs ended:
+            With --events jobs, the target is notified when a job finishes:
             `{"event": "job.failed", "job": {…}}`, `job.completed` or `job.cancelled`.
 
-            Mail goes by a server of yours, over TLS. The password of its user is asked for
-            on the terminal, or read from a file or standard input.
+            Email is sent through your SMTP server, over TLS. The password is read from a
+            terminal prompt, a file or standard input.
 
             Examples:
               hivemind notify add webhook https://ops.example.com/hook
@@ -28,15 +28,15 @@ struct NotifyAdd: AsyncParsableCommand {
               hivemind notify add mail ops --to ops@example.com --from hivemind@example.com --smtp smtp.example.com:587 --user hivemind
             """)
 
-    @Argument(help: "webhook, slack or mail.")
+    @Argument(help: "Type of target: webhook, slack or mail.")
     var kind: NotifyKind
-    @Argument(help: "Its address, or - for standard input; of mail, what it is called here.")
+    @Argument(help: "URL of the target, or - to read it from standard input. For mail, the name of the target.")
     var url: String
-    @Option(help: ArgumentHelp("What it is called here (default the kind).", valueName: "name"))
+    @Option(help: ArgumentHelp("Name of the notification target (default: its type).", valueName: "name"))
     var name: String?
     @Option(
         help: ArgumentHelp(
-            "Of what: alerts, jobs or both, as alerts,jobs (default alerts).", valueName: "what,…"))
+            "Events to send: alerts, jobs or alerts,jobs (default alerts).", valueName: "what,…"))
     var events: [String] = []
     @OptionGroup(title: "Mail") var mail: MailOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -63,7 +63,7 @@ struct NotifyAdd: AsyncParsableCommand {
         let target = try await global.client().call(NotifyAPI.put, name, body: request)
         let told = (target.value.events ?? [.alerts]).map(\.rawValue).joined(separator: " and ")
         try output.show(json: target.body, names: [name]) { _ in
-            "`\(name)` at \(target.value.host) is told of \(told)\n"
+            "notification target `\(name)` at \(target.value.host) added for \(told)\n"
         }
         if let warning = target.value.warning { output.note("warning: \(warning.printable)") }
         output.next("alert ls", "notify rm \(name)")
@@ -76,8 +76,8 @@ struct NotifyAdd: AsyncParsableCommand {
         let topics = words.compactMap { NotifyTopic(rawValue: $0) }
         guard !topics.isEmpty, topics.count == words.count else {
             throw CLIError.usage(
-                "nobody is told of `\(events.joined(separator: ",").printable)`",
-                hint: "--events takes alerts, jobs or both, as alerts,jobs")
+                "invalid --events `\(events.joined(separator: ",").printable)`",
+                hint: "use alerts, jobs or alerts,jobs")
         }
         return topics
     }

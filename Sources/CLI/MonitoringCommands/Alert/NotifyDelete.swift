@@ -8,7 +8,7 @@ internal import Model
 
 struct NotifyDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Tell somebody no more.",
+        commandName: "delete", abstract: "Delete a notification target.",
         discussion: "Example:\n  hivemind notify delete team",
         aliases: ["rm"])
 
@@ -25,7 +25,7 @@ struct NotifyDelete: AsyncParsableCommand {
         let client = global.client()
         try await EachOf.run(names) { name in
             let reply = try await client.send(NotifyAPI.delete, name)
-            try output.show(json: reply.body, names: [name]) { _ in "`\(name)` is told no more\n" }
+            try output.show(json: reply.body, names: [name]) { _ in "notification target `\(name)` deleted\n" }
         }
         output.next("notify ls")
     }

@@ -7,7 +7,7 @@ internal import Model
 
 struct NotifyList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List who is told of alerts.", discussion: "Example:\n  hivemind notify ls",
+        commandName: "ls", abstract: "List notification targets.", discussion: "Example:\n  hivemind notify ls",
         aliases: ["list"])
 
     @OptionGroup var watch: WatchOption

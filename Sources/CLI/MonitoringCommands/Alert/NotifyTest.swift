@@ -8,8 +8,8 @@ internal import Model
 
 struct NotifyTest: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "test", abstract: "Send somebody who is told of alerts a message now.",
-        discussion: "Says what was answered.\n\nExample:\n  hivemind notify test slack")
+        commandName: "test", abstract: "Send a test message to a notification target.",
+        discussion: "Prints the target's response.\n\nExample:\n  hivemind notify test slack")
 
     @OptionGroup var target: NameArgument
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -21,7 +21,8 @@ struct NotifyTest: AsyncParsableCommand {
         let answer: Answer<NotifyTestView> = try global.client().decode(reply)
         try output.show(json: answer.body, names: [name]) { _ in
             let said = answer.value.answer ?? "status \(answer.value.status)"
-            return "`\(name)` at \(answer.value.host) took it: \(said) after \(answer.value.milliseconds) ms\n"
+            return "`\(name)` at \(answer.value.host) accepted the test message: \(said) after "
+                + "\(answer.value.milliseconds) ms\n"
         }
     }
 }

@@ -10,24 +10,27 @@ package struct AuditCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "audit", abstract: "See who changed or entered what.", subcommands: [AuditList.self])
+        commandName: "audit", abstract: "Show the audit log.", subcommands: [AuditList.self])
 }
 
 struct AuditList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List what people and programs asked for and were given, for admins.",
+        commandName: "ls", abstract: "List audit log entries (admins only).",
         discussion: """
-            Every change by API or command line, and every program run or file copied in a
-            container; the last 20,000 lines are kept, the same on every node. Nobody can
-            change them. Many writes of one kind in a second are one line.
+            The audit log records every change made through the API or CLI, and every
+            command run or file copied in a container. It keeps the last 20,000 entries, is
+            the same on every node, and cannot be edited. Many writes of the same kind
+            within one second are one entry.
 
             Example:
               hivemind audit ls --since 24h
             """, aliases: ["list"])
 
-    @Option(help: ArgumentHelp("From then on: 10m, 2h, or an RFC 3339 time.", valueName: "when"))
+    @Option(help: ArgumentHelp("Show entries since this time: 10m, 2h or an RFC 3339 time.", valueName: "time"))
     var since: String?
-    @Option(name: [.customShort("n"), .long], help: ArgumentHelp("At most so many, the last ones.", valueName: "n"))
+    @Option(
+        name: [.customShort("n"), .long],
+        help: ArgumentHelp("Maximum number of entries to show; the newest are kept.", valueName: "n"))
     var limit: Int = 200
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions

@@ -83,13 +83,15 @@ package struct Checkup: Sendable {
         if status.leader == nil {
             found.append(
                 Finding(
-                    about: about, problem: "it knows no leader: nothing can be changed",
-                    remedy: "start nodes that are down: a majority has to answer"))
+                    about: about, problem: "the node has no leader, so changes are rejected",
+                    remedy: "start the nodes that are down: a majority of the voters must be reachable"))
         }
         return found
             + status.conditions.map { (condition: String) -> Finding in
                 var hint: String? = status.obstacles?.first { $0.message == condition }?.hint
-                if hint == nil, condition.contains("is an address of `lo` only") { hint = Hints.loopbackCluster }
+                // Nodes before 0.3.0 report it only in the text.
+                let isLoopback = condition == status.loopbackCondition || condition.contains("an address of `lo` only")
+                if hint == nil, isLoopback { hint = Hints.loopbackCluster }
                 return Finding(about: about, problem: condition, remedy: hint)
             }
     }
@@ -102,22 +104,25 @@ package struct Checkup: Sendable {
             var found: [Finding] = []
             if node.state == "down" || node.state == "suspect" {
                 found.append(
-                    Finding(about: about, problem: "it does not answer", remedy: "see `hivemind why node \(node.name)`")
+                    Finding(
+                        about: about, problem: "the node is not responding",
+                        remedy: "run `hivemind why node \(node.name)`")
                 )
             }
             if let runtime = node.runtime, !runtime.isReady, node.state == "ready" {
                 found.append(
                     Finding(
-                        about: about, problem: "its containerd is not ready",
-                        remedy: "see `journalctl -u hivemind` there"))
+                        about: about, problem: "containerd is not ready",
+                        remedy: "run `journalctl -u hivemind` on that node"))
             }
             return found + (node.obstacles ?? []).map { Finding(about: about, problem: $0.message, remedy: $0.hint) }
         }
         if versions.count > 1 {
             found.append(
                 Finding(
-                    about: "cluster", problem: "its nodes run versions \(versions.sorted().joined(separator: " and "))",
-                    remedy: "upgrade the older ones"))
+                    about: "cluster",
+                    problem: "the nodes run different versions: \(versions.sorted().joined(separator: " and "))",
+                    remedy: "upgrade the older nodes"))
         }
         return found
     }
@@ -145,9 +150,9 @@ package struct Checkup: Sendable {
             let unused = disk.images.unusedBytes
             return Finding(
                 about: "node `\(disk.node)`",
-                problem: "its disk is nearly full: \(Format.bytes(free)) of \(Format.bytes(total)) are free",
+                problem: "the disk is nearly full: \(Format.bytes(free)) of \(Format.bytes(total)) free",
                 remedy: unused > 0
-                    ? "hivemind system prune frees up to \(Format.bytes(unused))" : "see `hivemind system df`")
+                    ? "run `hivemind system prune` to free up to \(Format.bytes(unused))" : "run `hivemind system df`")
         }
     }
 
@@ -157,7 +162,9 @@ package struct Checkup: Sendable {
             guard let days = certificate.daysLeft, days < Self.daysMin else { return nil }
             return Finding(
                 about: "node `\(certificate.node)`",
-                problem: days < 0 ? "its certificate has expired" : "its certificate ends in \(days) days",
+                problem: days < 0
+                    ? "the node's certificate has expired"
+                    : "its certificate expires in \(days == 1 ? "1 day" : "\(days) days")",
                 remedy: "hivemind security certs renew \(certificate.node)")
         }
     }
@@ -187,7 +194,7 @@ package struct Checkup: Sendable {
             let counts = "\(app.replicas.ready) of \(app.replicas.desired) ready"
             let fault = Finding(
                 about: "app `\(app.name)`", problem: app.reason.map { "\(counts): \($0.message)" } ?? counts,
-                remedy: app.reason?.hint ?? "see `hivemind why app \(app.name)\(other)`")
+                remedy: app.reason?.hint ?? "run `hivemind why app \(app.name)\(other)`")
             return [fault] + stopped
         }
     }

@@ -5,11 +5,11 @@ internal import Model
 
 package struct DoctorCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "doctor", abstract: "Look at the whole cluster and say what is to be done.",
+        commandName: "doctor", abstract: "Check the cluster for problems.",
         discussion: """
-            Nodes, the network between them, disks, certificates and apps: a line for each
-            thing that is wrong, with the command that helps. Ends with 1 when there is
-            one.
+            Checks nodes, the network between them, disks, certificates and apps. Prints
+            one line for each problem, with the command that fixes it. Exits with code 1 if
+            there is a problem.
 
             Example:
               hivemind doctor
@@ -27,9 +27,9 @@ package struct DoctorCommand: AsyncParsableCommand {
             ["WHERE", "WHAT IS WRONG", "WHAT HELPS"],
             findings.map { [Cell($0.about), Cell($0.problem.printable, .bad), Cell($0.remedy?.printable)] })
         try output.show(json: Array(try JSON.encode(report)), names: findings.map(\.about)) {
-            findings.isEmpty ? "all is well\n" : table.rendered($0)
+            findings.isEmpty ? "no problems found\n" : table.rendered($0)
         }
-        for limit in report.limits { output.note("this machine: \(limit.printable)") }
+        for limit in report.limits { output.note("limitation of this machine: \(limit.printable)") }
         if !findings.isEmpty { throw ExitCode(1) }
     }
 }

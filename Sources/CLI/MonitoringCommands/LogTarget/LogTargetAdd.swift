@@ -9,15 +9,15 @@ internal import Parse
 
 struct LogTargetAdd: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "add", abstract: "Send what containers write somewhere.",
+        commandName: "add", abstract: "Forward container logs to a log server.",
         discussion: """
-            Every node sends the lines of its own containers from now on, in order, and
-            goes on where it stopped when the target was away. An address begins with
+            Each node forwards the new log lines of its own containers, in order. After an
+            outage of the target, it resumes where it stopped. The URL starts with
             syslog://, syslog+udp://, syslog+tls://, loki+http://, loki+https://,
-            otlp+http:// or otlp+https://. It may have a user and password in it, and is
-            kept like a secret; - reads it from standard input.
+            otlp+http:// or otlp+https://. It can contain a user name and password, and is
+            stored as a secret; use - to read it from standard input.
 
-            A line is sent there first: a target that takes nothing is refused.
+            A test line is sent first, and the target is not added if that fails.
 
             Examples:
               hivemind log-target add syslog --to syslog+tls://logs.example.com
@@ -25,35 +25,39 @@ struct LogTargetAdd: AsyncParsableCommand {
               hivemind log-target add cloud --to otlp+https://otlp.example.com --headers token.txt
             """)
 
-    @Argument(help: "What it is called here.")
+    @Argument(help: "Name of the log target.")
     var name: String
-    @Option(help: ArgumentHelp("Its address, or - for standard input.", valueName: "address"))
+    @Option(help: ArgumentHelp("URL of the log server, or - to read it from standard input.", valueName: "address"))
     var to: String
     @Option(
-        name: .customLong("app"), help: ArgumentHelp("Only lines of this app; can be repeated.", valueName: "name"),
+        name: .customLong("app"),
+        help: ArgumentHelp("Forward only the logs of this app (repeatable).", valueName: "name"),
         completion: .custom(completeAppNames))
     var apps: [String] = []
     @Option(
         name: [.customShort("n"), .customLong("namespace")],
-        help: ArgumentHelp("Only lines of this namespace; can be repeated.", valueName: "name"))
+        help: ArgumentHelp("Forward only the logs of this namespace (repeatable).", valueName: "name"))
     var namespaces: [String] = []
     @Option(
         help: ArgumentHelp(
-            "File with headers to send, one `Name: value` a line: tokens, tenants; - for standard input.",
+            "File with HTTP headers to send, such as a token or tenant, one `Name: value` per line; - for standard "
+                + "input.",
             valueName: "path"),
         completion: .file())
     var headers: String?
-    @Flag(help: "Send traces of the API and of deploys there, and no lines; for otlp.") var traces = false
+    @Flag(help: "Send traces of API requests and deploys instead of logs (OTLP only).") var traces = false
     @OptionGroup(title: "Common") var global: GlobalOptions
 
     func run() async throws {
         let output = try global.result()
         guard to != "-" || headers != "-" else {
-            throw CLIError.usage("both the address and the headers are to come from standard input", hint: "use a file")
+            throw CLIError.usage(
+                "cannot read both the URL and the headers from standard input", hint: "put the headers in a file")
         }
         let address = to == "-" ? try lines(of: "-", output.terminal).first ?? "" : to
         if to != "-", to.contains("@") {
-            output.terminal.note("warning: others on this machine can see a password in a command: use --to -")
+            output.terminal.note(
+                "warning: other users of this machine can see a password in command arguments; use --to -")
         }
         let request = LogTargetRequest(
             url: Secret(address), headers: try headers.map { try lines(of: $0, output.terminal).map { Secret($0) } },
@@ -61,7 +65,7 @@ struct LogTargetAdd: AsyncParsableCommand {
             traces: traces ? true : nil)
         let target = try await global.client().call(LogTargetAPI.put, name, body: request)
         try output.show(json: target.body, names: [name]) { _ in
-            "\(traces ? "traces" : "lines") are sent to `\(name)` at \(target.value.host)\n"
+            "\(traces ? "traces" : "logs") are now sent to `\(name)` at \(target.value.host)\n"
         }
         output.next("log-target ls", "log-target rm \(name)")
     }

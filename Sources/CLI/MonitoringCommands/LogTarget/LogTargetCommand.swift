@@ -5,6 +5,6 @@ package struct LogTargetCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "log-target", abstract: "Send what containers write to syslog, Loki or OpenTelemetry.",
+        commandName: "log-target", abstract: "Forward logs to syslog, Loki or OpenTelemetry.",
         subcommands: [LogTargetAdd.self, LogTargetList.self, LogTargetTest.self, LogTargetDelete.self])
 }

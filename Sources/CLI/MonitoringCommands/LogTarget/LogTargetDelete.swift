@@ -8,7 +8,7 @@ internal import Model
 
 struct LogTargetDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Send lines there no more.",
+        commandName: "delete", abstract: "Delete a log target.",
         discussion: "Example:\n  hivemind log-target delete loki", aliases: ["rm"])
 
     @OptionGroup var targets: NamesArgument
@@ -24,7 +24,7 @@ struct LogTargetDelete: AsyncParsableCommand {
         let client = global.client()
         try await EachOf.run(names) { name in
             let reply = try await client.send(LogTargetAPI.delete, name)
-            try output.show(json: reply.body, names: [name]) { _ in "nothing is sent to `\(name)` any more\n" }
+            try output.show(json: reply.body, names: [name]) { _ in "log target `\(name)` deleted\n" }
         }
         output.next("log-target ls")
     }

@@ -7,10 +7,11 @@ internal import Model
 
 struct LogTargetList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List where lines are sent, and how far each node is.",
+        commandName: "ls", abstract: "List log targets and each node's progress.",
         discussion: """
-            LAG is how old the oldest line is that waits. LOST were deleted by rotation
-            before they could be sent, REFUSED are those the target will never take.
+            LAG is the age of the oldest unsent line. LOST counts lines that log rotation
+            deleted before they were sent. REFUSED counts lines that the target permanently
+            rejected.
 
             Example:
               hivemind log-target ls
@@ -56,7 +57,7 @@ struct LogTargetList: AsyncParsableCommand {
             }
         }
         for node in items.first?.silent ?? [] {
-            output.note("note: node `\(node.node)` does not say how far it is: \(node.why)")
+            output.note("note: cannot get the forwarding status of node `\(node.node)`: \(node.why)")
         }
         if items.isEmpty { output.next("log-target add NAME --to loki+http://HOST:3100") }
     }

@@ -8,8 +8,8 @@ internal import Model
 
 struct LogTargetTest: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "test", abstract: "Send a line to a log target now, from every node.",
-        discussion: "Ends with 1 when a node could not.\n\nExample:\n  hivemind log-target test loki")
+        commandName: "test", abstract: "Send a test line to a log target from every node.",
+        discussion: "Exits with code 1 if any node fails.\n\nExample:\n  hivemind log-target test loki")
 
     @OptionGroup var target: NameArgument
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -23,15 +23,17 @@ struct LogTargetTest: AsyncParsableCommand {
         try output.show(json: answer.body, names: trials.map(\.node)) {
             Table(
                 ["NODE", "TIME", "ANSWER"],
-                trials.map { [Cell($0.node), Cell("\($0.milliseconds) ms"), Cell($0.error ?? "took it")] }
+                trials.map { [Cell($0.node), Cell("\($0.milliseconds) ms"), Cell($0.error ?? "accepted")] }
             ).rendered($0)
         }
-        for node in silent { output.note("note: node `\(node.node)` could not be asked: \(node.why)") }
+        for node in silent { output.note("note: cannot reach node `\(node.node)`: \(node.why)") }
         let failed = trials.count { $0.error != nil } + silent.count
         guard failed == 0 else {
             throw CLIError(
-                .general, "\(failed) of \(trials.count + silent.count) nodes could not send a line to `\(name)`",
-                hint: "each node sends its own lines: it has to reach the target")
+                .general,
+                "cannot send a test line to `\(name)` from \(failed) of "
+                    + "\(plural(trials.count + silent.count, "node"))",
+                hint: "check that every node can reach the log target; each node sends its own logs")
         }
     }
 }
