@@ -217,7 +217,7 @@ struct VerbTests {
         #expect(daemon.log.contains("PUT /v1/crons/dump"))
         _ = await hivemind("why", "web", daemon: daemon)
         #expect(daemon.log.contains("GET /v1/why/app/web"))
-        #expect(await hivemind("why", "node", daemon: daemon).err.contains("its name is missing"))
+        #expect(await hivemind("why", "node", daemon: daemon).err.contains("missing node name"))
     }
 
     @Test func `a notice among log lines is no data`() async {

@@ -36,7 +36,7 @@ import Testing
         #expect(try stopped(services, []).isEmpty)
         let items = try stopped(services, [stop("web")])
         #expect(items.map(\.about) == ["service web"])
-        #expect(items.first?.reason?.message == "somebody stopped it at 1970-01-01T00:00:02.000Z")
+        #expect(items.first?.reason?.message == "stopped manually at 1970-01-01T00:00:02.000Z")
         #expect(items.first?.reason?.hint == "hivemind start shop/web")
     }
 
@@ -58,7 +58,7 @@ import Testing
         let item = try #require(WhyApp.failure(of: rollout(.rolledBack, cause), key))
         #expect(item.about == "release 3 at 1970-01-01T00:00:01.000Z")
         #expect(item.reason?.code == .crashLoop)
-        #expect(item.reason?.message == "it failed, and the release before it runs again: task t1 keeps ending")
+        #expect(item.reason?.message == "failed and was rolled back: task t1 keeps ending")
         let hint = item.reason?.hint ?? ""
         for words in ["mend it; ", "hivemind app history shop`", "hivemind logs shop --previous`"] {
             #expect(hint.contains(words), "\(hint)")

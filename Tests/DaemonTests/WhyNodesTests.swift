@@ -17,8 +17,8 @@ import Testing
         func said(_ name: String) -> String {
             WhyNodes.missed(name, by: shop, among: services)?.reason?.description ?? ""
         }
-        #expect(said("main-bd").contains("ask for `main-db`"))
-        #expect(said("cache").contains("ask for `cache.blog`"))
+        #expect(said("main-bd").contains("use the host name `main-db`"))
+        #expect(said("cache").contains("use the host name `cache.blog`"))
         #expect(said("queue").contains("another namespace") && !said("queue").contains("team"))
         #expect(said("main-db").isEmpty && said("printer").isEmpty)
     }
@@ -28,7 +28,7 @@ import Testing
         lookups.failuresInRow = 1
         #expect(WhyNodes.upstream(of: "a", lookups) == nil)
         lookups.failuresInRow = 3
-        #expect(WhyNodes.upstream(of: "a", lookups)?.reason?.message.contains("no name server") == true)
+        #expect(WhyNodes.upstream(of: "a", lookups)?.reason?.message.contains("no DNS server") == true)
         lookups.upstreams = ["192.0.2.1"]
         #expect(WhyNodes.upstream(of: "a", lookups)?.reason?.hint?.contains("dig @192.0.2.1") == true)
     }

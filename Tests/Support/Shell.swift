@@ -17,6 +17,8 @@ public struct ShellOutput: Sendable, CustomStringConvertible {
         while end > stdout.startIndex, stdout[stdout.index(before: end)].isNewline { end = stdout.index(before: end) }
         return String(stdout[..<end])
     }
+    /// With single spaces for all white space, to find a phrase in wrapped text.
+    public var unwrapped: String { stdout.split(whereSeparator: \.isWhitespace).joined(separator: " ") }
     public var lines: [String] { text.isEmpty ? [] : text.split(separator: "\n").map(String.init) }
 
     public var description: String {

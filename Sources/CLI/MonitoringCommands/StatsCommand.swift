@@ -31,7 +31,7 @@ package struct StatsCommand: AsyncParsableCommand {
     var targets: [String] = []
     @Flag(name: .customLong("no-stream"), help: "Print the statistics once and exit.")
     var isOnce = false
-    @Option(name: .customLong("by"), help: ArgumentHelp("Show total usage per app or per node.", valueName: "what"))
+    @Option(name: .customLong("by"), help: ArgumentHelp("Show total usage per app or per node.", valueName: "group"))
     var grouping: Grouping?
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") package var scope: NamespaceOption

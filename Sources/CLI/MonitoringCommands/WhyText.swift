@@ -31,7 +31,7 @@ enum WhyText {
 
     private static func subject(of cause: WhyView.Cause) -> String {
         var details: [String] = []
-        if let count = cause.replicas { details.append(count == 1 ? "1 replica" : "\(count) replicas") }
+        if let count = cause.replicas { details.append(plural(count, "replica")) }
         if let at = cause.at { details.append("at \(at)") }
         return details.isEmpty ? cause.about : "\(cause.about) (\(details.joined(separator: ", ")))"
     }

@@ -275,7 +275,7 @@ extension NodeBackend {
             (try $0.livingTasks(node: node.id), try $0.goneDevices(on: node.id))
         }
         let takes = node.liveness == .ready && node.availability == .active
-        let tasks: String = living.count == 1 ? "1 task" : "\(living.count) tasks"
+        let tasks: String = plural(living.count, "task")
         var answer = "node `\(node.name)` is \(node.state), has \(tasks) and accepts \(takes ? "" : "no ")new tasks"
         if !node.taints.isEmpty {
             answer += "; only services that tolerate \(node.taints.joined(separator: ", ")) can run on it"

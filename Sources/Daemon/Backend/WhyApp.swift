@@ -39,9 +39,9 @@ enum WhyApp {
     /// Whether the items already explain the app's own reason, which may have other words or a later restart count.
     static func isReported(_ reason: Reason, by items: [WhyView.Item]) -> Bool {
         items.contains { item in
-            guard let other = item.reason, other.code == reason.code else { return false }
-            // Many unrelated reasons have this code.
-            return reason.code != .waiting || other.message == reason.message
+            guard let other = item.reason else { return false }
+            // Many unrelated reasons have the code `waiting`. The reason of a placement quotes that of each node.
+            return other.code == reason.code && reason.code != .waiting || reason.message.contains(other.message)
         }
     }
 

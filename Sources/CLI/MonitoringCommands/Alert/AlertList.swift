@@ -45,7 +45,7 @@ struct AlertList: AsyncParsableCommand {
     }
 
     private static func state(_ alert: AlertView, now: Timestamp) -> String {
-        if alert.endedAt != nil { return "over" }
+        if alert.endedAt != nil { return "resolved" }
         if let until = alert.silencedUntil, until > now { return "silenced" }
         return alert.ackedBy.map { "acknowledged by \($0)" } ?? "open"
     }

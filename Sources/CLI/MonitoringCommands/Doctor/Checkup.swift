@@ -164,7 +164,7 @@ package struct Checkup: Sendable {
                 about: "node `\(certificate.node)`",
                 problem: days < 0
                     ? "the node's certificate has expired"
-                    : "its certificate expires in \(days == 1 ? "1 day" : "\(days) days")",
+                    : "the node's certificate expires in \(plural(days, "day"))",
                 remedy: "hivemind security certs renew \(certificate.node)")
         }
     }
