@@ -130,7 +130,7 @@ struct EventsTests {
             .on("GET /v1/events?after=41", APIReply(status: 200, body: live), .problem(Self.gone))
         let result = await hivemind("events", "--after", "40", daemon: daemon)
         #expect(result.out == "41        cancelled  job    m.install\n", "\(result)")
-        let marks: [Substring] = result.err.split(separator: "\n").filter { $0.hasSuffix("it is live") }
+        let marks: [Substring] = result.err.split(separator: "\n").filter { $0.hasSuffix("live events follow") }
         #expect(marks.count == 1, "\(result)")
     }
 

@@ -199,7 +199,7 @@ struct DailyVerbTests {
         let daemon = FakeDaemon().on(
             "POST /v1/notify/team/test", .ok(NotifyTestView(name: "team", host: "h", status: 204, milliseconds: 12)))
         let result = await hivemind("notify", "test", "team", daemon: daemon)
-        #expect(result.out == "`team` at h took it: status 204 after 12 ms\n", "\(result)")
+        #expect(result.out == "`team` at h accepted the test message: status 204 after 12 ms\n", "\(result)")
     }
 
     @Test func `mail is told of alerts by a server whose password is no argument`() async throws {
@@ -232,7 +232,7 @@ struct DailyVerbTests {
                 events: [.jobs])
             let daemon = FakeDaemon().on("PUT /v1/notify/webhook", .ok(view))
             let result = await hivemind(["notify", "add", "webhook", "https://ci.example"] + words, daemon: daemon)
-            #expect(result.out == "`webhook` at ci.example is told of jobs\n", "\(result)")
+            #expect(result.out == "notification target `webhook` at ci.example added for jobs\n", "\(result)")
             guard case .bytes(let bytes)? = daemon.requests.first?.body else { return nil }
             return try JSON.decode(NotifyRequest.self, from: Data(bytes)).events
         }
@@ -251,7 +251,7 @@ struct DailyVerbTests {
         let list = await hivemind("alert", "rule", "ls", daemon: daemon)
         for word in ["node_down", "off", "a node does not answer"] { #expect(list.out.contains(word), "\(list)") }
         let off = await hivemind("alert", "rule", "disable", "node_down", daemon: daemon)
-        #expect(off.out == "`node_down` is not watched any more\n", "\(off)")
+        #expect(off.out == "alert rule `node_down` disabled\n", "\(off)")
         guard case .bytes(let bytes)? = daemon.requests.last?.body else {
             Issue.record("nothing was sent")
             return
@@ -289,7 +289,7 @@ struct DailyVerbTests {
         #expect(request.url.text == "loki+https://logs.example.com" && request.apps == ["web"])
         #expect(request.headers?.map(\.text) == ["Authorization: Bearer x"] && request.namespaces == nil)
         let tried = await hivemind("log-target", "test", "loki", daemon: daemon)
-        #expect(tried.status == 1 && tried.out.contains("took it") && tried.err.contains("1 of 2"), "\(tried)")
+        #expect(tried.status == 1 && tried.out.contains("accepted") && tried.err.contains("1 of 2"), "\(tried)")
     }
 
     @Test func `a flag that run does not know is not taken for an image`() async {

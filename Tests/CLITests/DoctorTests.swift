@@ -42,12 +42,14 @@ import Testing
 
     @Test func `a healthy cluster gets one line and 0`() async {
         let result = await hivemind("doctor", daemon: daemon())
-        #expect(result.status == 0 && result.out == "all is well\n", "\(result)")
+        #expect(result.status == 0 && result.out == "no problems found\n", "\(result)")
     }
 
     @Test func `what a machine cannot do is said, and is no fault`() async {
         let result = await hivemind("doctor", daemon: daemon(limits: ["the kernel does not account swap"]))
-        #expect(result.status == 0 && result.out == "all is well\n" && result.err.contains("account swap"), "\(result)")
+        #expect(
+            result.status == 0 && result.out == "no problems found\n" && result.err.contains("account swap"),
+            "\(result)")
     }
 
     @Test func `each thing that is wrong has a line with what helps, once`() async {
@@ -68,8 +70,8 @@ import Testing
         for (line, words) in zip(
             lines,
             [
-                ["node `alpha`", "the clock is wrong"], ["it does not answer", "why node alpha"],
-                ["3 GiB of 100 GiB are free", "system prune"],
+                ["node `alpha`", "the clock is wrong"], ["the node is not responding", "why node alpha"],
+                ["3 GiB of 100 GiB free", "system prune"],
                 ["app `web`", "1 of 3 ready: port 80 is taken", "choose another"],
             ])
         {

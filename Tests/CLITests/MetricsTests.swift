@@ -32,7 +32,7 @@ struct MetricsTests {
         #expect(lines[1].contains("web.2  cpu") && lines[1].contains("29.0 %   14.5 %  29.0 %  ▁▁"), "\(result.out)")
         #expect(lines[1].hasSuffix("▇██") || lines[1].hasSuffix("███"), "\(result.out)")
         #expect(lines[2].contains("memory") && lines[2].contains("4 KiB"), "\(result.out)")
-        #expect(result.err.contains("node `beta` does not tell what was used there: it is down"))
+        #expect(result.err.contains("cannot get metrics from node `beta`: it is down"))
         #expect(daemon.log.last?.contains("&target=web.2") == true, "\(daemon.log)")
     }
 

@@ -31,7 +31,7 @@ struct StatsTests {
             lines[2].contains("web.1") && lines[2].contains("12.3  60 MiB  64 MiB   93.8     3   2 KiB"),
             "\(result.out)")
         #expect(lines[3].contains("web.2") && lines[3].contains("beta"))
-        #expect(result.err.contains("node `gamma` does not tell what its tasks use: it is down"))
+        #expect(result.err.contains("cannot get statistics from node `gamma`: it is down"))
     }
 
     @Test func `programs get the answer as it came, with a null where nothing is known`() async throws {
@@ -109,6 +109,6 @@ struct StatsTests {
         let chosen = await hivemind("top", "web", "user,pid", "cmd", daemon: daemon)
         #expect(chosen.out == "USER   PID  COMMAND\nweb   4711  nginx: ?[31mmaster\n", "\(chosen)")
         let wrong = await hivemind("top", "web", "tty", daemon: daemon)
-        #expect(wrong.status == 2 && wrong.err.contains("there is no column `tty`") && wrong.err.contains("rss"))
+        #expect(wrong.status == 2 && wrong.err.contains("unknown column `tty`") && wrong.err.contains("rss"))
     }
 }

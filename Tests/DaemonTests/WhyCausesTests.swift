@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
 import Model
-import Store
 import Testing
 
 @testable import Backend
+@testable import Store
 
 @Suite struct WhyCausesTests {
     private let exit = TaskIncident(at: .epoch, exitCode: 1, reason: Reason(.exited, "exited with code 1"))

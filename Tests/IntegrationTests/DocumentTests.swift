@@ -228,7 +228,7 @@ extension BlackBox {
                     "app", "deploy", "second", "--image", "nginx:1.27", "--replicas", "2", "--port", port, "--no-wait"
                 ).checked()
                 try await eventually("one of two finds a node, and the other says why not") {
-                    let why = try await node.cli("why", "app", "second").stdout
+                    let why = try await node.cli("why", "app", "second").unwrapped
                     return try await node.json("ps", "second")["items"].array.count == 1
                         && why.contains("port 9000/tcp is taken by service `first` of `first`")
                 }
@@ -246,7 +246,7 @@ extension BlackBox {
                 #expect(drain.status == 7 && drain.stderr.contains("of app db"), "\(drain)")
                 #expect(drain.stderr.contains("stays with volume `data`"), "\(drain)")
                 let why = try await node.cli("why", "node", "node2").checked()
-                #expect(why.stdout.contains("hivemind volume move data --to node"), "\(why)")
+                #expect(why.unwrapped.contains("hivemind volume move data --to node"), "\(why)")
                 try await node.cli("app", "delete", "db", "--yes").checked()
                 // No other node takes it.
                 try await node.cli("node", "uncordon", "node2").checked()
@@ -254,7 +254,7 @@ extension BlackBox {
                     "app", "deploy", "pinned", "--image", "nginx:1.27", "--constraint", "node.hostname == node2"
                 ).checked()
                 let pinned = try await node.cli("node", "drain", "node2")
-                #expect(pinned.status == 7 && pinned.stderr.contains("no node takes its replacement"), "\(pinned)")
+                #expect(pinned.status == 7 && pinned.stderr.contains("no node can run its replacement"), "\(pinned)")
             }
         }
 

@@ -81,7 +81,7 @@ extension BlackBox {
             ).checked()
             #expect(switched.stderr.contains("hivemind app rollback web"), "\(switched)")
             #expect(try await daemon.runningTasks("web").count == 4)
-            #expect(try await daemon.cli("why", "web").checked().stdout.contains("all traffic"))
+            #expect(try await daemon.cli("why", "web").checked().unwrapped.contains("all traffic"))
             try await daemon.cli("app", "rollback", "web").checked()
             #expect(Set(try await daemon.waitRunning("web", 2).map(\.id)) == prepared, "they were there still")
         }

@@ -43,7 +43,7 @@ extension BlackBox {
                     try await daemon.runningTasks("hello").first { $0.id == tasks[0].id && $0.pid != tasks[0].pid }
                 }
                 #expect(replaced.restarts == 1)
-                let why = try await daemon.cli("why", "app", "hello").checked().stdout
+                let why = try await daemon.cli("why", "app", "hello").checked().unwrapped
                 #expect(why.contains("its health check failed 8 times in a row"), "\(why)")
 
                 // Who listens for itself alone is told so.

@@ -39,7 +39,7 @@ extension BlackBox.Compose {
                 == [true, true, true, false, false]
         }
         let why = try await daemon.cli("why", "app", "apart").checked()
-        #expect(why.stdout.contains("network `apart_back`"), "\(why)")
+        #expect(why.unwrapped.contains("network `apart_back`"), "\(why)")
 
         try await eventually("a container has read the empty secret") {
             try await daemon.json("ps", "apart", "--all").items.contains {
@@ -102,7 +102,7 @@ extension BlackBox.Compose {
         try await first.cli(policy + ["create", "inside"] + create + ["callee:80"]).checked()
         try await eventually("it calls the one that is named") { try await calls() == [true, false] }
         let why = try await second.cli("why", "app", "caller").checked()
-        #expect(why.stdout.contains("policy `inside`"), "\(why)")
+        #expect(why.unwrapped.contains("policy `inside`"), "\(why)")
         let items = try await second.json("security", "network-policy", "matrix").items
         let caller = items.first { $0["app"].string == "caller" }
         #expect(caller?["calls"].array.map { $0["app"].string } == ["callee"], "\(items)")

@@ -154,7 +154,7 @@ extension BlackBox {
                 }
                 for command in [["node", "info", "node2"], ["why", "node", "node2"], ["why", "app", "hello"]] {
                     let output = try await first.cli(command).checked()
-                    #expect(output.stdout.contains(said) && output.stdout.contains("nft insert rule"), "\(output)")
+                    #expect(output.unwrapped.contains(said) && output.stdout.contains("nft insert rule"), "\(output)")
                 }
                 let stopped = try await first.cli("network", "doctor")
                 #expect(stopped.status == 1 && stopped.stderr.contains("on node `node2`"), "\(stopped)")

@@ -91,10 +91,10 @@ extension BlackBox {
                 let app = try await other.ask("/v1/apps/db")
                 #expect(app["status"].string == "degraded" && app["replicas"]["ready"].int == 0, "\(app)")
                 let why = try await other.cli("why", "task", lost["id"].string ?? "").checked()
-                #expect(why.stdout.contains("node `\(home)` is not responding"), "\(why)")
+                #expect(why.unwrapped.contains("node `\(home)` is not responding"), "\(why)")
                 try await other.cli("node", "remove", home, "--yes").checked()
                 try await eventually("it says what is missing") {
-                    try await other.cli("why", "app", "db").stdout.contains("data")
+                    try await other.cli("why", "app", "db").unwrapped.contains("data")
                 }
                 #expect(try await cluster.places(of: "db", seenBy: other) == [])
                 try await other.cli("app", "delete", "db", "--yes").checked()

@@ -128,7 +128,7 @@ extension BlackBox {
                     try await daemon.cli("logs", "stuck").lines.count { $0.contains("no database") } >= 2
                 }
                 try await eventually("why names it", every: .milliseconds(200)) {
-                    try await daemon.cli("why", "app", "stuck").stdout.contains(
+                    try await daemon.cli("why", "app", "stuck").unwrapped.contains(
                         "init container `prep`: exited with code 3")
                 }
                 let work = "volumeMounts: [{name: work, mountPath: /work}]"

@@ -72,7 +72,7 @@ struct SimulatedRuntime {
                 try await eventually("one has the release") {
                     try await images() == ["example/web:1", "example/web:1", "example/web:2"]
                 }
-                #expect(try await cli("why", "web").checked().stdout.contains("hivemind app abort web"))
+                #expect(try await cli("why", "web").checked().unwrapped.contains("hivemind app abort web"))
                 try await cli("app", "promote", "web").checked()
                 try await eventually("all have it") {
                     try await images() == ["example/web:2", "example/web:2", "example/web:2"]

@@ -254,7 +254,7 @@ extension BlackBox {
                     ] {
                         try await eventually("\(node.name) says so") {
                             let shown = try await node.cli(words).checked()
-                            guard shown.stdout.contains("has 1 of it already") else { throw TestFailure("\(shown)") }
+                            guard shown.unwrapped.contains("has 1 of it already") else { throw TestFailure("\(shown)") }
                             return true
                         }
                     }

@@ -90,7 +90,7 @@ extension BlackBox {
             let told = try await daemon.cli("app", "autoscale", "shop", "--command", "echo many").checked()
             #expect(told.stderr.contains("which is no number"), "\(told)")
             try await eventually("it is said why nothing follows it", within: .seconds(60)) {
-                try await daemon.cli("why", "app", "shop").checked().stdout.contains("which is no number")
+                try await daemon.cli("why", "app", "shop").checked().unwrapped.contains("which is no number")
             }
             #expect(try await daemon.ask("/v1/apps/shop")["replicas"]["desired"].int == 4)
             try await daemon.cli("app", "autoscale", "shop", "--off").checked()

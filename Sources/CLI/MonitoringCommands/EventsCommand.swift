@@ -163,8 +163,8 @@ package struct EventsCommand: AsyncParsableCommand {
     /// What a person wants to see of the object without asking again.
     private static func detail(_ event: EventView, isWide: Bool) -> String? {
         switch event.object {
-        case .app(let app): "\(app.status.rawValue) \(app.replicas.ready)/\(app.replicas.desired)"
-        case .service(let service): "\(service.replicas.ready)/\(service.replicas.desired)"
+        case .app(let app): "\(app.status.rawValue) \(app.replicas.ready)/\(app.replicas.expected)"
+        case .service(let service): "\(service.replicas.ready)/\(service.replicas.expected)"
         case .task(let task):
             "\(task.app) \(task.state)\(task.reason.map { ": \($0.message)" } ?? "")\(isWide ? " on \(task.node)" : "")"
         case .node(let node): node.state

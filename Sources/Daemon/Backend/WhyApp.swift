@@ -21,9 +21,7 @@ enum WhyApp {
 
     /// The state of the app in one sentence.
     static func answer(_ app: AppView, cause: Reason?) -> String {
-        let counts = app.replicas
-        let noun: String = counts.desired == 1 ? "replica" : "replicas"
-        var answer = "app `\(app.name)` is \(app.status.rawValue): \(counts.ready) of \(counts.desired) \(noun) ready"
+        var answer = "app `\(app.name)` is \(app.status.rawValue) (replicas: \(app.replicas.summary))"
         if let cause { answer += "; \(cause.message)" }
         if app.status == .stopped { answer += "; start it with `hivemind start \(app.name)`" }
         let stopped: [String] = app.services.filter { $0.stopped == true }.map { "`\($0.name)`" }

@@ -48,7 +48,9 @@ struct WhyCauses {
         } else if let current {
             let isCrash: Bool = exit?.exitCode != nil || [.exited, .killed, .outOfMemory].contains(current.code)
             let reason: Reason = WhyApp.explained(current, of: task)
-            add(Group(tasks: [task], root: exit?.reason ?? current, reason: reason, severity: .current, isCrash: isCrash))
+            add(
+                Group(
+                    tasks: [task], root: exit?.reason ?? current, reason: reason, severity: .current, isCrash: isCrash))
         }
         for incident in incidents {
             let reason: Reason = WhyApp.explained(incident.reason, of: task)

@@ -54,7 +54,8 @@ extension String {
         func togglesQuote(_ index: Int) -> Bool { !words[index].count(where: { $0 == "`" }).isMultiple(of: 2) }
         func endsCommand(_ index: Int) -> Bool {
             guard index + 1 < words.count else { return true }
-            return words[index].hasSuffix(";") || words[index].hasSuffix(",") && Self.connectives.contains(words[index + 1])
+            return words[index].hasSuffix(";")
+                || words[index].hasSuffix(",") && Self.connectives.contains(words[index + 1])
         }
         var units: [(text: String, isCommand: Bool)] = []
         var start = 0

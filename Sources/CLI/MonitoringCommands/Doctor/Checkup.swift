@@ -191,7 +191,7 @@ package struct Checkup: Sendable {
             guard app.status == .failed || app.status == .degraded || app.reason?.code == .crashLoop else {
                 return stopped
             }
-            let counts = "\(app.replicas.ready) of \(app.replicas.desired) ready"
+            let counts = app.replicas.summary
             let fault = Finding(
                 about: "app `\(app.name)`", problem: app.reason.map { "\(counts): \($0.message)" } ?? counts,
                 remedy: app.reason?.hint ?? "run `hivemind why app \(app.name)\(other)`")
