@@ -73,6 +73,6 @@ package struct ClockDifferences: Sendable {
         return Alert(
             rule: rule, kind: "node", name: name,
             message: "the clock of node `\(name)` is \(seconds) s \(side) that of node `\(leader)`",
-            hint: "set the clock of the node: timedatectl set-ntp true")
+            hint: "enable time synchronization on the node: timedatectl set-ntp true")
     }
 }

@@ -8,14 +8,15 @@ extension Networking {
         if let obstacle = try await encryptionObstacle() {
             return Problem(
                 .conflict,
-                "this machine cannot encrypt what containers say to those of other nodes: \(obstacle.message)",
+                "this machine cannot encrypt container traffic between nodes: \(obstacle.message)",
                 hint: obstacle.hint)
         }
         let port = StandardPorts.encrypted
         let wanted = PublishedPort(hostPort: port, containerPort: port, protocol: .udp)
         guard await !portsInUse([wanted]).isEmpty else { return nil }
         return Problem(
-            .portConflict, "UDP port \(port) of this machine, for encrypted traffic, is taken by another program",
-            hint: "see who has it (ss -ulnp sport = \(port)), and end it")
+            .portConflict,
+            "UDP port \(port), needed for encrypted traffic, is in use by another program on this machine",
+            hint: "find the program (ss -ulnp sport = \(port)) and stop it")
     }
 }

@@ -37,7 +37,7 @@ package struct IdentityChange: Codable, Hashable {
         let directory = "\(dataDirectory)/\(directoryName)"
         try remove(directory)
         guard mkdir(directory, 0o700) == 0 else {
-            throw DaemonError("cannot make `\(directory)`: \(String(cString: strerror(errno)))")
+            throw DaemonError("cannot create `\(directory)`: \(String(cString: strerror(errno)))")
         }
         return ClusterFiles(directory: directory + "/" + ClusterFiles.directoryName)
     }
@@ -46,7 +46,7 @@ package struct IdentityChange: Codable, Hashable {
     package func write(_ dataDirectory: String) throws {
         let directory = "\(dataDirectory)/\(Self.directoryName)"
         if mkdir(directory, 0o700) != 0, errno != EEXIST {
-            throw DaemonError("cannot make `\(directory)`: \(String(cString: strerror(errno)))")
+            throw DaemonError("cannot create `\(directory)`: \(String(cString: strerror(errno)))")
         }
         try DurableFile.write(try JSON.encode(self, pretty: true), to: directory + "/turn.json")
     }
@@ -59,7 +59,7 @@ package struct IdentityChange: Codable, Hashable {
         }
         let change: IdentityChange
         do { change = try JSON.decode(IdentityChange.self, from: data) } catch {
-            throw DaemonError("`\(directory)/turn.json` cannot be read: \(error)", hint: "restore it from a backup")
+            throw DaemonError("cannot read `\(directory)/turn.json`: \(error)", hint: "restore it from a backup")
         }
         let identity = "\(dataDirectory)/\(ClusterFiles.directoryName)"
         if change.kind == .succeed {

@@ -51,17 +51,17 @@ package struct IdentityProof: Codable, Sendable {
                 try authorities.contains(where: {
                     try Certificate(pemEncoded: $0).publicKey.isValidSignature(shown.signature, for: shown)
                 })
-            else { throw Self.refusal("is not signed by an authority of this cluster") }
+            else { throw Self.refusal("is not signed by a certificate authority of this cluster") }
             guard let key = P256.Signing.PublicKey(shown.publicKey), let bytes = Data(base64Encoded: signature),
                 key.isValidSignature(
                     try P256.Signing.ECDSASignature(derRepresentation: bytes), for: try Self.said(asked))
-            else { throw Self.refusal("is shown by somebody who does not have its key") }
-            guard let claim = Self.claim(of: shown) else { throw Self.refusal("names no node") }
+            else { throw Self.refusal("was presented without proof of its private key") }
+            guard let claim = Self.claim(of: shown) else { throw Self.refusal("does not identify a node") }
             return claim
         } catch let problem as Problem {
             throw problem
         } catch {
-            throw Problem(.badRequest, "the proof of a node's identity cannot be read: \(error)")
+            throw Problem(.badRequest, "cannot read the node's proof of identity: \(error)")
         }
     }
 

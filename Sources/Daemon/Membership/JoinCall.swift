@@ -57,7 +57,9 @@ extension JoinCall {
                     OverlayEnd(address: $0, port: port)
                 }
             })
-        else { throw Problem(.badRequest, "a knock needs a nonce of \(NonceListener.nonceBytes) bytes") }
+        else {
+            throw Problem(.badRequest, "a connectivity check requires a nonce of \(NonceListener.nonceBytes) bytes")
+        }
         async let closed = NonceListener.closed(call.ports.prefix(4), of: call.address, nonce: nonce)
         var answer = KnockAnswer(closed: [:], heard: [])
         do {

@@ -48,9 +48,10 @@ package struct Joining: Sendable {
             if let body = try await attempt(path, body, &faults) { return try JSON.decode(Answer.self, from: body) }
             guard ContinuousClock.now < end else {
                 throw Problem(
-                    .noLeader, "no node of the cluster could be joined through: \(faults.joined(separator: "; "))",
+                    .noLeader, "cannot join through any node of the cluster: \(faults.joined(separator: "; "))",
                     hint:
-                        "see that one of these addresses is up and that this machine reaches its TCP port, then join again"
+                        "check that one of these nodes is up and that this machine can reach its TCP port, then join "
+                        + "again"
                 )
             }
             try await Task.sleep(for: .milliseconds(200))
@@ -83,7 +84,7 @@ package struct Joining: Sendable {
             if answer.status == 200 { return body }
             let problem =
                 (try? JSON.decode(Problem.self, from: body))
-                ?? Problem(.internal, "\(address) answers with HTTP status \(answer.status)")
+                ?? Problem(.internal, "\(address) responded with HTTP status \(answer.status)")
             // Anybody else would refuse for the same reason; only being without a leader may pass.
             guard problem.code == .noLeader || problem.code == .busy else { throw problem }
             faults.append("\(address): \(problem.detail)")
@@ -97,19 +98,22 @@ package struct Joining: Sendable {
             HTTPRequest(
                 url: "https://\(address)/v1/authority", limits: Self.attemptLimits, followsRedirects: false,
                 trust: .unverified))
-        guard answer.status == 200 else { throw Fault("answers with HTTP status \(answer.status)") }
+        guard answer.status == 200 else { throw Fault("responded with HTTP status \(answer.status)") }
         let authorities = try JSON.decode(AuthorityView.self, from: Data(answer.body)).authorities
         for (index, text) in authorities.enumerated() {
             let certificate = try Certificate(pemEncoded: text)
             guard CertificateAuthority.digest(of: certificate) == token.digest else { continue }
             // The first is the one that issues.
             guard index == 0 else {
-                throw Fault("exchanges its authority: a token of the old one is not good any more")
+                throw Fault(
+                    "the cluster is rotating its certificate authority, and tokens of the old one are no longer "
+                        + "valid")
             }
             return text
         }
         throw Fault(
-            "is not the cluster of this token, or has exchanged its authority since: the authority has another digest")
+            "the CA digest does not match the token: this is another cluster, or it has rotated its certificate "
+                + "authority")
     }
 
     private struct Fault: Error, CustomStringConvertible {

@@ -96,7 +96,7 @@ package struct JoinApplication: Codable, Sendable, CustomStringConvertible, Cust
         self.now = now
     }
 
-    package var description: String { "application of `\(name)` with join token \(tokenId)" }
+    package var description: String { "join request from `\(name)` with join token \(tokenId)" }
     package var customMirror: Mirror { Mirror(self, children: ["name": name, "tokenId": tokenId]) }
 }
 

@@ -60,8 +60,8 @@ package final class LeaderDuties: Service {
             let reply: LeaderAnswer
             do { reply = try JSON.decode(LeaderAnswer.self, from: Data(bytes)) } catch {
                 throw Problem(
-                    .internal, "the leader's answer cannot be read: \(error)",
-                    hint: "do all nodes run the same version?")
+                    .internal, "cannot read the leader's response: \(error)",
+                    hint: "check that all nodes run the same version")
             }
             guard let problem = reply.problem else { return reply }
             guard problem.code == .noLeader else { throw problem }
@@ -78,7 +78,7 @@ package final class LeaderDuties: Service {
         } catch let problem as Problem {
             answer.problem = problem
         } catch {
-            log.warning("a node's request failed", metadata: ["member": "\(member)", "error": "\(error)"])
+            log.warning("request from a node failed", metadata: ["member": "\(member)", "error": "\(error)"])
             answer.problem = Problem(.internal, "\(error)")
         }
         return (try? JSON.encode(answer)).map { Array($0) } ?? []
@@ -92,7 +92,7 @@ package final class LeaderDuties: Service {
                 throw Problem(.notFound, "member \(member) does not belong to this cluster")
             }
             let (certificate, authorities) = try await issue(request, to: node)
-            log.info("a certificate is renewed", metadata: ["node": "\(node.name)"])
+            log.info("node certificate renewed", metadata: ["node": "\(node.name)"])
             return LeaderAnswer(certificate: certificate, authorities: authorities)
         case .prove(let proof): return LeaderAnswer(welcome: try await take(proof))
         case .removeNode(let id):
@@ -120,7 +120,7 @@ package final class LeaderDuties: Service {
             try await core.changeMembership(.remove(node.member), isPatient: true)
         }
         try await core.propose(.removeNode(NodeChange(node: id)), deadline: Self.callDeadline)
-        log.notice("a node is removed", metadata: ["node": "\(node.name)", "member": "\(node.member)"])
+        log.notice("node removed", metadata: ["node": "\(node.name)", "member": "\(node.member)"])
     }
 
     // MARK: - Letting in
@@ -133,8 +133,9 @@ package final class LeaderDuties: Service {
         guard ConstantTime.isEqual(given, wanted), token != nil else {
             throw Problem(
                 .unauthenticated,
-                "the join token is not known here: revoked, exchanged, used up and expired, or of another cluster",
-                hint: "make a new one on a node of the cluster: hivemind cluster token create")
+                "unknown join token: it was revoked, rotated, used up or has expired, or it belongs to another "
+                    + "cluster",
+                hint: "create a new token on a node of the cluster: hivemind cluster token create")
         }
     }
 
@@ -154,7 +155,7 @@ package final class LeaderDuties: Service {
         return JoinFinding(
             .clock, .conflict,
             "this machine's clock is \(difference.magnitude / 1000) s \(now > 0 && difference > 0 ? "ahead of" : "behind") the cluster's",
-            hint: "set it right (systemctl enable --now systemd-timesyncd, or chrony), then join again")
+            hint: "synchronize the clock (systemctl enable --now systemd-timesyncd, or chrony), then join again")
     }
 
     private func admit(_ application: JoinApplication) async throws -> JoinWelcome {
@@ -165,7 +166,7 @@ package final class LeaderDuties: Service {
         let (token, level) = try await state.read { (try $0.joinToken(application.tokenId), try $0.meta().level) }
         do throws(Problem) { try Self.check(token, secret: application.secret) } catch {
             log.warning(
-                "a machine was not let in: its join token is not known",
+                "rejected a join request: unknown join token",
                 metadata: ["name": "\(Validation.shown(application.name))"])
             throw error
         }
@@ -175,7 +176,8 @@ package final class LeaderDuties: Service {
         }
         guard application.name == NodeIdentity.label(application.name) else {
             throw Problem(
-                .invalidName, "invalid node name `\(application.name)`", hint: "letters, digits and dashes, at most 40")
+                .invalidName, "invalid node name `\(application.name)`",
+                hint: "use at most 40 letters, digits and dashes")
         }
         let node = NodeRow(
             id: application.node, name: application.name, member: 0, address: application.address,
@@ -187,10 +189,10 @@ package final class LeaderDuties: Service {
         let (row, meta, nodes, settings) = try await state.read { view in
             (try view.node(application.node), try view.meta(), try view.nodes(), try view.settings())
         }
-        guard let row else { throw Problem(.conflict, "the node was removed while it joined", hint: "join again") }
+        guard let row else { throw Problem(.conflict, "the node was removed while it was joining", hint: "join again") }
         let (certificate, authorities) = try await issue(application.request, to: row)
         log.notice(
-            "a machine was let in",
+            "node joined the cluster",
             metadata: ["node": "\(row.name)", "address": "\(row.peerAddress)", "token": "\(application.tokenId)"])
         return welcome(row, meta, nodes, certificate, authorities, settings)
     }
@@ -218,7 +220,7 @@ package final class LeaderDuties: Service {
     package func takeBack(_ proof: IdentityProof) async throws -> JoinWelcome {
         do {
             guard let welcome = try await ask(.prove(proof), deadline: Self.proofDeadline).welcome else {
-                throw Problem(.internal, "the leader took the node without a welcome")
+                throw Problem(.internal, "the leader accepted the node but did not return its join data")
             }
             return welcome
         } catch let problem as Problem where problem.code == .noLeader && calls.holdsClusterKey {
@@ -235,26 +237,27 @@ package final class LeaderDuties: Service {
         let claim = try proof.verify(by: authorities.filter { $0.phase != .gone }.map(\.certificate))
         guard claim.clusterID == clusterID || claim.clusterID == meta.previousClusterID else {
             throw Problem(
-                .forbidden, "the certificate is of cluster `\(claim.clusterID)`, this is `\(clusterID)`",
-                hint: "make it a node that may join: hivemind cluster leave --yes")
+                .forbidden,
+                "the certificate belongs to cluster `\(claim.clusterID)`, but this is cluster `\(clusterID)`",
+                hint: "reset the node so that it can join: hivemind cluster leave --yes")
         }
         guard let row = nodes.first(where: { $0.id == claim.node }) else {
             let name = removed.first { $0.id == claim.node }?.name
-            log.warning("a node that was removed asks for a certificate", metadata: ["node": "\(claim.node)"])
+            log.warning("a removed node requested a certificate", metadata: ["node": "\(claim.node)"])
             throw Problem(
-                .forbidden, "node \(claim.node)\(name.map { " (`\($0)`)" } ?? "") was removed from the cluster",
-                hint: "make it a node that may join: hivemind cluster leave --yes")
+                .forbidden, "node \(name.map { "`\($0)`" } ?? claim.node.raw) was removed from the cluster",
+                hint: "reset the node so that it can join: hivemind cluster leave --yes")
         }
         let known = try await state.read { try $0.certificate(of: claim.node) }
         if let known, claim.notBefore < known.shown.notBefore {
-            log.warning("an old certificate was shown by somebody", metadata: ["node": "\(row.name)"])
+            log.warning("a client presented an outdated node certificate", metadata: ["node": "\(row.name)"])
             throw Problem(
-                .forbidden, "node `\(row.name)` has shown a newer certificate than this one",
-                hint: "an old copy of a data directory must not be used: empty it and join again")
+                .forbidden, "node `\(row.name)` has already used a newer certificate than this one",
+                hint: "empty the data directory and join again; an old copy of a data directory must not be used")
         }
         let (certificate, believed) = try await issue(proof.request, to: row)
         log.notice(
-            "a node's certificate had expired: it has a new one",
+            "renewed the expired certificate of a node",
             metadata: ["node": "\(row.name)", "member": "\(row.member)"])
         return welcome(row, meta, nodes, certificate, believed)
     }
@@ -276,7 +279,7 @@ package final class LeaderDuties: Service {
             }
             watched { $0.recorded[node] = certificate }
         } catch {
-            log.debug("a node's certificate cannot be recorded now", metadata: ["error": "\(error)"])
+            log.debug("cannot record a node's certificate", metadata: ["error": "\(error)"])
         }
     }
 
@@ -292,7 +295,7 @@ package final class LeaderDuties: Service {
                         id: id, certificate: try authority.certificateText,
                         sealedKey: try key.seal(try authority.keyText), createdAt: Clock.now(), phase: .coming))),
             deadline: Self.callDeadline)
-        log.notice("the cluster gets another authority", metadata: ["authority": "\(id)"])
+        log.notice("started rotating the cluster's certificate authority", metadata: ["authority": "\(id)"])
     }
 
     /// Goes on with an exchange of the authority, whoever began it.
@@ -308,19 +311,21 @@ package final class LeaderDuties: Service {
             try await core.propose(.changeAuthority(change), deadline: .seconds(2))
             switch change {
             case .issue(let id):
-                log.notice("certificates are of another authority from now on", metadata: ["authority": "\(id)"])
-            case .drop(let id): log.notice("an authority is not believed any more", metadata: ["authority": "\(id)"])
+                log.notice(
+                    "certificates are now issued by the new certificate authority", metadata: ["authority": "\(id)"])
+            case .drop(let id):
+                log.notice("the old certificate authority is no longer trusted", metadata: ["authority": "\(id)"])
             case .add: break
             }
         } catch {
-            log.debug("the authority cannot be exchanged now", metadata: ["error": "\(error)"])
+            log.debug("cannot continue the certificate authority rotation", metadata: ["error": "\(error)"])
         }
     }
 
     /// A node that became a voter a moment ago may lead before it has got the key from the others.
     private func clusterKey() async throws -> ClusterKey {
         guard let key = try await calls.clusterKey() else {
-            throw Problem(.busy, "the leader does not hold the cluster's key yet", hint: "try again in a moment")
+            throw Problem(.busy, "the leader does not have the cluster key yet", hint: "try again in a moment")
         }
         return key
     }
@@ -329,13 +334,14 @@ package final class LeaderDuties: Service {
     {
         let rows = try await state.read { try $0.authorities() }.filter { $0.phase != .gone }
         guard let newest = rows.first(where: { $0.phase == .issuing }) else {
-            throw Problem(.conflict, "this cluster has no authority yet", hint: "wait a moment, then join again")
+            throw Problem(
+                .conflict, "this cluster has no certificate authority yet", hint: "wait a moment, then join again")
         }
         let authority = try CertificateAuthority(
             certificate: newest.certificate, key: try await clusterKey().open(newest.sealedKey))
         let signed: CertificateSigningRequest
         do { signed = try CertificateSigningRequest(pemEncoded: request) } catch {
-            throw Problem(.badRequest, "the request for a certificate cannot be read: \(error)")
+            throw Problem(.badRequest, "cannot read the certificate signing request: \(error)")
         }
         let certificate = try authority.issue(
             signed, to: CertificateAuthority.Subject(name: node.name, node: node.id.raw, clusterID: clusterID),
@@ -426,12 +432,12 @@ package final class LeaderDuties: Service {
             guard let items = judged, !items.isEmpty else { return }
             for item in items {
                 log.notice(
-                    "a node is \(item.liveness.rawValue)",
+                    "node is \(item.liveness.rawValue)",
                     metadata: ["node": "\(nodes.first { $0.id == item.node }?.name ?? item.node.raw)"])
             }
             try await core.propose(.setLiveness(SetLiveness(items: items)), deadline: .seconds(2))
         } catch {
-            log.debug("which nodes answer cannot be recorded now", metadata: ["error": "\(error)"])
+            log.debug("cannot record node liveness", metadata: ["error": "\(error)"])
         }
     }
 
@@ -471,10 +477,10 @@ package final class LeaderDuties: Service {
             for node in nodes
             where node.member != core.member && meta.configuration.membership.removed.contains(node.member) {
                 try await core.propose(.giveMember(NodeChange(node: node.id)), deadline: .seconds(2))
-                log.notice("a node of the cluster before may come back", metadata: ["node": "\(node.name)"])
+                log.notice("a node of the previous cluster can now rejoin", metadata: ["node": "\(node.name)"])
             }
         } catch {
-            log.debug("nodes of the cluster before get no member ids now", metadata: ["error": "\(error)"])
+            log.debug("cannot assign member ids to the nodes of the previous cluster", metadata: ["error": "\(error)"])
         }
     }
 
@@ -495,9 +501,9 @@ package final class LeaderDuties: Service {
                         nodes: nodes, membership: membership, answering: answering, leader: core.member)
                 else { return }
                 try await core.changeMembership(change)
-                log.info("the membership changes", metadata: ["change": "\(change)"])
+                log.info("changing the Raft membership", metadata: ["change": "\(change)"])
             } catch {
-                log.debug("the membership cannot change now", metadata: ["error": "\(error)"])
+                log.debug("cannot change the Raft membership", metadata: ["error": "\(error)"])
                 return
             }
         }

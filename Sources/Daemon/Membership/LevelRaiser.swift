@@ -41,11 +41,11 @@ package struct LevelRaiser: Service {
             guard let next = LevelPlan.next(meta, nodes, silent: Set(silent.map(\.id))) else { return meta.level }
             try await core.propose(.raiseLevel(RaiseLevel(level: next)), deadline: .seconds(5))
             log.notice(
-                "the cluster's feature level has risen: programs that do not know it are refused from now on",
+                "raised the cluster's feature level; versions that do not support it are now rejected",
                 metadata: ["level": "\(next.rawValue)", "first release": "\(next.release)"])
             return next
         } catch {
-            log.debug("the feature level cannot rise now", metadata: ["error": "\(error)"])
+            log.debug("cannot raise the feature level", metadata: ["error": "\(error)"])
             return nil
         }
     }

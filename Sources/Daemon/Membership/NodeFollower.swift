@@ -82,7 +82,7 @@ package final class NodeFollower: Service {
 
     /// Why this node's containers do not reach those of others; nil while they do.
     package var condition: String? {
-        overlayFault.withLock { $0 }.map { "containers of other nodes are not reached: \($0)" }
+        overlayFault.withLock { $0 }.map { "containers on other nodes are unreachable: \($0)" }
     }
 
     /// Whether the containers of all nodes have IPv6, as a leader said last.
@@ -101,8 +101,8 @@ package final class NodeFollower: Service {
         guard let changed else { return }
         log.notice(
             isShared
-                ? "names stand for IPv6 addresses, too, as all nodes have IPv6"
-                : "names stand for IPv4 addresses alone, as a node has no IPv6")
+                ? "DNS now also returns IPv6 addresses, because all nodes have IPv6"
+                : "DNS now returns only IPv4 addresses, because a node has no IPv6")
         changed()
     }
 
@@ -195,13 +195,13 @@ package final class NodeFollower: Service {
                 let refusedNow = try await networking.connect(remotes)
                 for node in refusedNow where !refused.contains(node) {
                     log.error(
-                        "containers of a node are not reached",
+                        "containers on a node are unreachable",
                         metadata: ["node": "\(node.node)", "reason": "\(node.reason.message)"])
                 }
                 refused = refusedNow
                 if membership.isVoter(cluster.own.id) { keysInput.yield() }
             } catch {
-                log.warning("the other nodes cannot be followed now", metadata: ["error": "\(error)"])
+                log.warning("cannot apply changes to the list of nodes", metadata: ["error": "\(error)"])
             }
         }
     }
@@ -213,7 +213,7 @@ package final class NodeFollower: Service {
         }
         overlayFault.withLock { $0 = nil }
         log.notice(
-            "this node's end of the overlay is there", metadata: ["port": "\(network.overlay?.port ?? 0)"])
+            "overlay network is ready on this node", metadata: ["port": "\(network.overlay?.port ?? 0)"])
     }
 
     /// Closes the door behind nodes that were removed, with what is known by then.
@@ -274,7 +274,7 @@ package final class NodeFollower: Service {
             guard membership.isVoter(cluster.own.id) else { return true }
             return try await calls.clusterKey() != nil
         } catch {
-            log.debug("the cluster's key is not here yet", metadata: ["error": "\(error)"])
+            log.debug("the cluster key is not available yet", metadata: ["error": "\(error)"])
             return false
         }
     }
@@ -296,7 +296,7 @@ package final class NodeFollower: Service {
                 roundTrip = Clock.monotonic() - begun
                 if let isShared = answer.isIPv6Shared { heard(sharedIPv6: isShared) }
             } catch {
-                log.debug("nobody hears of this node now", metadata: ["error": "\(error)"])
+                log.debug("cannot report this node's status to the leader", metadata: ["error": "\(error)"])
             }
             try? await Task.sleep(for: Self.reportPause)
         }
@@ -320,10 +320,10 @@ package final class NodeFollower: Service {
             let end = try files.ensureTrafficKey().end
             guard end != told else { return true }
             try await core.propose(.recordNodeKey(RecordNodeKey(node: own, end: end)), deadline: .seconds(5))
-            log.notice("the others know with what to encrypt for this node", metadata: ["key": "\(end.key)"])
+            log.notice("published this node's encryption key", metadata: ["key": "\(end.key)"])
             return true
         } catch {
-            log.debug("the others do not know this node's key yet", metadata: ["error": "\(error)"])
+            log.debug("cannot publish this node's encryption key yet", metadata: ["error": "\(error)"])
             return false
         }
     }
@@ -350,7 +350,7 @@ package final class NodeFollower: Service {
             try await renew()
             return true
         } catch {
-            log.warning("this node's certificate could not be renewed yet", metadata: ["error": "\(error)"])
+            log.warning("cannot renew this node's certificate yet", metadata: ["error": "\(error)"])
             return false
         }
     }
@@ -360,7 +360,7 @@ package final class NodeFollower: Service {
             // Nobody takes a connection of this node any more.
             var faults: [String] = []
             guard try await readmission.renew(&faults) else {
-                throw DaemonError("it has expired: \(faults.joined(separator: "; "))")
+                throw DaemonError("the certificate has expired: \(faults.joined(separator: "; "))")
             }
             return try await transport.reloadCertificates()
         }
@@ -398,7 +398,7 @@ package final class NodeFollower: Service {
         try files.write(authorities: believed.sorted { $0.key < $1.key }.map(\.value))
         try await transport.reloadCertificates()
         log.notice(
-            "this node believes other authorities from now on",
+            "updated the trusted certificate authorities",
             metadata: ["authorities": "\(believed.keys.sorted().joined(separator: ", "))"])
     }
 }

@@ -36,8 +36,8 @@ package struct NonceListener: Sendable {
             do { listeners.append(try await listen(address, port: port, nonce: nonce)) } catch {
                 taken.append(
                     JoinFinding(
-                        .ports, .conflict, "TCP port \(port) of this machine cannot be listened on: \(why(error))",
-                        hint: "see who has it (ss -ltnp sport = \(port)), or choose another port"))
+                        .ports, .conflict, "cannot listen on TCP port \(port) of this machine: \(why(error))",
+                        hint: "find the program that uses it (ss -ltnp sport = \(port)), or choose another port"))
             }
         }
         return (listeners, taken)
@@ -86,12 +86,12 @@ package struct NonceListener: Sendable {
         channel.eventLoop.scheduleTask(in: limit) { heard.succeed([]) }
         do {
             let bytes = try await heard.futureResult.get()
-            return bytes == nonce ? nil : "another program answers at \(host)"
+            return bytes == nonce ? nil : "another program responds at \(host)"
         } catch { return why(error) }
     }
 
     package static func why(_ error: any Error) -> String {
-        if case ChannelError.connectTimeout = error { return "no answer" }
+        if case ChannelError.connectTimeout = error { return "no response" }
         let first = (error as? NIOConnectionError)?.connectionErrors.first?.error ?? error
         return (first as? IOError).map { String(cString: strerror($0.errnoCode)) } ?? "\(first)"
     }

@@ -17,7 +17,7 @@ package struct PreflightQuestion: Codable, Sendable, CustomStringConvertible, Cu
     /// Nil asks only what needs no ways between the machines.
     package var knock: KnockCall?
 
-    package var description: String { "question of `\(name)` with join token \(tokenId)" }
+    package var description: String { "join check from `\(name)` with join token \(tokenId)" }
     package var customMirror: Mirror { Mirror(self, children: ["name": name, "tokenId": tokenId]) }
 }
 
@@ -103,8 +103,8 @@ package struct Preflight: Sendable {
             for reason in try await networking.conflicts(answer.ranges) {
                 findings.append(
                     JoinFinding(
-                        .ranges, .conflict, "of the cluster's addresses, \(reason.message)",
-                        hint: "take that route away from this machine; the ranges of a cluster cannot change"))
+                        .ranges, .conflict, "conflict with the cluster's address ranges: \(reason.message)",
+                        hint: "remove that route from this machine; the address ranges of a cluster cannot change"))
             }
         } catch {
             findings.append(Self.finding(of: error))
@@ -116,8 +116,10 @@ package struct Preflight: Sendable {
         if await !networking.portsInUse([overlay]).isEmpty {
             findings.append(
                 JoinFinding(
-                    .ports, .conflict, "UDP port \(port) of this machine, the overlay's, is taken by another program",
-                    hint: "see who has it (ss -ulnp sport = \(port)), or give the cluster another one: "
+                    .ports, .conflict,
+                    "UDP port \(port), needed for the overlay network, is in use by another program on this "
+                        + "machine",
+                    hint: "find the program (ss -ulnp sport = \(port)), or change the cluster's overlay port: "
                         + "hivemind cluster set --overlay-port N"))
         }
         guard let address else { return (findings, []) }
@@ -178,8 +180,9 @@ package struct Preflight: Sendable {
         for (port, nodes) in await closed.sorted(by: { $0.key < $1.key }) {
             findings.append(
                 JoinFinding(
-                    .tcpOut, .conflict, "this machine does not reach TCP port \(port) of \(Self.list(nodes))",
-                    hint: "let it through in the firewalls between the two, and see that the daemon there runs"))
+                    .tcpOut, .conflict, "this machine cannot reach TCP port \(port) of \(Self.list(nodes))",
+                    hint: "allow the port in the firewalls between the machines, and check that the daemon on that "
+                        + "node is running"))
         }
         for listener in listeners { await listener.close() }
         switch answer {
@@ -225,8 +228,8 @@ package struct Preflight: Sendable {
             findings.append(
                 JoinFinding(
                     .tcpIn, .conflict,
-                    "TCP port \(port) of this machine is not reached by \(list(Array(nodes.keys))): \(why)",
-                    hint: "let it through in the firewalls between the two"))
+                    "\(list(Array(nodes.keys))) cannot reach TCP port \(port) of this machine: \(why)",
+                    hint: "allow the port in the firewalls between the machines"))
         }
         let port = answer.underlayPort
         var (out, back, outWhole, backWhole): ([String], [String], [String], [String]) = ([], [], [], [])
@@ -241,23 +244,24 @@ package struct Preflight: Sendable {
         if !out.isEmpty {
             findings.append(
                 JoinFinding(
-                    .udpOut, .conflict, "datagrams of this machine do not reach UDP port \(port) of \(list(out))",
-                    hint: "allow UDP port \(port) in both directions in the firewalls between the two"))
+                    .udpOut, .conflict, "packets from this machine do not reach UDP port \(port) of \(list(out))",
+                    hint: "allow UDP port \(port) in both directions in the firewalls between the machines"))
         }
         if !back.isEmpty {
             findings.append(
                 JoinFinding(
-                    .udpIn, .conflict, "datagrams of \(list(back)) do not reach UDP port \(port) of this machine",
-                    hint: "allow UDP port \(port) in both directions in the firewalls between the two"))
+                    .udpIn, .conflict, "packets from \(list(back)) do not reach UDP port \(port) of this machine",
+                    hint: "allow UDP port \(port) in both directions in the firewalls between the machines"))
         }
         if !outWhole.isEmpty || !backWhole.isEmpty {
             findings.append(
                 JoinFinding(
                     .mtu, .conflict,
-                    "small datagrams arrive, those of the links' whole MTU do not, between this machine and "
+                    "small packets arrive, but packets of the full MTU are dropped between this machine and "
                         + list(Array(Set(outWhole + backWhole))),
                     hint:
-                        "give all links the same MTU, one that what is between them lets through: ip link set DEV mtu N"
+                        "set the same MTU on all interfaces, no larger than the network between them supports: ip "
+                        + "link set DEV mtu N"
                 ))
         }
         return findings
@@ -273,7 +277,8 @@ extension [JoinFinding] {
         for hint in compactMap(\.hint) where !hints.contains(hint) { hints.append(hint) }
         return Problem(
             first.code,
-            "\(count) things keep this machine from joining:\n" + map { "- \($0.message)" }.joined(separator: "\n"),
+            "\(count) problems prevent this machine from joining:\n"
+                + map { "- \($0.message)" }.joined(separator: "\n"),
             hint: hints.joined(separator: "\n"))
     }
 }

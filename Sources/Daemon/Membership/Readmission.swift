@@ -45,7 +45,7 @@ package struct Readmission: Sendable {
     package func renewIfExpired() async throws {
         guard let expiry = expiry(), expiry <= Date() else { return }
         log.warning(
-            "this node's certificate has expired, it asks for another one",
+            "this node's certificate has expired; requesting a new one",
             metadata: ["expired": "\(expiry.formatted(.iso8601))"])
         var faults: [String] = []
         var pause = Self.pauses.lowerBound
@@ -54,11 +54,13 @@ package struct Readmission: Sendable {
                 if try await renew(&faults) { return }
             } catch let problem as Problem where [.forbidden, .unauthenticated].contains(problem.code) {
                 throw DaemonError(
-                    "this node's certificate expired at \(expiry.formatted(.iso8601)) and the cluster does not renew it: "
+                    "this node's certificate expired at \(expiry.formatted(.iso8601)), and the cluster rejected its "
+                        + "renewal: "
                         + problem.detail, hint: problem.hint)
             }
             log.warning(
-                "nobody renews this node's certificate yet", metadata: ["tried": "\(faults.joined(separator: "; "))"])
+                "no node has renewed this node's certificate yet",
+                metadata: ["tried": "\(faults.joined(separator: "; "))"])
             faults = []
             try await Task.sleep(for: pause)
             pause = min(pause * 2, Self.pauses.upperBound)
@@ -92,7 +94,7 @@ package struct Readmission: Sendable {
         try files.issue(
             by: authority, to: CertificateAuthority.Subject(name: row.name, node: own.raw, clusterID: clusterID),
             authorities: believed.map(\.certificate), now: Date())
-        log.notice("this node's certificate had expired: as a voter it issued another one to itself")
+        log.notice("this node's certificate had expired; as a voter, it issued itself a new one")
         return true
     }
 
@@ -136,7 +138,7 @@ package struct Readmission: Sendable {
         if answer.isSuccess { return try JSON.decode(JoinWelcome.self, from: Data(answer.body)) }
         let problem =
             (try? JSON.decode(Problem.self, from: Data(answer.body)))
-            ?? Problem(.internal, "answers with HTTP status \(answer.status)")
+            ?? Problem(.internal, "responded with HTTP status \(answer.status)")
         if [.forbidden, .unauthenticated].contains(problem.code) { throw problem }
         faults.append("\(address): \(problem.detail)")
         return nil

@@ -94,7 +94,7 @@ package final class Succession: Service {
                 }
             }
         } catch {
-            log.warning("the cluster that follows this one cannot be looked for", metadata: ["error": "\(error)"])
+            log.warning("cannot look for the successor of this cluster", metadata: ["error": "\(error)"])
         }
         return false
     }
@@ -120,7 +120,7 @@ package final class Succession: Service {
                 return try JSON.decode(SuccessionView.self, from: Data(answer.body))
             } catch {
                 log.debug(
-                    "a node cannot be asked what became of the cluster",
+                    "cannot query a node for the successor of this cluster",
                     metadata: ["address": "\(address)", "error": "\(error)"])
             }
         }
@@ -134,7 +134,7 @@ package final class Succession: Service {
         file.joined?.seeds = found.seeds
         try IdentityChange(kind: .succeed, node: file).write(dataDirectory)
         log.notice(
-            "this node goes on in the cluster that took the place of its own",
+            "this node continues in the cluster that replaced its previous one",
             metadata: ["cluster": "\(found.clusterId)", "before": "\(cluster.clusterID)"])
         restart()
     }

@@ -30,8 +30,9 @@ public struct AddressCheck: Sendable {
                 found.append(
                     AddressFinding(
                         .outside, vip, node: nil,
-                        "service `\(service.app.name)/\(service.name)` has an address outside of \(ranges.virtual)",
-                        hint: "report this as a bug; deleting and deploying the app again gives it another"))
+                        "service `\(service.app.name)/\(service.name)` has an address outside the range "
+                            + "\(ranges.virtual)",
+                        hint: "report this as a bug; delete and redeploy the app to get a new address"))
             }
         }
         return found.sorted { ($0.address, $0.kind.rawValue, $0.message) < ($1.address, $1.kind.rawValue, $1.message) }
@@ -48,14 +49,17 @@ public struct AddressCheck: Sendable {
                     found.append(
                         AddressFinding(
                             .wrong, address, node: node.name,
-                            "the link of task \(id) has it, the state says \(task.address)",
-                            hint: "hivemind app restart \(task.app.name) gives the task a new link"))
+                            "the network interface of task \(id) of app `\(task.app.name)` has this address, but the "
+                                + "task was assigned \(task.address)",
+                            hint: "recreate the interface: hivemind app restart \(task.app.name)"))
                 }
             } else {
                 found.append(
                     AddressFinding(
-                        .leaked, address, node: node.name, "a link of task \(id) has it, and there is no such task",
-                        hint: "restart the daemon of \(node.name): it removes what no task needs"))
+                        .leaked, address, node: node.name,
+                        "a leftover network interface of task \(id) has this address, but the task no longer "
+                            + "exists",
+                        hint: "restart the daemon on node `\(node.name)` to remove unused interfaces"))
             }
         }
         for task in living.sorted(by: { $0.id < $1.id }) {
@@ -63,14 +67,17 @@ public struct AddressCheck: Sendable {
                 found.append(
                     AddressFinding(
                         .outside, task.address, node: node.name,
-                        "task \(task.id) has an address outside of the node's \(node.subnet)",
-                        hint: "hivemind app restart \(task.app.name) gives it another"))
+                        "task \(task.id) of app `\(task.app.name)` has an address outside the node's subnet "
+                            + "\(node.subnet)",
+                        hint: "assign a new address: hivemind app restart \(task.app.name)"))
             }
             if task.status.state == .running, task.goal == .run, links[task.id] == nil {
                 found.append(
                     AddressFinding(
-                        .missing, task.address, node: node.name, "task \(task.id) runs and no link has its address",
-                        hint: "hivemind app restart \(task.app.name) makes it anew"))
+                        .missing, task.address, node: node.name,
+                        "task \(task.id) of app `\(task.app.name)` is running, but no network interface has "
+                            + "its address",
+                        hint: "recreate the interface: hivemind app restart \(task.app.name)"))
             }
         }
         return found
@@ -85,8 +92,8 @@ public struct AddressCheck: Sendable {
         }
         return holders.filter { $0.value.count > 1 }.sorted { $0.key < $1.key }.map { address, names in
             AddressFinding(
-                .duplicate, address, node: nil, "\(names.sorted().joined(separator: " and ")) have it",
-                hint: "restart the app of one of them: hivemind app restart NAME")
+                .duplicate, address, node: nil, "\(names.sorted().joined(separator: " and ")) have the same address",
+                hint: "restart one of these apps: hivemind app restart NAME")
         }
     }
 }

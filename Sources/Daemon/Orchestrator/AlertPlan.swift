@@ -78,7 +78,7 @@ public struct AlertPlan: Sendable {
         let nodes = try state.nodes(), meta = try state.meta()
         var alerts = nodes.filter { $0.liveness == .down }.map { node in
             Alert(
-                rule: "node_down", kind: "node", name: node.name, message: "node `\(node.name)` does not answer",
+                rule: "node_down", kind: "node", name: node.name, message: "node `\(node.name)` is not responding",
                 hint: "hivemind why node \(node.name)")
         }
         let voters = nodes.filter { meta.configuration.membership.isVoter($0.member) }
@@ -87,7 +87,8 @@ public struct AlertPlan: Sendable {
             alerts.append(
                 Alert(
                     rule: "quorum_at_risk", kind: "cluster", name: "cluster",
-                    message: "\(answering) of \(voters.count) voters answer: without one more nothing can be changed",
+                    message: "only \(answering) of \(voters.count) voters are responding: if one more fails, the "
+                        + "cluster loses quorum and cannot accept changes",
                     hint: "hivemind cluster status"))
         }
         let names = Dictionary(nodes.map { ($0.id, $0.name) }, uniquingKeysWith: { first, _ in first })
@@ -96,7 +97,8 @@ public struct AlertPlan: Sendable {
             alerts.append(
                 Alert(
                     rule: "certificate_old", kind: "node", name: name,
-                    message: "the certificate of node `\(name)` ends at \(row.shown.notAfter) and was not renewed",
+                    message: "the certificate of node `\(name)` expires at \(row.shown.notAfter) and has not been "
+                        + "renewed",
                     hint: "hivemind security certs status"))
         }
         alerts += try CertificatePlan.alerts(state, now: now)
@@ -113,7 +115,8 @@ public struct AlertPlan: Sendable {
                     Alert(
                         rule: "schedule_held", kind: "cron", namespace: cron.key.namespace, name: cron.key.name,
                         message:
-                            "schedule `\(cron.key)` leaves its times out: job `\(last.job)` of \(last.since) is not over",
+                            "schedule `\(cron.key)` is skipping runs: job `\(last.job)`, created at \(last.since), "
+                            + "has not finished",
                         hint: "hivemind job info \(last.job)"))
             }
             guard let id = cron.lastJob, let job = try state.job(ObjectKey(namespace: cron.key.namespace, name: id)),
@@ -123,7 +126,7 @@ public struct AlertPlan: Sendable {
                 Alert(
                     rule: "schedule_failed", kind: "cron", namespace: cron.key.namespace, name: cron.key.name,
                     message:
-                        "the last run of schedule `\(cron.key)` failed: \(job.reason?.message ?? "no reason given")",
+                        "the last run of schedule `\(cron.key)` failed: \(job.reason?.message ?? "unknown reason")",
                     hint: "hivemind job logs \(id)"))
         }
         alerts += try VolumeBackupPlan.alerts(state, now: now)
@@ -146,7 +149,7 @@ public struct AlertPlan: Sendable {
             let schedule = ObjectKey(namespace: key.namespace, name: cron)
             alerts[schedule] = Alert(
                 rule: "schedule_held", kind: "cron", namespace: key.namespace, name: cron,
-                message: "job `\(key.name)` of schedule `\(schedule)` finds no node: \(reason.message)",
+                message: "job `\(key.name)` of schedule `\(schedule)` cannot be placed on a node: \(reason.message)",
                 hint: "hivemind why job \(key.name)")
         }
         return alerts
@@ -167,12 +170,12 @@ public struct AlertPlan: Sendable {
         if let killed = recent.first(where: { $0.reason.code == .outOfMemory }) {
             alerts.append(
                 alert(
-                    "out_of_memory", "`\(key)` ran out of memory: \(killed.reason.message)",
+                    "out_of_memory", "app `\(key)` ran out of memory: \(killed.reason.message)",
                     "hivemind stats \(key.name)"))
         } else if recent.count >= crashes, let last = recent.max(by: { $0.at < $1.at }) {
             alerts.append(
                 alert(
-                    "crash_loop", "`\(key)` ended \(recent.count) times within ten minutes: \(last.reason.message)",
+                    "crash_loop", "app `\(key)` crashed \(recent.count) times in 10 minutes: \(last.reason.message)",
                     "hivemind logs \(key.name) --previous"))
         }
         // While a release is under way, that says how it goes. One that rests says nothing for days.
@@ -188,7 +191,7 @@ public struct AlertPlan: Sendable {
             let name = service.name == key.name ? "`\(key)`" : "`\(key)/\(service.name)`"
             alerts.append(
                 alert(
-                    "app_short", "\(well) of \(service.replicas) replicas of \(name) answer",
+                    "app_short", "\(name) has \(well) of \(plural(service.replicas, "replica")) ready",
                     "hivemind why app \(key.name)"))
             break
         }

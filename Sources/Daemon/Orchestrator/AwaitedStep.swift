@@ -19,7 +19,7 @@ extension Rollout {
         for service in services {
             guard let first = unmet(service).first else { continue }
             return Reason(
-                .waiting, "service `\(service.name)` begins once `\(first.service)` \(first.condition.words)",
+                .waiting, "service `\(service.name)` starts once `\(first.service)` \(first.condition.words)",
                 hint: "hivemind why app \(picture.app.key.name)")
         }
         let new = services.flatMap(fresh)
@@ -29,32 +29,34 @@ extension Rollout {
             let well = new.count { task in task.status.ready && coming.contains { $0.name == task.service } }
             return Reason(
                 .waiting,
-                "release \(rollout.release) gets its traffic once all of its tasks have been well for a while: \(well) of "
-                    + "\(wanted) answer")
+                "release \(rollout.release) receives traffic once all its tasks have been healthy for a while: "
+                    + "\(well) of \(wanted) ready")
         }
         guard let slow = new.first(where: { !$0.status.ready && !$0.isCompleted }) else { return nil }
         let cause = slow.status.reason.map { ": \($0.message)" } ?? ""
         return Reason(
             slow.status.reason?.code ?? .waiting,
-            "task \(slow.id) of service `\(slow.service)` has yet to answer\(cause)", hint: slow.status.reason?.hint)
+            "task \(slow.id) of \(slow.owner) is not ready yet\(cause)", hint: slow.status.reason?.hint)
     }
 
     private func awaitedCommand(before rollout: RolloutRow) -> Reason {
         let open = picture.services.filter { !$0.removed && picture.openCommands.contains($0.name) }
-        let present = rollout.previousRelease == nil ? "" : "; until then the release before serves"
+        let present = rollout.previousRelease == nil ? "" : "; until then, the previous release keeps serving"
         guard let service = open.first(where: { task(of: $0) != nil }) ?? open.first else {
-            return Reason(.waiting, "a command before release \(rollout.release) has to end well first\(present)")
+            return Reason(
+                .waiting, "release \(rollout.release) is waiting for a --before-release command to succeed\(present)")
         }
         let command = "`\(service.spec.beforeRelease?.text ?? "")` of service `\(service.name)`"
         guard let task = task(of: service) else {
             return Reason(
                 .waiting,
-                "\(command) has to run before release \(rollout.release), and waits for a node, or for what the service "
-                    + "depends on to answer\(present)", hint: "hivemind why app \(picture.app.key.name)")
+                "\(command) must run before release \(rollout.release) and is waiting for a node or for the "
+                    + "service's dependencies to be ready\(present)", hint: "hivemind why app \(picture.app.key.name)")
         }
         return Reason(
             .waiting,
-            "\(command) has to end well before release \(rollout.release) begins; task \(task.id) runs it\(present)",
+            "\(command) must succeed before release \(rollout.release) starts; it is running in task "
+                + "\(task.id)\(present)",
             hint: "hivemind logs \(picture.app.key.name) -f")
     }
 }
@@ -64,7 +66,7 @@ extension ServiceDependency.Condition {
         switch self {
         case .started: "has started"
         case .healthy: "is healthy"
-        case .completed: "has ended well"
+        case .completed: "has completed successfully"
         }
     }
 }

@@ -37,7 +37,9 @@ struct Breaker: Hashable, Sendable {
         guard now >= end else {
             let seconds = Self.pause(afterLeaving: times) / 1000
             return Reason(
-                .waiting, "it answers again, but has failed \(times) times lately: it is left out for \(seconds) s")
+                .waiting,
+                "healthy again, but it failed \(plural(times, "time")) recently, so it receives no traffic "
+                    + "for \(seconds) s")
         }
         (pauseEndsAt, returnedAt) = (nil, now)
         return nil

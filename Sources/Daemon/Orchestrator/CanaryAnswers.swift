@@ -60,7 +60,7 @@ public struct CanaryAnswers: Sendable {
         guard let fault = Self.fault(of: new, besides: old) else { return nil }
         let reason = Reason(
             .rolledBack, "the canary of service `\(service.name)` \(fault)",
-            hint: "its requests say more: hivemind route logs")
+            hint: "check its requests: hivemind route logs")
         return rollout.end(running, reason, rollout.fresh(service).first)
     }
 
@@ -68,12 +68,12 @@ public struct CanaryAnswers: Sendable {
         guard new.count >= requestsMin, old.count >= requestsMin else { return nil }
         let (errors, errorsBefore) = (errorShare(new), errorShare(old))
         if errors > errorsBefore + errorShareMax {
-            return "answered \(percent(errors)) of \(new.count) requests with an error of its own, "
-                + "the release before \(percent(errorsBefore))"
+            return "returned a server error for \(percent(errors)) of \(new.count) requests, compared with "
+                + "\(percent(errorsBefore)) for the previous release"
         }
         let (time, timeBefore) = (median(new), median(old))
         if time > slowMilliseconds, time > 2 * timeBefore {
-            return "takes \(time) ms to answer, the release before \(timeBefore) ms"
+            return "takes \(time) ms to respond, compared with \(timeBefore) ms for the previous release"
         }
         return nil
     }

@@ -146,22 +146,24 @@ public struct CertificatePlan: Hashable, Sendable {
     public static func refusal(of domain: String, by acme: ACMESettings) -> Reason? {
         let last = domain.split(separator: ".").last ?? ""
         if last.allSatisfy(\.isNumber) {
-            return Reason(.waiting, "no authority is asked for certificates of addresses", hint: "use a name")
+            return Reason(
+                .waiting, "certificates for IP addresses are not requested from a public certificate authority",
+                hint: "use a domain name")
         }
         if isPrivate(acme) { return nil }
         let isWildcard = domain.hasPrefix("*.")
         guard isPublic(domain.dropFirst(isWildcard ? 2 : 0)) else {
             return Reason(
-                .waiting, "no public authority vouches for names that end in `\(last)`",
-                hint: "have browsers believe what `hivemind route authority --pem` prints, or name an authority of "
-                    + "your own: hivemind route authority --directory URL --ca FILE")
+                .waiting, "public certificate authorities do not issue certificates for names that end in `\(last)`",
+                hint: "add the output of `hivemind route authority --pem` to your browser's trusted certificates, "
+                    + "or use your own ACME server: hivemind route authority --directory URL --ca FILE")
         }
         // Its proof is an entry of its name server.
         guard isWildcard, acme.dnsHook == nil else { return nil }
         return Reason(
-            .waiting, "a public authority gives certificates for wildcards only with a hook for the name server",
-            hint: "name it with `hivemind route authority --dns-hook URL`, or give a certificate: "
-                + "hivemind route add '\(domain)' --app APP --certificate SECRET")
+            .waiting, "a wildcard certificate from a public certificate authority requires a DNS hook",
+            hint: "set one with `hivemind route authority --dns-hook URL`, or provide a certificate: hivemind "
+                + "route add '\(domain)' --app APP --certificate SECRET")
     }
 
     /// Somebody's own: it knows names that nobody else does.
@@ -208,7 +210,7 @@ public struct CertificatePlan: Hashable, Sendable {
             alerts.append(
                 Alert(
                     rule: "certificate_old", kind: "route", namespace: pair.route.namespace, name: domain,
-                    message: "the certificate of `\(domain)` ends at \(end) and was not renewed", hint: hint))
+                    message: "the certificate of `\(domain)` expires at \(end) and has not been renewed", hint: hint))
         }
         return alerts
     }

@@ -45,9 +45,9 @@ public struct CrashLoop: Hashable, Sendable {
         let namespace = task.app.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(task.app.namespace)"
         return Reason(
             .crashLoop,
-            "service `\(task.service)` is in a crash loop (\(task.status.restarts) restarts)"
+            "service `\(task.service)` is in a crash loop (\(plural(task.status.restarts, "restart")))"
                 + (cause.map { ": \($0.message)" } ?? ""),
             hint: (cause?.code == .outOfMemory ? cause?.hint : nil)
-                ?? "see its log: hivemind logs \(task.app.name)/\(task.service) --previous\(namespace)")
+                ?? "check its logs: hivemind logs \(task.app.name)/\(task.service) --previous\(namespace)")
     }
 }

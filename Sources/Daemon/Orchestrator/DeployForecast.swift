@@ -160,7 +160,7 @@ private struct Maker {
             next.count = missing
             guard let step = picture.keepingTogether([next]).first else {
                 let host = creation.service.spec.options?.networkOf ?? ""
-                let reason = Reason(.waiting, "it waits for `\(host)`, whose network it is to have")
+                let reason = Reason(.waiting, "waiting for `\(host)`, whose network it shares")
                 result.refusal = result.refusal ?? reason
                 break
             }
@@ -201,7 +201,7 @@ private struct Maker {
         var cause = cause(of: service)
         if cause == nil, let full = picture.globals[service.name]?.full, old.contains(where: { full.contains($0.node) })
         {
-            cause = "its node has no room for two of them"
+            cause = "its node does not have the resources for both the old and the new task"
         }
         guard let cause else { return (.none, nil) }
         let batch = service.spec.update?.parallelism ?? 1
@@ -223,29 +223,31 @@ private struct Maker {
         let batch = host?.spec.update?.parallelism ?? 1
         let isInTurn = batch > 0 && min(nodes.count, serving.count) > batch
         result.interruption = isInTurn || cutOff.count < serving.count ? .oneByOne : .stoppedFirst
-        result.interruptionReason = "the task of `\(name)` whose network it has ends"
+        result.interruptionReason = "it shares the network of `\(name)`, whose task is replaced"
     }
 
     private func cause(of service: ServiceRow) -> String? {
         if let cause = Self.cause(service.spec) { return cause }
         return service.spec.update?.order == nil && picture.hasGuests(service)
-            ? "other services have its network, and can only be with one of both" : nil
+            ? "other services share its network and can be attached to only one of its tasks" : nil
     }
 
     /// Why a task can only start once the one before it has ended; nil where both may run.
     private static func cause(_ spec: ServiceSpec) -> String? {
         if spec.isBoundToNodes {
             let mount = spec.mounts.first(where: \.writesToNode)
-            return "two must not write `\(mount?.target ?? "its volume")` at the same time"
+            return "the old and the new task must not write to `\(mount?.target ?? "its volume")` at the same time"
         }
-        if let port = spec.hostPorts.first { return "port \(port.hostPort) of a node is for one task alone" }
+        if let port = spec.hostPorts.first { return "only one task on a node can use host port \(port.hostPort)" }
         switch spec.update?.order {
-        case .stopFirst?: return "its update rules have old tasks end first"
+        case .stopFirst?: return "its update order is stop-first"
         case .startFirst?: return nil
-        case nil where spec.writesExport: return "it writes an NFS export, and its update rules name no order"
+        case nil where spec.writesExport: return "it writes to an NFS export and has no update order set"
         case nil:
-            if let host = spec.options?.networkOf { return "two cannot listen at one port in the network of `\(host)`" }
-            return spec.resources.reservedDevices == nil ? nil : "a device is for one task alone"
+            if let host = spec.options?.networkOf {
+                return "the old and the new task cannot listen on the same port in the network of `\(host)`"
+            }
+            return spec.resources.reservedDevices == nil ? nil : "only one task can use a reserved device"
         }
     }
 }

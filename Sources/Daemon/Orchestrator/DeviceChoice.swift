@@ -32,27 +32,30 @@ struct DeviceChoice {
         let all = devices.filter { $0.kind == wanted.kind }
         guard !all.isEmpty else {
             return Reason(
-                .deviceShort, "has no device of \(wanted.kind)",
+                .deviceShort, "has no \(wanted.kind) device",
                 hint: wanted.kind == DeviceReservation.gpuKind
-                    ? "a node with such a GPU tells of it after: nvidia-ctk cdi generate --output=/etc/cdi/nvidia.yaml"
-                    : "`hivemind node ls -o wide` shows what nodes have; CDI specifications in /etc/cdi tell of it")
+                    ? "if a node has a GPU, run this on that node: nvidia-ctk cdi generate "
+                        + "--output=/etc/cdi/nvidia.yaml"
+                    : "run `hivemind node ls -o wide` to list the devices; nodes read them from the CDI "
+                        + "specifications in /etc/cdi")
         }
         let hint = "reserve less (--gpus, --reserve-device), scale something down, or add a node"
         for name in (wanted.names ?? []).map({ "\(wanted.kind)=\($0)" }) {
             guard let device = all.first(where: { $0.names.contains(name) }) else {
                 return Reason(
                     .deviceShort, "has no device \(name)",
-                    hint: "it has \(all.map(\.name).prefix(10).joined(separator: ", "))")
+                    hint: "use one of its devices: \(all.map(\.name).prefix(10).joined(separator: ", "))")
             }
             if let owner = device.names.lazy.compactMap({ held[$0] }).first {
                 return Reason(
-                    .deviceShort, "device \(name) is taken by service `\(owner.service)` of `\(owner.app)`", hint: hint)
+                    .deviceShort, "device \(name) is in use by service `\(owner.service)` of app `\(owner.app)`",
+                    hint: hint)
             }
         }
         let number = wanted.count.map(String.init) ?? "all"
         return Reason(
             .deviceShort,
-            "lacks devices: \(number) of \(wanted.kind) wanted, \(all.count(where: isFree)) of \(all.count) free",
+            "not enough \(wanted.kind) devices: \(number) requested, \(all.count(where: isFree)) of \(all.count) free",
             hint: hint)
     }
 }

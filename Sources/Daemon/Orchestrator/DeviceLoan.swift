@@ -30,7 +30,8 @@ struct DeviceLoan: Hashable, Sendable {
     static func reason(_ job: ObjectKey) -> Reason {
         Reason(
             .deviceLent, "its device is lent to job `\(job.name)`",
-            hint: "it comes back by itself once that job has ended; to end it now: hivemind job cancel \(job.name)")
+            hint: "it restarts automatically when that job finishes; to cancel the job: hivemind job cancel "
+                + "\(job.name)")
     }
 
     /// The id that such a reason names.
@@ -114,7 +115,9 @@ extension Scheduler {
             }
             if loan.isEnding, loan.isKept(for: want.key) {
                 return Reason(
-                    .deviceLent, "it borrows a device of model `\(loan.app.name)`, which has yet to end there")
+                    .deviceLent,
+                    "it borrows a device from model `\(loan.app.name)`, which has not stopped on that node "
+                        + "yet")
             }
         }
         return nil

@@ -80,7 +80,7 @@ struct EgressRules: Sendable {
         let policies = policies(for: caller, as: job)
         if !policies.isEmpty { return policies.map { "policy `\($0.key.name)`" } }
         guard isLimited(caller, policies) else { return [] }
-        return ["the egress default of namespace `\(caller.app.namespace)`"]
+        return ["the default egress policy of namespace `\(caller.app.namespace)`"]
     }
 }
 

@@ -42,7 +42,8 @@ struct FileSwap: Hashable, Sendable {
     mutating func failed(_ reason: Reason, now: Timestamp) {
         isUnderWay = false
         notBefore = now + Self.retryMilliseconds
-        trouble = Reason(reason.code, "it cannot be given its new files yet: \(reason.message)", hint: reason.hint)
+        trouble = Reason(
+            reason.code, "cannot update its config and secret files yet: \(reason.message)", hint: reason.hint)
     }
 
     mutating func clockWasSetBack(by milliseconds: Int64) { notBefore = notBefore.map { $0 + -milliseconds } }
@@ -69,6 +70,6 @@ extension NodeReconciler.Local {
     var reasonToBeginAnew: Reason? {
         guard !isResting, fileSwap.lacks(row.reload) != nil, health?.state == .starting, row.spec.restart != .no
         else { return nil }
-        return Reason(.replaced, "it begins anew with its new files, as it has not answered yet")
+        return Reason(.replaced, "restarting with the updated files, because it was not ready yet")
     }
 }

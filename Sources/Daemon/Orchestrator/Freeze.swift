@@ -17,7 +17,7 @@ struct Freeze: Hashable, Sendable {
     init(isFrozen: Bool = false) { self.isFrozen = isFrozen }
 
     /// Shown for a task while it is frozen.
-    static let reason = Reason(.paused, "paused: its processes do nothing", hint: "let it go on: hivemind unpause APP")
+    static let reason = Reason(.paused, "paused: its processes are suspended", hint: "resume it: hivemind unpause APP")
 
     /// When to ask again; nil while nothing is wanted or a question is under way.
     var wakeAt: Timestamp? { isUnderWay ? nil : retryAt }

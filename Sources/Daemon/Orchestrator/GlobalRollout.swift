@@ -22,7 +22,7 @@ extension Rollout {
         let all = tasks(of: service).filter { !picture.down.contains($0.node) }
         let running = all.filter { $0.goal == .run }
         let astray = running.filter { !nodes.keep.contains($0.node) }
-        stop(astray, Reason(.stopped, "its node may not run it any more"), &step)
+        stop(astray, Reason(.stopped, "its node is no longer eligible to run it"), &step)
         let exclusive = service.spec.hasWritableVolume || !service.spec.hostPorts.isEmpty
         let isSettled = running.allSatisfy { $0.generation != service.generation || isStable($0) }
         var missing: Set<NodeID> = []
@@ -37,7 +37,9 @@ extension Rollout {
             let current = mine.filter { $0.generation == service.generation }
             let old = mine.filter { $0.generation != service.generation }
             if current.count > 1 {
-                stop(leastUseful(current, current.count - 1), Reason(.stopped, "its node has another"), &step)
+                stop(
+                    leastUseful(current, current.count - 1),
+                    Reason(.stopped, "its node already runs another task of this service"), &step)
             }
             let replaced = Reason(.replaced, "replaced by release \(picture.app.release)")
             if !current.isEmpty {

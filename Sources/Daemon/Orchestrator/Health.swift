@@ -190,7 +190,7 @@ struct Health: Hashable, Sendable {
         hasListened = hasListened || listens
         let isWell = listens || !hasListened
         let ports = listening.ports.map(\.description).joined(separator: ", ")
-        let silence = Reason(.waiting, "nothing listens at port \(ports) any more")
+        let silence = Reason(.waiting, "it stopped listening on port \(ports)")
         if isWell == isReady {
             failures = 0
             if !isReady { reason = silence }
@@ -231,10 +231,10 @@ struct Health: Hashable, Sendable {
         }
         due = now + check.intervalMilliseconds
         if failures >= check.retries {
-            return Reason(.waiting, "its health check failed \(failures) times in a row\(said)")
+            return Reason(.waiting, "its health check failed \(plural(failures, "time")) in a row\(said)")
         }
         // The same words for each failure of a row: every change of them goes through the log.
-        if failures == 1 { reason = Reason(.waiting, "its health check fails\(said)") }
+        if failures == 1 { reason = Reason(.waiting, "its health check is failing\(said)") }
         return nil
     }
 }

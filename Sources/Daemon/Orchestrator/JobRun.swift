@@ -31,7 +31,7 @@ enum JobRun {
         guard !job.state.isEnded else {
             stop(
                 living,
-                Reason(.stopped, job.state == .cancelled ? "the job was cancelled" : "the job has ended"))
+                Reason(.stopped, job.state == .cancelled ? "the job was cancelled" : "the job has finished"))
             return step
         }
         guard let service = picture.services.first, job.state == .running else { return step }
@@ -59,12 +59,12 @@ enum JobRun {
             var why: Reason = reason(of: last, picture)
             let times: Int = failures(of: last)
             let who: String = service.replicas > 1 ? "copy \(last.replica ?? 1)" : "it"
-            if times > 1 { why.message += "; \(who) was tried \(times) times" }
+            if times > 1 { why.message += "; \(who) was attempted \(times) times" }
             return end(.failed, exitCode: last.status.exitCode, why)
         }
         if tries.count > failuresMax, let last = tries.last {
             var why: Reason = reason(of: last, picture)
-            why.message += "; more than \(failuresMax) tries of its copies have failed"
+            why.message += "; its copies failed more than \(plural(failuresMax, "time")) in total"
             return end(.failed, exitCode: last.status.exitCode, why)
         }
         // What it waits for a node is not its time.
@@ -75,7 +75,8 @@ enum JobRun {
                 return end(
                     .failed,
                     Reason(
-                        .deadlineExceeded, "it was not over after \(text)", hint: "give it more time with --deadline"))
+                        .deadlineExceeded, "the job did not finish within \(text)",
+                        hint: "allow more time with --deadline"))
             }
             step.wakeAt = min(step.wakeAt ?? overdue, overdue)
         }
@@ -85,13 +86,13 @@ enum JobRun {
             let at = (task.endedAt ?? now) + job.spec.pauseMilliseconds(afterFailures: failures(of: task))
             if at <= now { again.append(task) } else { step.wakeAt = min(step.wakeAt ?? at, at) }
         }
-        stop(again, Reason(.replaced, "it is tried again"))
+        stop(again, Reason(.replaced, "replaced by a retry"))
         // What has begun is not begun again unless the job may be tried again: it goes on to its end, and the node waits.
         let moved = living.filter { task in
             picture.drained.contains(task.node) && !task.spec.isBoundToNodes
                 && (job.spec.retries > 0 || task.status.state < .starting)
         }
-        stop(moved, Reason(.nodeDrained, "started again on another node: its own is drained"))
+        stop(moved, Reason(.nodeDrained, "restarted on another node because its node was drained"))
 
         let gone = Set((again + moved).map(\.id))
         let stay = wanted.filter { !gone.contains($0.id) }
@@ -134,16 +135,16 @@ enum JobRun {
     private static func reason(of task: TaskRow, _ picture: AppPicture) -> Reason {
         if task.status.reason?.code == .nodeDrained {
             return Reason(
-                .nodeDrained, "it was ended as it began, since its node was drained, and nobody knows how far it got",
+                .nodeDrained, "it was stopped while starting because its node was drained; its progress is unknown",
                 hint: "hivemind job retry \(picture.app.key.name)")
         }
         let reason: Reason =
             task.hasEnded || picture.silent[task.node] == nil
-            ? task.status.reason ?? Reason(.exited, "it ended with exit code \(task.status.exitCode ?? 1)")
+            ? task.status.reason ?? Reason(.exited, "exited with code \(task.status.exitCode ?? 1)")
             : Reason(
                 .nodeLost,
-                "its node\(picture.silent[task.node].map { " `\($0)`" } ?? "") went down, and nobody knows "
-                    + "how far it got", hint: "hivemind job retry \(picture.app.key.name)")
+                "its node\(picture.silent[task.node].map { " `\($0)`" } ?? "") went down; its progress is unknown",
+                hint: "hivemind job retry \(picture.app.key.name)")
         return reason
     }
 }

@@ -28,7 +28,7 @@ extension Rollout {
             }
         }
         if !due.isEmpty {
-            let reason = Reason(.replaced, "it is tried again: what it mounts may be there by now")
+            let reason = Reason(.replaced, "replaced by a retry, in case the missing mount source now exists")
             step.changes.append(.stopTasks(StopTasks(tasks: due, reason: reason)))
         }
         return next

@@ -72,12 +72,12 @@ extension NodeReconciler {
                 if let volume = heldVolume(of: local.row) {
                     local.status.reason = Reason(
                         .waiting,
-                        "waits for a leader to confirm that volume `\(volume)` was not restored on another node")
+                        "waiting for the leader to confirm that volume `\(volume)` was not restored on another node")
                     return
                 }
                 if let name = local.row.spec.options?.networkOf {
                     guard let host = networkHost(for: local.row) else {
-                        local.status.reason = Reason(.waiting, "it waits for `\(name)`, whose network it is to have")
+                        local.status.reason = Reason(.waiting, "waiting for `\(name)`, whose network it shares")
                         return
                     }
                     local.host = host

@@ -126,8 +126,8 @@ extension NodeReconciler {
         local.incident = TaskIncident(
             at: at, exitCode: nil,
             reason: Reason(
-                .outOfMemory, "one of its processes was killed: the container had used up its memory",
-                hint: "raise --memory or find the leak"))
+                .outOfMemory, "one of its processes was killed because the container ran out of memory",
+                hint: "raise --memory, or check for a memory leak"))
     }
 
     private static func stopped(_ local: inout Local, now: Timestamp) {
@@ -247,7 +247,7 @@ extension NodeReconciler {
         local.phase = .waiting(until: now + delay)
         var reason = replaced ?? exit.reason
         reason.message +=
-            delay == 0 ? "; restarted at once" : "; restart \(local.status.restarts) in \(seconds(delay)) s"
+            delay == 0 ? "; restarted immediately" : "; restart \(local.status.restarts) in \(seconds(delay)) s"
         local.status.reason = reason
     }
 
@@ -286,7 +286,7 @@ extension NodeReconciler {
                 case .exited(let exit): Self.ended(&local, started, exit, now: now)
                 case .created, nil:
                     Self.ended(&local, started, ExitStatus(code: 255, outOfMemory: false, at: now), now: now)
-                    local.status.reason = Reason(.killed, "its container vanished from the runtime")
+                    local.status.reason = Reason(.killed, "its container disappeared from the container runtime")
                 }
                 locals[id] = local
             }
@@ -357,7 +357,7 @@ extension NodeReconciler {
         local.attempt = recorded.map { $0 + 1 } ?? 0
         if let recorded, local.row.goal == .run, !local.row.spec.restart.restarts(afterExitCode: 255) {
             local.attempt = recorded
-            local.status.reason = Reason(.killed, "its container vanished from the runtime")
+            local.status.reason = Reason(.killed, "its container disappeared from the container runtime")
             clean(&local, final: .failed)
         } else {
             local.status.restarts = local.attempt
@@ -376,7 +376,9 @@ extension NodeReconciler {
         if local.row.goal == .run, hasRun || isUnsure, !local.row.spec.restart.restarts(afterExitCode: 255) {
             local.status.reason = Reason(
                 .killed,
-                hasRun ? "it ended with the machine" : "the machine or the daemon ended when it was to begin")
+                hasRun
+                    ? "it stopped when the machine shut down"
+                    : "the machine or the daemon stopped while the task was starting")
             clean(&local, final: .failed)
         } else {
             local.status.ready = false

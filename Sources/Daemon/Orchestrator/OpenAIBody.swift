@@ -16,11 +16,13 @@ public struct OpenAIBody: Sendable {
         var reader = MemberScanner(bytes: bytes)
         guard let place = reader.value(of: "model") else {
             throw Problem(
-                .badRequest, reader.isBroken ? "the body is not a JSON object" : "the body names no `model`",
-                hint: "`GET /openai/v1/models` lists them")
+                .badRequest,
+                reader.isBroken ? "the request body is not a JSON object" : "the request body has no `model` field",
+                hint: "use `GET /openai/v1/models` to list the models")
         }
         guard bytes[place.lowerBound] == MemberScanner.quote, let model = MemberScanner.text(bytes[place]) else {
-            throw Problem(.badRequest, "`model` is not a text", hint: "`GET /openai/v1/models` lists them")
+            throw Problem(
+                .badRequest, "`model` must be a string", hint: "use `GET /openai/v1/models` to list the models")
         }
         self.bytes = bytes
         self.place = place

@@ -8,20 +8,20 @@ enum PlacementRefusal {
 
     static func cpu(want: Int, free: Int, of total: Int) -> Reason {
         Reason(
-            .cpuShort, "lacks processor: \(cores(want)) cores wanted, \(cores(max(0, free))) of \(cores(total)) free",
+            .cpuShort, "not enough CPU: \(cores(want)) requested, \(cores(max(0, free))) of \(cores(total)) free",
             hint: "reserve less (--reserve-cpu), scale something down, or add a node")
     }
 
     static func memory(want: Int64, free: Int64, of total: Int64) -> Reason {
         Reason(
             .memoryShort,
-            "lacks memory: \(mebibytes(want)) wanted, \(mebibytes(max(0, free))) of \(mebibytes(total)) free",
+            "not enough memory: \(mebibytes(want)) requested, \(mebibytes(max(0, free))) of \(mebibytes(total)) free",
             hint: "reserve less (--reserve-memory), scale something down, or add a node")
     }
 
     /// One sentence for all nodes; its code is that of the only kind of refusal, else `no_node`.
     static func summary(_ refusals: [Scheduler.Refusal]) -> Reason {
-        guard let first = refusals.first else { return Reason(.noNode, "there is no node") }
+        guard let first = refusals.first else { return Reason(.noNode, "the cluster has no nodes") }
         // It waits for that one, whatever the others lack.
         if let lent = refusals.first(where: { $0.reason.code == .deviceLent }) { return lent.reason }
         if refusals.count == 1 {
@@ -35,9 +35,10 @@ enum PlacementRefusal {
                 ($1.count, $0[0].name) < ($0.count, $1[0].name)
             }.map(group)
         let shown = told.prefix(8).joined(separator: "; ")
-        let rest = told.count > 8 ? "; and \(told.count - 8) more kinds" : ""
+        let rest = told.count > 8 ? "; and \(plural(told.count - 8, "more reason"))" : ""
         return Reason(
-            codes.count == 1 ? first.reason.code : .noNode, "none of \(refusals.count) nodes fits: \(shown)\(rest)",
+            codes.count == 1 ? first.reason.code : .noNode,
+            "none of the \(refusals.count) nodes can run it: \(shown)\(rest)",
             hint: refusals.lazy.compactMap(\.reason.hint).first)
     }
 

@@ -206,7 +206,7 @@ extension NodeReconciler {
         if main.status.state >= .stopping {
             // The main container has exited, and others still run.
             (report.status.state, report.status.exitCode) = (.running, nil)
-            report.status.reason = Reason(.waiting, "its main container has exited; it waits for the others")
+            report.status.reason = Reason(.waiting, "its main container has exited; waiting for the other containers")
             return report
         }
         let steps = members.filter { $0.role != .regular }
@@ -217,7 +217,7 @@ extension NodeReconciler {
             if reason.hint == nil, step.local.status.restarts > 0 {
                 let app = main.row.app
                 let scope = app.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(app.namespace)"
-                reason.hint = "see its log: hivemind logs \(app.name)/\(step.name)\(scope)"
+                reason.hint = "check its logs: hivemind logs \(app.name)/\(step.name)\(scope)"
             }
             report.status.reason = reason
         } else if let other = lasting.first(where: { !$0.local.status.ready && !$0.local.hasStopped }) {
@@ -231,7 +231,7 @@ extension NodeReconciler {
     private static func progress(of step: Member) -> Reason {
         let status = step.local.status
         guard step.role == .initial, step.local.isRunning else { return status.reason ?? Reason(.waiting, "starting") }
-        let before = status.exitCode.map { "; the attempt before exited with code \($0)" } ?? ""
+        let before = status.exitCode.map { "; the previous attempt exited with code \($0)" } ?? ""
         return Reason(.waiting, "running\(before)")
     }
 }

@@ -125,16 +125,16 @@ extension Rollout {
         let command = service.spec.beforeRelease
         let name =
             "`\(command?.text ?? "")`, which runs before release \(rollout.release) of service `\(service.name)`,"
-        var message = "\(name) failed: \(reason?.message ?? "nobody knows how it ended")"
-        var hint = "mend it and deploy again, which runs it again"
+        var message = "\(name) failed: \(reason?.message ?? "its exit status is unknown")"
+        var hint = "fix the command and deploy again to rerun it"
         if reason?.code == .deadlineExceeded {
             let limit = DurationText.text(milliseconds: command?.limitMilliseconds ?? 0)
-            let silence = picture.silent[task.node].map { ", and its node `\($0)` does not answer" } ?? ""
-            message = "\(name) was not over after \(limit)\(silence)"
-            hint = "give it more time with --before-release-timeout"
+            let silence = picture.silent[task.node].map { ", and its node `\($0)` is not responding" } ?? ""
+            message = "\(name) did not finish within \(limit)\(silence)"
+            hint = "allow more time with --before-release-timeout"
         } else if task.status.exitCode == nil, reason?.code == .killed || reason?.code == .nodeLost {
-            message += "; nobody knows how far it got"
-            hint = "see what it has done, then deploy again, which runs it again"
+            message += "; its progress is unknown"
+            hint = "check which changes the command made, then deploy again to rerun it"
         }
         return .endRollout(
             EndRollout(
@@ -152,7 +152,7 @@ extension Rollout {
             return !picture.services.contains { $0.name == name && $0.generation == task.generation && !$0.removed }
         }
         guard !over.isEmpty else { return }
-        let reason = Reason(.stopped, "the release it was to prepare does not come, or comes without it")
+        let reason = Reason(.stopped, "its release was abandoned or no longer has this --before-release command")
         step.changes.append(.stopTasks(StopTasks(tasks: over.map(\.id), reason: reason)))
     }
 }

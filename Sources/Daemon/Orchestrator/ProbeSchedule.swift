@@ -98,7 +98,7 @@ struct ProbeSchedule: Hashable, Sendable {
         failures[kind] = count
         guard count >= probe.retries else { return nil }
         due[kind] = now + max(probe.intervalMilliseconds, Self.restartPauseMilliseconds)
-        return Reason(.waiting, "its \(kind.rawValue) probe failed \(count) times in a row\(detail)")
+        return Reason(.waiting, "its \(kind.rawValue) probe failed \(plural(count, "time")) in a row\(detail)")
     }
 
     private mutating func observeReadiness(_ passed: Bool, _ detail: String, now: Timestamp) {
@@ -115,7 +115,7 @@ struct ProbeSchedule: Hashable, Sendable {
             reason = Reason(.waiting, "\(HealthCheck.unansweredText)\(detail)")
         } else if isReady, failures[.readiness, default: 0] >= check.retries {
             // Set once, because every new text goes through the log.
-            (isReady, reason) = (false, Reason(.waiting, "its readiness probe fails\(detail)"))
+            (isReady, reason) = (false, Reason(.waiting, "its readiness probe is failing\(detail)"))
         }
     }
 

@@ -35,14 +35,14 @@ public struct QueueAnswer: Sendable {
         switch next {
         case .output(let bytes):
             output += bytes
-            return output.count > Self.bytesMax ? fault(.exited, "prints more than \(Self.bytesMax >> 10) KiB") : nil
+            return output.count > Self.bytesMax ? fault(.exited, "printed more than \(Self.bytesMax >> 10) KiB") : nil
         case .errorOutput(let bytes):
             errors = Array((errors + bytes).suffix(Self.wordsMax * 4))
             return nil
         case .ended(code: 0): return number()
         case .ended(let code):
             let said = Self.lastLine(errors).map { ": \($0)" } ?? ""
-            return fault(.exited, "ended with \(code)\(said)")
+            return fault(.exited, "exited with code \(code)\(said)")
         }
     }
 
@@ -53,15 +53,15 @@ public struct QueueAnswer: Sendable {
     public func absent(_ service: String) -> Reading {
         let reason = Reason(
             .waiting,
-            "no container of service `\(service)` answers, in which `\(command)` could say how many replicas it takes",
-            hint: "`hivemind ps` shows what runs")
+            "cannot run the autoscaling command `\(command)`: service `\(service)` has no ready container",
+            hint: "run `hivemind ps` to list the running tasks")
         return .fault(reason)
     }
 
     private func number() -> Reading {
         guard let line = Self.lastLine(output) else { return fault(.exited, "printed nothing") }
         guard let number = Double(line), number.isFinite, number >= 0 else {
-            return fault(.exited, "printed `\(line)` as its last line, which is no number from 0 on")
+            return fault(.exited, "printed `\(line)` as its last line; expected a number of 0 or more")
         }
         return .number(number)
     }
@@ -69,8 +69,8 @@ public struct QueueAnswer: Sendable {
     private func fault(_ code: Reason.Code, _ what: String) -> Reading {
         .fault(
             Reason(
-                code, "`\(command)`, which says how many replicas it takes, \(what)",
-                hint: "the number stays as it is; try it: hivemind shell \(place)"))
+                code, "the autoscaling command `\(command)` \(what)",
+                hint: "the replica count is unchanged; test the command: hivemind shell \(place)"))
     }
 
     /// The last one with something in it.

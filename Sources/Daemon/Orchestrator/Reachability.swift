@@ -285,7 +285,7 @@ public struct Reachability: Sendable {
         let policies = policies(for: callee)
         var words = policies.map { "policy `\($0.key.name)`" }
         if policies.isEmpty, isRestricted(callee, policies) {
-            words.append("the default of namespace `\(callee.app.namespace)`")
+            words.append("the default policy of namespace `\(callee.app.namespace)`")
         }
         return words + (callee.networks ?? []).map { "network `\($0)`" }
     }

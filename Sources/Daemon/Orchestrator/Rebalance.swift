@@ -109,7 +109,7 @@ extension Scheduler {
             if here - there >= 2 {
                 let label = want.spread[level]
                 let names = [from, to].map { "\(label)=\(nodes[$0].labels[label] ?? "-")" }
-                return "\(names[0]) has \(here) of it, \(names[1]) has \(there)"
+                return "\(names[0]) has \(here) of its replicas, \(names[1]) has \(there)"
             }
             // One changes places with the other: as even as before.
             break
@@ -117,7 +117,9 @@ extension Scheduler {
         let (here, there) = (mine(want, from), mine(want, to))
         if here - there < 1 { return nil }
         let (all, less) = (loads[from].tasks, loads[to].tasks)
-        if here - there >= 2 { return "`\(nodes[from].name)` has \(here) of it, `\(nodes[to].name)` has \(there)" }
+        if here - there >= 2 {
+            return "`\(nodes[from].name)` has \(here) of its replicas, `\(nodes[to].name)` has \(there)"
+        }
         if all - less >= 2 { return "`\(nodes[from].name)` has \(all) tasks, `\(nodes[to].name)` has \(less)" }
         return nil
     }

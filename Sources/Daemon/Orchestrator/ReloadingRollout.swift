@@ -42,12 +42,12 @@ extension Rollout {
         else { return nil }
         let hasEnded = task.hasEnded || task.status.restarts > reload.restarts
         guard hasEnded || reload.doneAt != nil && picture.health[task.id]?.state == .unhealthy else { return nil }
-        let what = hasEnded ? "ended" : "got ill"
+        let what = hasEnded ? "exited" : "became unhealthy"
         let cause = task.status.reason.map { ": \($0.message)" } ?? ""
         return Reason(
             hasEnded ? .exited : .startFailed,
-            "task \(task.id) of service `\(task.service)` \(what) with its new files\(cause)",
-            hint: "its log says more: hivemind app logs \(picture.app.key.name) --task \(task.id)")
+            "task \(task.id) of \(task.owner) \(what) after its config or secret files were updated\(cause)",
+            hint: "check its logs: hivemind app logs \(picture.app.key.name) --task \(task.id)")
     }
 }
 

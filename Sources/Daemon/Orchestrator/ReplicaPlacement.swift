@@ -55,15 +55,15 @@ extension Scheduler {
             guard let position = positions[home] else {
                 return Reason(
                     .volumeElsewhere,
-                    "replica \(number) waits for its volume `\(volume.name)`, whose node is gone, and its data with it",
+                    "replica \(number) is waiting for its volume `\(volume.name)`, whose data was lost with its node",
                     hint: VolumeRecovery.command("restore", volume, "--from latest")
                         + ", or --empty to start without data")
             }
             return refusal(of: position, want).map { reason in
                 Reason(
                     reason.code,
-                    "replica \(number) waits for node `\(nodes[position].name)`, which has its volume `\(volume.name)` "
-                        + "(\(reason.message))", hint: reason.hint)
+                    "replica \(number) is waiting for node `\(nodes[position].name)`, which has its volume "
+                        + "`\(volume.name)` (\(reason.message))", hint: reason.hint)
             }
         }
         return refusal(of: own).map { Reason($0.code, "replica \(number): \($0.message)", hint: $0.hint) }

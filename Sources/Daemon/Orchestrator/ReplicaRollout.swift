@@ -47,7 +47,7 @@ extension Rollout {
         }
         func isSurplus(_ task: TaskRow) -> Bool { (task.replica ?? .max) > service.replicas || isAstray(task) }
         let wanted = tasks(of: service).filter { $0.goal == .run }
-        stop(wanted.filter(isLost), Reason(.nodeDown, "its node does not answer"))
+        stop(wanted.filter(isLost), Reason(.nodeDown, "its node is not responding"))
         stop(wanted.filter { !isLost($0) && isSurplus($0) }, Reason(.stopped, "the service was scaled down"))
         let running = wanted.filter { !isLost($0) && !isSurplus($0) }
 
@@ -86,7 +86,9 @@ extension Rollout {
             let surplus = min(batch(service), new.count - share.replicas)
             stop(
                 leastUseful(current, surplus),
-                Reason(.replaced, "another takes its place while release \(picture.app.release) rests"))
+                Reason(
+                    .replaced, "replaced by another task while the rollout of release \(picture.app.release) is paused")
+            )
         }
     }
 
@@ -98,7 +100,8 @@ extension Rollout {
             }
             guard let old, let node = picture.closed[old.node] else { continue }
             return Reason(
-                .nodeCordoned, "node `\(node)` takes no new tasks, and has the volume of replica \(old.replica ?? 0)",
+                .nodeCordoned,
+                "node `\(node)` has the volume of replica \(old.replica ?? 0) but does not accept new tasks",
                 hint: "hivemind why node \(node)")
         }
         return nil

@@ -99,7 +99,8 @@ extension Rollout {
         func stop(_ count: Int) {
             let tasks = going.prefix(count).map(\.id)
             guard !tasks.isEmpty else { return }
-            let reason = Reason(.replaced, "another takes its place while release \(picture.app.release) rests")
+            let reason = Reason(
+                .replaced, "replaced by another task while the rollout of release \(picture.app.release) is paused")
             step.changes.append(.stopTasks(StopTasks(tasks: tasks, reason: reason)))
         }
         if running.count > service.replicas { return stop(running.count - service.replicas) }

@@ -219,7 +219,7 @@ public struct Rollout: Sendable {
         }
         if !lost.isEmpty {
             step.changes.append(
-                .stopTasks(StopTasks(tasks: lost.map(\.id), reason: Reason(.nodeDown, "its node does not answer"))))
+                .stopTasks(StopTasks(tasks: lost.map(\.id), reason: Reason(.nodeDown, "its node is not responding"))))
         }
         if service.replicas > 0, let share = share(of: service) {
             return hold(service, at: share, without: Set(lost.map(\.id)), &step)
@@ -350,13 +350,13 @@ public struct Rollout: Sendable {
 
     private func movedAway(_ replicas: Replicas) -> Reason {
         if replicas.old.contains(where: { picture.drained.contains($0.node) }) {
-            return Reason(.nodeDrained, "moved to another node: its own is drained")
+            return Reason(.nodeDrained, "moved to another node because its node was drained")
         }
         if let host = replicas.service.spec.options?.networkOf, !picture.apart(replicas.service).isEmpty {
-            return Reason(.replaced, "moved to the node of `\(host)`, whose network it has")
+            return Reason(.replaced, "moved to the node of `\(host)`, whose network it shares")
         }
         return replicas.old.contains { picture.moving.contains($0.id) }
-            ? Reason(.replaced, "moved to another node, to spread the service more evenly")
+            ? Reason(.replaced, "moved to another node to spread the service more evenly")
             : Reason(.replaced, "another task has its replica number")
     }
 

@@ -27,7 +27,7 @@ extension Rollout {
                     let earlier = failures.filter { $0.task.renewedAt < retryAt }
                     if !earlier.isEmpty {
                         judgement.change = .stopTasks(
-                            StopTasks(tasks: earlier.map(\.task.id), reason: Reason(.replaced, "it is tried again")))
+                            StopTasks(tasks: earlier.map(\.task.id), reason: Reason(.replaced, "replaced by a retry")))
                         return judgement
                     }
                 }
@@ -111,12 +111,12 @@ extension Rollout {
             return Failure(
                 reason: Reason(
                     .deadlineExceeded,
-                    "task \(task.id) of service `\(task.service)` was not well within \(patience / 1000) s: \(cause)",
-                    hint: "give it more time with --health-start-period, `start_period` in a Compose file, or see its "
-                        + "log: hivemind app logs \(picture.app.key.name) --task \(task.id)"), task: task)
+                    "task \(task.id) of \(task.owner) did not become healthy within \(patience / 1000) s: \(cause)",
+                    hint: "allow more time with --health-start-period (`start_period` in a Compose file), or check "
+                        + "its logs: hivemind app logs \(picture.app.key.name) --task \(task.id)"), task: task)
         }
         if task.status.state == .failed {
-            var reason = task.status.reason ?? Reason(.startFailed, "task \(task.id) failed")
+            var reason = task.status.reason ?? Reason(.startFailed, "task \(task.id) of app `\(task.app.name)` failed")
             // Of several services the cause says which one it was.
             if picture.services.count > 1 { reason.message = "service `\(task.service)`: \(reason.message)" }
             return Failure(reason: reason, task: task)
@@ -129,13 +129,13 @@ extension Rollout {
             !lacksCompany(task)
         else { return nil }
         let cause =
-            (task.status.reason ?? picture.incidents[task.id]?.first?.reason)?.message ?? "ended again and again"
+            (task.status.reason ?? picture.incidents[task.id]?.first?.reason)?.message ?? "it exited repeatedly"
         return Failure(
             reason: Reason(
-                .crashLoop, "task \(task.id) of service `\(task.service)` keeps ending: \(cause)",
+                .crashLoop, "task \(task.id) of \(task.owner) keeps crashing: \(cause)",
                 hint: task.status.reason?.code == .outOfMemory
                     ? task.status.reason?.hint
-                    : "its log says more: hivemind app logs \(picture.app.key.name) --task \(task.id)"), task: task)
+                    : "check its logs: hivemind app logs \(picture.app.key.name) --task \(task.id)"), task: task)
     }
 
     // MARK: - Time
@@ -166,5 +166,12 @@ extension Rollout {
         }
         let initializing = services.contains(where: \.spec.hasInitContainers) ? Self.initMilliseconds : 0
         return max(rollout.progressDeadlineMilliseconds, patience + 10_000, initializing) + (pauses.max() ?? 0)
+    }
+}
+
+extension TaskRow {
+    /// The task's app for a message, with its service if that has another name.
+    var owner: String {
+        service == app.name ? "app `\(app.name)`" : "service `\(service)` of app `\(app.name)`"
     }
 }

@@ -58,8 +58,8 @@ public struct RouteErrors: Sendable {
             else { continue }
             let alert = Alert(
                 rule: "route_errors", kind: "app", namespace: app.namespace, name: app.name,
-                message: "route `\(route.address)` of app `\(app)` answered \(sum.errors) of "
-                    + "\(max(sum.requests, sum.errors)) requests with a 5xx status in the last two minutes",
+                message: "route `\(route.address)` of app `\(app)` returned a 5xx status for \(sum.errors) of "
+                    + "\(max(sum.requests, sum.errors)) requests in the last two minutes",
                 hint: "hivemind logs \(app.name)")
             worst[app] = (sum.errors, alert)
         }

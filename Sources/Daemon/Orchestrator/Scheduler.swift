@@ -468,22 +468,22 @@ public struct Scheduler: Sendable {
         if let reason = loanReason(for: obstacle, of: position, want) { return reason }
         switch obstacle {
         case .suspect:
-            return Reason(.nodeDown, "does not answer right now", hint: "hivemind why node \(node.name)")
+            return Reason(.nodeDown, "is not responding", hint: "hivemind why node \(node.name)")
         case .down:
             return Reason(
                 .nodeDown, "is down",
-                hint: "start its daemon, or if it is gone for ever: hivemind node remove \(node.name)")
+                hint: "start its daemon, or if the node is permanently lost: hivemind node remove \(node.name)")
         case .cordoned: return Reason(.nodeCordoned, "is cordoned", hint: "hivemind node uncordon \(node.name)")
         case .drained: return Reason(.nodeCordoned, "is drained", hint: "hivemind node uncordon \(node.name)")
         case .constraint(let constraint) where constraint.isOfPlatform:
             guard let platform = node.platform else {
                 return Reason(
-                    .constraintUnmet, "has not said its platform yet, which `\(constraint)` asks for",
-                    hint: "it does within seconds once its daemon runs: hivemind node info \(node.name)")
+                    .constraintUnmet, "has not reported its platform yet, which constraint `\(constraint)` requires",
+                    hint: "start its daemon and wait a few seconds, then check: hivemind node info \(node.name)")
             }
             return Reason(
-                .constraintUnmet, "is \(platform) and does not meet `\(constraint)`",
-                hint: "add a node that does, or deploy it with another --constraint or `platform`")
+                .constraintUnmet, "is \(platform) and does not meet constraint `\(constraint)`",
+                hint: "add a matching node, or deploy with another --constraint or `platform`")
         case .constraint(let constraint):
             let hint: String? =
                 if case .label(let label) = constraint.field, constraint.isEqual {
@@ -491,14 +491,15 @@ public struct Scheduler: Sendable {
                 } else if case .label(let label) = constraint.field {
                     "hivemind node label \(node.name) \(label)-"
                 } else {
-                    "deploy it with another --constraint"
+                    "deploy with another --constraint"
                 }
-            return Reason(.constraintUnmet, "does not meet `\(constraint)`", hint: hint)
+            return Reason(.constraintUnmet, "does not meet constraint `\(constraint)`", hint: hint)
         case .taint(let taint):
             return Reason(
                 .nodeTainted, "has the taint `\(taint)`",
                 hint:
-                    "let the service tolerate it (--toleration \(taint)), or: hivemind node taint \(node.name) \(taint)-"
+                    "deploy with --toleration \(taint), or remove the taint: hivemind node taint \(node.name) "
+                    + "\(taint)-"
             )
         case .volume(let volume, let home):
             let restore = VolumeRecovery.command("restore", volume, "--from latest")
@@ -506,29 +507,30 @@ public struct Scheduler: Sendable {
                 return Reason(.volumeElsewhere, "volume `\(volume.name)` was on a node that was removed", hint: restore)
             }
             return Reason(
-                .volumeElsewhere, "volume `\(volume.name)` is on `\(owner.name)`",
+                .volumeElsewhere, "volume `\(volume.name)` is on node `\(owner.name)`",
                 hint: owner.liveness == .down
-                    ? "start node `\(owner.name)`, or: \(restore)" : "hivemind why node \(owner.name)")
+                    ? "start node `\(owner.name)`, or restore the volume: \(restore)"
+                    : "hivemind why node \(owner.name)")
         case .movingVolume(let volume):
             return Reason(
-                .volumeElsewhere, "volume `\(volume.name)` is on its way to another node",
-                hint: "hivemind volume move \(volume.name) shows how far it is")
+                .volumeElsewhere, "volume `\(volume.name)` is being moved to another node",
+                hint: "run `hivemind volume move \(volume.name)` to see the progress")
         case .has(let most):
-            if want.isGlobal { return Reason(.replicasPerNode, "has its task already") }
+            if want.isGlobal { return Reason(.replicasPerNode, "already runs a task of this service") }
             return Reason(
-                .replicasPerNode, "has \(most) of it already, the most it may have",
+                .replicasPerNode, "already runs \(plural(most, "replica")) of this service, the maximum per node",
                 hint: "raise --max-per-node, or add a node")
         case .port(let port, let owner):
             let isOwn = (owner.app, owner.service) == (want.key.app, want.key.service)
             return Reason(
                 .portInUse,
-                "port \(port) is taken by "
-                    + (isOwn ? "another task of it" : "service `\(owner.service)` of `\(owner.app)`"),
+                "port \(port) is in use by "
+                    + (isOwn ? "another task of this service" : "service `\(owner.service)` of app `\(owner.app)`"),
                 hint: isOwn
-                    ? "one node has one task of it: add a node, or publish the port in mode ingress"
-                    : "choose another port, or: hivemind app info \(owner.app.name)")
+                    ? "add a node, or publish the port in ingress mode; a host port allows only one task per node"
+                    : "choose another port, or inspect that app: hivemind app info \(owner.app.name)")
         case .ownPort(let port):
-            return Reason(.portInUse, "port \(port) is the daemon's own", hint: "choose another port")
+            return Reason(.portInUse, "port \(port) is in use by the hivemind daemon", hint: "choose another port")
         case .cpu:
             return PlacementRefusal.cpu(want: want.cpuMillis, free: node.cpuMillis - load.cpuMillis, of: node.cpuMillis)
         case .memory:
@@ -573,7 +575,8 @@ public struct Scheduler: Sendable {
     private func exhausted(_ node: NodeRow) -> Reason {
         Reason(
             .addressExhausted,
-            "none of \(AddressPool.containerOffsets(of: node.subnet).count) container addresses is free",
-            hint: "addresses given back rest for \(AddressPool.restMilliseconds / 1000) s; else scale something down")
+            "all \(AddressPool.containerOffsets(of: node.subnet).count) container addresses are in use",
+            hint: "wait \(AddressPool.restMilliseconds / 1000) s for released addresses to become available, or "
+                + "scale down an app")
     }
 }

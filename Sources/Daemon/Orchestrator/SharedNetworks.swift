@@ -220,6 +220,6 @@ extension NodeReconciler {
             }
         }
         guard networkHost(for: local.row) != nil else { return nil }
-        return Reason(.replaced, "`\(name)`, whose network it has, was replaced")
+        return Reason(.replaced, "`\(name)`, whose network it shares, was replaced")
     }
 }

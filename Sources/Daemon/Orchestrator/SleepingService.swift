@@ -11,8 +11,9 @@ public struct SleepingService: Hashable, Sendable {
     public var reason: Reason {
         Reason(
             .waiting,
-            "service `\(service)` sleeps: nobody asked for it for \(DurationText.text(milliseconds: idleMilliseconds))",
-            hint: "the next request of its domain wakes it, and `hivemind app scale \(app.name)/\(service) 1`")
+            "service `\(service)` is scaled to zero: it received no requests for "
+                + "\(DurationText.text(milliseconds: idleMilliseconds))",
+            hint: "send a request to its domain to start it, or run `hivemind app scale \(app.name)/\(service) 1`")
     }
 
     /// - Parameter app: nil for all.

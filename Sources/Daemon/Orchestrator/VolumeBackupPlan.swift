@@ -110,19 +110,20 @@ public enum VolumeBackupPlan {
             let target = "--to \(row.rule.directory)"
             var stopped = alert(
                 "backup_stopped",
-                "the backups of volume `\(key)` to `\(row.rule.directory)` stopped when it was deleted")
+                "the backups of volume `\(key)` to `\(row.rule.directory)` stopped when the volume was deleted")
             stopped.hint =
-                "a restore resumes them: \(VolumeRecovery.command("restore", key, "--from latest --stop")); or back up "
-                + "the new data: \(VolumeRecovery.command("backup", key, "--schedule '\(row.rule.schedule)' \(target)")); "
-                + "or remove the schedule with --schedule off"
+                "restore the volume to resume them: "
+                + "\(VolumeRecovery.command("restore", key, "--from latest --stop")); or back up the new data: "
+                + "\(VolumeRecovery.command("backup", key, "--schedule '\(row.rule.schedule)' \(target)")); or "
+                + "remove the schedule with --schedule off"
             return stopped
         }
         if let due = row.nextAt, now - due > patienceMilliseconds {
             guard let began = row.runningSince else {
-                return alert("backup_overdue", "the backup of volume `\(key)` was due at \(due) and has not begun")
+                return alert("backup_overdue", "the backup of volume `\(key)` was due at \(due) and has not started")
             }
             if now - began > durationMilliseconds {
-                return alert("backup_overdue", "the backup of volume `\(key)` has taken more than a day")
+                return alert("backup_overdue", "the backup of volume `\(key)` has been running for more than a day")
             }
         }
         return row.reason.map { alert("backup_failed", "the last backup of volume `\(key)` failed: \($0.message)") }

@@ -41,8 +41,8 @@ public enum VolumeMovePlan {
                 return move.step(
                     .cleaning,
                     Reason(
-                        .nodeDown, "node `\(node.name)` went down before all was copied",
-                        hint: "move it again once `hivemind node ls` shows both nodes as ready"))
+                        .nodeDown, "node `\(node.name)` went down before the copy finished",
+                        hint: "move the volume again once `hivemind node ls` shows both nodes as ready"))
             }
             return nil
         case .starting: return try judge(move, in: state, now: now)
@@ -97,8 +97,10 @@ public enum VolumeMovePlan {
 
     private static func late(_ node: String, _ patience: Int64) -> Reason {
         Reason(
-            .deadlineExceeded, "its tasks were not well on node `\(node)` within \(patience / 1000) s",
-            hint: "see why: hivemind why node \(node)")
+            .deadlineExceeded,
+            "the tasks that use the volume did not become healthy on node `\(node)` within "
+                + "\(patience / 1000) s",
+            hint: "find the cause: hivemind why node \(node)")
     }
 
     private static func look(
@@ -126,7 +128,8 @@ public enum VolumeMovePlan {
                 continue
             }
             health.failure =
-                task.status.reason ?? Reason(.startFailed, "task \(task.id) of app `\(task.app.name)` failed there")
+                task.status.reason
+                ?? Reason(.startFailed, "task \(task.id) of app `\(task.app.name)` failed on the new node")
         }
     }
 

@@ -21,7 +21,7 @@ public enum VolumeRecovery {
         // A directory of the lost node can be read only if it is a share, so other backups come first.
         guard let latest = backups.first(where: { $0.isRemote || $0.node != lost.nodeName }) ?? backups.first else {
             return Reason(
-                .volumeElsewhere, "\(fact); no backup of it is known",
+                .volumeElsewhere, "\(fact); it has no known backup",
                 hint: "\(wait)restore your own copy: \(command("restore", key, "FILE")); "
                     + "or start without the data: \(command("restore", key, "--empty"))")
         }
@@ -29,8 +29,8 @@ public enum VolumeRecovery {
         return Reason(
             .volumeElsewhere,
             "\(fact); its latest backup is \(age(now - latest.at)) old (\(latest.at))"
-                + (isOnLostNode ? ", in `\(latest.place)` of that node" : "")
-                + (latest == backups.first ? "" : "; a newer one is in a directory of that node"),
+                + (isOnLostNode ? ", in `\(latest.place)` on that node" : "")
+                + (latest == backups.first ? "" : "; a newer backup is in a directory on that node"),
             hint: "\(wait)restore it on another node: \(command("restore", key, "--from latest"))")
     }
 

@@ -179,7 +179,8 @@ public struct WebPlan: Hashable, Sendable {
     public static func seclusion(of service: ServiceRow) -> Reason? {
         guard service.spec.options?.network == ContainerNetworkMode.none else { return nil }
         return Reason(
-            .networkFailed, "service `\(service.name)` of app `\(service.app)` has no network: nobody can ask it",
+            .networkFailed,
+            "service `\(service.name)` of app `\(service.app)` has no network, so it cannot receive requests",
             hint: "deploy it without --network none")
     }
 

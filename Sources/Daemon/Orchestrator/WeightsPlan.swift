@@ -36,9 +36,10 @@ public enum WeightsPlan {
             guard !takes(bytes, upTo: percent) else { return nil }
             return Problem(
                 .noSpace,
-                "the files take \(bytes >> 20) MiB, and the disk of node `\(name)`, which has \(freeBytes >> 20) MiB left, "
-                    + "would be more than \(percent) % full",
-                hint: "free space there, name another node with --node, or take fewer files with --include")
+                "the model files need \(bytes >> 20) MiB, which would fill the disk of node `\(name)` to more than "
+                    + "\(percent) % (\(freeBytes >> 20) MiB free)",
+                hint: "free up space on that node, choose another node with --node, or select fewer files with "
+                    + "--include")
         }
     }
 
@@ -60,24 +61,24 @@ public enum WeightsPlan {
         guard !chosen.isEmpty else {
             throw Problem(
                 .badRequest,
-                files.isEmpty ? "the model has no files" : "none of the model's files is among those wanted",
-                hint: "hivemind model info shows what there is; patterns are written like '*.safetensors'")
+                files.isEmpty ? "the model has no files" : "none of the model's files match the selection",
+                hint: "run `hivemind model info` to list the files; use patterns such as '*.safetensors'")
         }
         guard chosen.count <= filesMax else {
             throw Problem(
-                .conflict, "the model has \(chosen.count) files, more than \(filesMax)",
-                hint: "take some of them: --include '*.safetensors' --include '*.json'")
+                .conflict, "the model has \(chosen.count) files, more than the limit of \(filesMax)",
+                hint: "select fewer files: --include '*.safetensors' --include '*.json'")
         }
         var seen: Set<String> = []
         for file in chosen {
             let isNew = seen.insert(file.path).inserted
             guard
-                let fault = WeightsFile.fault(ofPath: file.path) ?? (isNew ? nil : "is there twice")
+                let fault = WeightsFile.fault(ofPath: file.path) ?? (isNew ? nil : "is listed twice")
                     ?? (file.sizeBytes < 0 ? "has no size" : nil)
             else { continue }
             throw Problem(
                 .conflict, "the hub lists a file \(Validation.shown(file.path)), which \(fault)",
-                hint: "nothing was fetched; leave it out with --exclude if you trust the rest")
+                hint: "nothing was downloaded; if you trust the other files, skip this file with --exclude")
         }
         return chosen.sorted { $0.path < $1.path }
     }
@@ -88,7 +89,7 @@ public enum WeightsPlan {
         func most(_ rooms: [Room]) -> Room? { rooms.max { ($0.freeBytes, $1.name) < ($1.freeBytes, $0.name) } }
         if let best = most(rooms.filter { $0.takes(bytes) }) { return best }
         throw most(rooms)?.refusal(of: bytes)
-            ?? Problem(.conflict, "no node that takes tasks says how much room it has", hint: "hivemind node ls")
+            ?? Problem(.conflict, "no available node has reported its free disk space", hint: "hivemind node ls")
     }
 
     /// What a node has to do for a volume.

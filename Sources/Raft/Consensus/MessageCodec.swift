@@ -142,7 +142,7 @@ public enum MessageCodec {
         let term = try number(&reader)
         guard from != 0, to != 0 else { throw .malformed("member id 0") }
         let body = try body(kind, &reader)
-        guard reader.rest.isEmpty else { throw .malformed("\(reader.rest.count) bytes too many") }
+        guard reader.rest.isEmpty else { throw .malformed("\(reader.rest.count) trailing bytes") }
         return Message(from: from, to: to, term: term, body: body)
     }
 
@@ -212,10 +212,11 @@ public enum MessageError: Error, Hashable, Sendable, CustomStringConvertible {
 
     public var description: String {
         switch self {
-        case .truncated: "message ends too early"
-        case .tooLarge(let bytes, let limit): "message of \(bytes) bytes, at most \(limit) are allowed"
-        case .unknownFormat(let format): "message of format \(format), this build knows \(MessageCodec.format)"
-        case .unknownKind(let kind): "message of kind \(kind), unknown to this build"
+        case .truncated: "truncated message"
+        case .tooLarge(let bytes, let limit): "message of \(bytes) bytes exceeds the limit of \(limit)"
+        case .unknownFormat(let format):
+            "unsupported message format \(format): this version supports format \(MessageCodec.format)"
+        case .unknownKind(let kind): "unknown message kind \(kind)"
         case .malformed(let what): "malformed message: \(what)"
         }
     }

@@ -26,7 +26,7 @@ extension Command {
         public var kind: UInt16
         public var detail: String
         public var description: String {
-            "command of format \(version), kind \(kind) cannot be read by this build (\(detail)); install the newer version"
+            "this version cannot read a command of format \(version), kind \(kind) (\(detail)); upgrade this node"
         }
     }
 
@@ -296,7 +296,8 @@ extension Command {
         let requestBytes = request?.utf8.count ?? 0
         guard requestBytes <= Self.requestBytesMax else {
             throw Problem(
-                .badRequest, "the request id has \(requestBytes) bytes", hint: "at most \(Self.requestBytesMax)")
+                .badRequest, "the request id is too long: \(requestBytes) bytes",
+                hint: "use at most \(Self.requestBytesMax) bytes")
         }
         var writer = CommandWriter()
         writer.bytes.reserveCapacity(Self.headBytes + requestBytes + bodyBytes)

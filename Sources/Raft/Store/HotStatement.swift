@@ -45,7 +45,7 @@ struct HotStatement: ~Copyable {
     consuming func run() throws -> Int {
         let (connection, sql) = (db.sqliteConnection, sql)
         guard try step({ _ in }) == SQLITE_DONE else {
-            throw DatabaseError(resultCode: .SQLITE_MISUSE, message: "it gives rows", sql: sql)
+            throw DatabaseError(resultCode: .SQLITE_MISUSE, message: "the statement returns rows", sql: sql)
         }
         return Int(sqlite3_changes(connection))
     }

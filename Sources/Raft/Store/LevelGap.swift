@@ -39,20 +39,32 @@ public struct LevelGap: Sendable {
 
     public var problem: Problem {
         let old = behind.map { node in
-            node.version.map { "`\(node.name)` runs \($0)" } ?? "\(node.name) has not been heard of"
+            node.version.map { "`\(node.name)` runs \($0)" }
+                ?? worded("\(node.name) has not reported its version", was: "\(node.name) has not been heard of")
         }
-        let reasons = old + away.map { "`\($0)` does not answer" }
+        let reasons = old + away.map { worded("`\($0)` is not responding", was: "`\($0)` does not answer") }
         let hint =
             if !behind.isEmpty {
-                "install \(wanted.release) or later there; the level rises by itself once all nodes have it"
+                worded(
+                    "upgrade those nodes to \(wanted.release) or later; the feature level rises "
+                        + "automatically once all nodes are upgraded",
+                    was: "install \(wanted.release) or later there; the level rises by itself once all nodes "
+                        + "have it")
             } else if let first = away.first {
-                "start what is away, or remove it: hivemind node remove \(first)"
+                worded(
+                    "start the unreachable node, or remove it: hivemind node remove \(first)",
+                    was: "start what is away, or remove it: hivemind node remove \(first)")
             } else {
-                "it rises within a second or two: try again"
+                worded(
+                    "try again in a few seconds: the feature level is about to rise",
+                    was: "it rises within a second or two: try again")
             }
         return Problem(
             isClosing ? .busy : .conflict,
-            "this needs feature level \(wanted.rawValue), the cluster has \(present.rawValue)"
+            worded(
+                "this operation requires feature level \(wanted.rawValue), but the cluster is at "
+                    + "level \(present.rawValue)",
+                was: "this needs feature level \(wanted.rawValue), the cluster has \(present.rawValue)")
                 + (reasons.isEmpty ? "" : ": \(reasons.joined(separator: ", "))"),
             hint: hint)
     }
@@ -61,7 +73,11 @@ public struct LevelGap: Sendable {
     public static func refusal(ofMachineWith version: String, _ present: FeatureLevel) -> Problem {
         Problem(
             .conflict,
-            "this machine runs \(version), the cluster has feature level \(present.rawValue), which \(present.release) brought",
+            worded(
+                "this machine runs version \(version), but the cluster is at feature level "
+                    + "\(present.rawValue), which requires \(present.release)",
+                was: "this machine runs \(version), the cluster has feature level \(present.rawValue), "
+                    + "which \(present.release) brought"),
             hint: "install \(present.release) or later on this machine, then join again")
     }
 }

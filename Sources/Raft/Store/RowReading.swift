@@ -24,7 +24,7 @@ extension Row {
 /// A stored value no longer fits its type: the file was changed by hand or by another version.
 struct CorruptRow: Error, CustomStringConvertible {
     var description: String
-    init(_ table: String, _ value: String) { description = "state row of \(table) cannot be read: \(value)" }
+    init(_ table: String, _ value: String) { description = "cannot read a row of state table \(table): \(value)" }
 }
 
 func encodeText(_ value: some Encodable) throws -> String { String(decoding: try JSON.encode(value), as: UTF8.self) }

@@ -33,7 +33,7 @@ extension StateMachine {
     }
 
     public static var queryTimeout: Problem {
-        Problem(.timeout, "the query ran longer than \(Int(querySeconds)) s", hint: "narrow it")
+        Problem(.timeout, "the query ran longer than \(Int(querySeconds)) s", hint: "narrow the query")
     }
 
     private static func openForQuery(_ path: String) throws -> DatabaseQueue {
@@ -51,7 +51,9 @@ extension StateMachine {
         }
         // SQLite counts ATTACH, PRAGMA and COMMIT as reading, too.
         guard ["SELECT", "WITH", "VALUES", "EXPLAIN"].contains(word) else {
-            throw Problem(.badRequest, "the state cannot be changed by SQL", hint: "use the commands; SELECT only here")
+            throw Problem(
+                .badRequest, "SQL queries cannot change the cluster state",
+                hint: "use a SELECT statement; make changes with the other hivemind commands")
         }
         do {
             return try answer(sql, withSecrets: withSecrets, db)
@@ -62,7 +64,8 @@ extension StateMachine {
                 .badRequest, "the query needs more than \(queryMemoryBytesMax >> 20) MiB of memory",
                 hint: "select fewer or smaller columns, or sort fewer rows")
         } catch let error as DatabaseError {
-            throw Problem(.badRequest, "SQL: \(error.message ?? "\(error)")", hint: "tables: docs/reference/state.md")
+            throw Problem(
+                .badRequest, "SQL: \(error.message ?? "\(error)")", hint: "see docs/reference/state.md for the tables")
         }
     }
 
@@ -73,10 +76,12 @@ extension StateMachine {
     private static func answer(_ sql: String, withSecrets: Bool, _ db: Database) throws -> QueryView {
         let statements = try db.allStatements(sql: sql)
         guard let statement = try statements.next(), try statements.next() == nil else {
-            throw Problem(.badRequest, "one statement at a time")
+            throw Problem(.badRequest, "the query must be a single statement")
         }
         guard statement.isReadonly else {
-            throw Problem(.badRequest, "the state cannot be changed by SQL", hint: "use the commands; SELECT only here")
+            throw Problem(
+                .badRequest, "SQL queries cannot change the cluster state",
+                hint: "use a SELECT statement; make changes with the other hivemind commands")
         }
         let region = statement.databaseRegion
         // A column that only joins, by USING, is not told of as read.
@@ -86,7 +91,8 @@ extension StateMachine {
             && (text.contains(table) || region.isModified(byEventsOfKind: .delete(tableName: table)))
         {
             throw Problem(
-                .forbidden, "the table `\(table)` is for admins", hint: "leave it out, or ask with a token of an admin")
+                .forbidden, "only admins can read table `\(table)`",
+                hint: "remove the table from the query, or use an admin token")
         }
         // A query may work for ever before its first row, so SQLite itself looks at the time.
         let deadline = Deadline()

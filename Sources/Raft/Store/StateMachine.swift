@@ -87,7 +87,7 @@ public final class StateMachine: Sendable {
     /// A state of a program that knows more than this one, or of one before the first release.
     struct UnknownLevel: Error, CustomStringConvertible {
         let number: Int
-        var description: String { "schema \(number), this build reads \(SnapshotManifest.schemas)" }
+        var description: String { "schema \(number), but this version reads \(SnapshotManifest.schemas)" }
     }
 
     /// Asked for before most other reads: several times for each app of a list.

@@ -30,7 +30,9 @@ extension ClusterKeyCall {
     private static func key(for member: MemberID, _ state: StateMachine, _ files: ClusterFiles) async throws -> String {
         let membership = try await state.read { try $0.meta() }.configuration.membership
         guard membership.isVoter(member), let key = files.clusterKey() else {
-            throw Problem(.forbidden, "member \(member) does not vote, or this node has no key")
+            throw Problem(
+                .forbidden,
+                "cannot send the cluster key: member \(member) is not a voter, or this node does not have the key")
         }
         return Base32.text(key.bytes)
     }
@@ -52,12 +54,13 @@ extension NodeCalls {
         for node in nodes where node.id != own && membership.isVoter(node.member) {
             let answer: ClusterKeyCall.Answer
             do { answer = try await ask(ClusterKeyCall.clusterKey, of: node, deadline: Self.keyLimit) } catch {
-                log.debug("no cluster key from a voter", metadata: ["node": "\(node.name)", "error": "\(error)"])
+                log.debug(
+                    "cannot get the cluster key from a voter", metadata: ["node": "\(node.name)", "error": "\(error)"])
                 continue
             }
             guard let key = answer.key.flatMap({ Base32.bytes($0) }).flatMap({ ClusterKey($0) }) else { continue }
             try files.write(key)
-            log.info("this node holds the cluster's key now", metadata: ["from": "\(node.name)"])
+            log.info("received the cluster key", metadata: ["from": "\(node.name)"])
             return key
         }
         return nil

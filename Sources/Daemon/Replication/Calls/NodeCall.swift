@@ -62,7 +62,9 @@ struct ReceivedCall: Sendable {
                 self.call = call
                 return
             }
-            throw Problem(.badRequest, "this node does not know that call", hint: "do all nodes run the same version?")
+            throw Problem(
+                .badRequest, "this node does not support the request", hint: "check that all nodes run the same version"
+            )
         }
     }
 }

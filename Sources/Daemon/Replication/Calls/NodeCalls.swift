@@ -45,7 +45,9 @@ package final class NodeCalls: Sendable {
     package func ask<Call: NodeCall>(
         _ call: Call, of node: NodeRow, deadline: Duration, isLong: Bool = false
     ) async throws -> Call.Answer {
-        guard let link = link.withLock({ $0 }) else { throw PeerError(.unknownPeer, "this node knows no other") }
+        guard let link = link.withLock({ $0 }) else {
+            throw PeerError(.unknownPeer, "this node is not connected to any other node")
+        }
         let request = PeerRequest.node(Array(try JSON.encode(call))).encoded()
         let bytes =
             isLong
@@ -54,8 +56,8 @@ package final class NodeCalls: Sendable {
         let reply: NodeReply<Call.Answer>
         do { reply = try JSON.decode(NodeReply.self, from: Data(bytes)) } catch {
             throw Problem(
-                .internal, "what `\(node.name)` answers cannot be read: \(error)",
-                hint: "do all nodes run the same version?")
+                .internal, "cannot read the response from node `\(node.name)`: \(error)",
+                hint: "check that all nodes run the same version")
         }
         return try reply.result.get()
     }
@@ -63,25 +65,30 @@ package final class NodeCalls: Sendable {
     /// - Returns: nil when the other node has no such blob.
     /// - Throws: `PeerError`; `Problem` when it gives nothing now.
     package func fetch(_ request: BlobRequest, from node: NodeRow, deadline: Duration) async throws -> [UInt8]? {
-        guard let link = link.withLock({ $0 }) else { throw PeerError(.unknownPeer, "this node knows no other") }
+        guard let link = link.withLock({ $0 }) else {
+            throw PeerError(.unknownPeer, "this node is not connected to any other node")
+        }
         let answer = try await link.fetch(PeerRequest.blob(request).encoded(), from: node.member, deadline: deadline)
         switch PeerReply.piece(answer) {
         case .bytes(let bytes): return bytes
         case .absent: return nil
-        case nil: throw Problem(.busy, "`\(node.name)` gives no layers now")
+        case nil: throw Problem(.busy, "node `\(node.name)` cannot serve image layers right now")
         }
     }
 
     /// Bytes into or out of a session there.
     /// - Throws: `PeerError`; `Problem` when it is no more.
     package func exchange(_ traffic: SessionTraffic, with node: NodeRow, deadline: Duration) async throws -> [UInt8] {
-        guard let link = link.withLock({ $0 }) else { throw PeerError(.unknownPeer, "this node knows no other") }
+        guard let link = link.withLock({ $0 }) else {
+            throw PeerError(.unknownPeer, "this node is not connected to any other node")
+        }
         let answer = try await link.fetch(
             PeerRequest.session(traffic).encoded(), from: node.member, deadline: deadline)
         switch PeerReply.piece(answer) {
         case .bytes(let bytes): return bytes
-        case .absent: throw Problem(.notFound, "`\(node.name)` has no such session any more", hint: "open another one")
-        case nil: throw PeerError(.protocolFault, "what `\(node.name)` says of a session cannot be read")
+        case .absent:
+            throw Problem(.notFound, "the session no longer exists on node `\(node.name)`", hint: "start a new session")
+        case nil: throw PeerError(.protocolFault, "cannot read the session response from node `\(node.name)`")
         }
     }
 
@@ -94,7 +101,8 @@ package final class NodeCalls: Sendable {
         } catch let refusal as Problem {
             problem = refusal
         } catch {
-            log.warning("a node's question has no answer", metadata: ["member": "\(member)", "error": "\(error)"])
+            log.warning(
+                "cannot handle a request from another node", metadata: ["member": "\(member)", "error": "\(error)"])
             problem = Problem(classifying: error)
         }
         return (try? JSON.encode(["problem": problem])).map { Array($0) } ?? []
@@ -113,7 +121,7 @@ package final class NodeCalls: Sendable {
         for case let handler as NodeCallHandler<Call> in try registeredHandlers() {
             return try await handler.answer(call, member)
         }
-        throw Problem(.internal, "no feature of this node has registered for \(Call.self)")
+        throw Problem(.internal, "this node has no handler for \(Call.self)")
     }
 
     /// Asks every node the same at the same time, this one among them.
@@ -156,7 +164,7 @@ package final class NodeCalls: Sendable {
         }
         let there = others.filter { $0.liveness != .down }
         return await answers(to: call, of: there, deadline: deadline)
-            + unasked(others.filter { $0.liveness == .down }, PeerError(.notConnected, "it is down"))
+            + unasked(others.filter { $0.liveness == .down }, PeerError(.notConnected, "the node is down"))
     }
 
     private func answers<Call: NodeCall>(

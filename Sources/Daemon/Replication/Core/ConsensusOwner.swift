@@ -303,7 +303,7 @@ package final class ConsensusOwner: Sendable {
             try step(&core, [.propose(batch)], sinks)
         } catch {
             core.isOver = true
-            sinks.fail(DaemonError("the log takes no more: \(error.message)", hint: error.hint))
+            sinks.fail(DaemonError("cannot append to the Raft log: \(error.message)", hint: error.hint))
         }
     }
 
@@ -332,7 +332,8 @@ package final class ConsensusOwner: Sendable {
         do {
             try writer.compact(through: index)
         } catch {
-            log.warning("the log is not cut now, it will be with the next snapshot", metadata: ["error": "\(error)"])
+            log.warning(
+                "cannot compact the Raft log; will retry with the next snapshot", metadata: ["error": "\(error)"])
         }
     }
 

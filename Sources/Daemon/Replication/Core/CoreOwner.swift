@@ -143,7 +143,7 @@ package final class CoreOwner: Sendable {
         var meta = try state.read { try $0.meta() }
         let pending = try store.pendingInstall()
         if let snapshot = pending ?? (meta.appliedIndex == 0 ? store.newest : nil) {
-            log.notice("the state begins from a snapshot", metadata: ["index": "\(snapshot.position.index)"])
+            log.notice("restored the cluster state from a snapshot", metadata: ["index": "\(snapshot.position.index)"])
             try state.install(snapshot, from: store)
             meta = try state.read { try $0.meta() }
         }
@@ -194,7 +194,7 @@ package final class CoreOwner: Sendable {
         transfers = SnapshotTransfers(
             snapshots: snapshots, state: state, stateOwner: stateOwner, consensus: consensus, proposals: proposals,
             comparer: comparer, follower: follower, log: log)
-        if recovered.cutTornTail { log.info("cut a record the last crash left unfinished") }
+        if recovered.cutTornTail { log.info("removed an incomplete Raft log record left by a crash") }
         relay.connect { [weak self] report in self?.logReported(report) }
     }
 
@@ -215,19 +215,19 @@ package final class CoreOwner: Sendable {
                 defer { condition = nil }
                 return condition != nil
             }
-            if wasFull { log.info("the log's disk has room again, changes are taken") }
+            if wasFull { log.info("disk space for the Raft log is available again; accepting changes") }
         case .noSpace(let error):
-            log.error("the log's disk is full, changes wait", metadata: ["error": "\(error.message)"])
-            condition.withLock { $0 = "the disk of the log is full: changes are refused until there is room" }
+            log.error("the disk of the Raft log is full; changes are on hold", metadata: ["error": "\(error.message)"])
+            condition.withLock { $0 = "the disk of the Raft log is full: changes are rejected until space is freed" }
         case .space(let isShort):
             isShortOfSpace.withLock { $0 = isShort }
             if isShort {
-                log.error("the log's disk is nearly full, only removals are taken")
+                log.error("the disk of the Raft log is nearly full; only deletions are accepted")
             } else {
-                log.info("the log's disk has room again, changes are taken")
+                log.info("disk space for the Raft log is available again; accepting changes")
             }
         case .failed(let error):
-            fail(DaemonError("the log cannot be written: \(error.message)", hint: error.hint))
+            fail(DaemonError("cannot write the Raft log: \(error.message)", hint: error.hint))
         }
     }
 
@@ -236,9 +236,11 @@ package final class CoreOwner: Sendable {
         let condition =
             condition.withLock { $0 }
             ?? (isShortOfSpace.withLock { $0 }
-                ? "less than \(Self.freeBytesMin >> 20) MiB are free on the disk: only removals are taken" : nil)
-            ?? (comparer.isWrong ? "the state of this node differs from a majority's and is replaced" : nil)
-            ?? (state.isOutOfSpace ? "the disk of the state is full: changes are refused until there is room" : nil)
+                ? "less than \(Self.freeBytesMin >> 20) MiB of disk space is free: only deletions are accepted" : nil)
+            ?? (comparer.isWrong
+                ? "this node's copy of the cluster state differs from the majority and is being replaced" : nil)
+            ?? (state.isOutOfSpace
+                ? "the disk of the cluster state is full: changes are rejected until space is freed" : nil)
         return Status(consensus: consensus.status, state: state, condition: condition)
     }
 
@@ -306,7 +308,7 @@ package final class CoreOwner: Sendable {
     package func released(_ index: UInt64) { stateOwner.put(.event(.released(index))) }
 
     private func fail(_ error: DaemonError) {
-        log.error("the core has stopped", metadata: ["error": "\(error.message)"])
+        log.error("replication stopped", metadata: ["error": "\(error.message)"])
         proposals.close()
         sinks.withLock { $0 }?.fail(error)
     }
@@ -344,7 +346,7 @@ package final class CoreOwner: Sendable {
             do {
                 compared = try await propose(.compareState, deadline: .seconds(5)).index
             } catch {
-                log.debug("states are not compared now", metadata: ["error": "\(error)"])
+                log.debug("cannot start a comparison of the cluster state", metadata: ["error": "\(error)"])
             }
         }
     }
@@ -365,7 +367,7 @@ package final class CoreOwner: Sendable {
                 let index = manifest.position.index
                 consensus.put(.compact(through: index - min(index, SnapshotWorker.entriesKept)))
             } catch {
-                log.warning("the log could not be cut", metadata: ["error": "\(error)"])
+                log.warning("cannot compact the Raft log", metadata: ["error": "\(error)"])
             }
         }
     }

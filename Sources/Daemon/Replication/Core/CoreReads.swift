@@ -22,20 +22,21 @@ extension CoreOwner {
                 if await proposals.applied(through: index, deadline: patience) { return index }
                 guard !stateOwner.status.isOutOfSpace else {
                     throw Problem(
-                        .noSpace, "the disk of this node's state is full: it does not know yet what is current",
-                        hint: "make room there, or ask another node")
+                        .noSpace, "this node's disk is full, so its copy of the cluster state is out of date",
+                        hint: "free up disk space on this node, or use another node")
                 }
                 guard Clock.monotonic() < end else {
                     throw Problem(
-                        .timeout, "this node has not applied entry \(index) yet", hint: "ask another node, or try again"
+                        .timeout, "this node has not applied log entry \(index) yet",
+                        hint: "try again, or use another node"
                     )
                 }
                 continue
             }
             guard Clock.monotonic() < end else {
                 throw Problem(
-                    .noLeader, "no leader can confirm what is current",
-                    hint: "read what this node knows with ?consistency=local (--consistency local)")
+                    .noLeader, "no leader is available to confirm that the data is current",
+                    hint: "read this node's local copy with --consistency local (API: ?consistency=local)")
             }
             try await Task.sleep(for: .milliseconds(Self.retryMilliseconds))
         }
@@ -54,7 +55,9 @@ extension CoreOwner {
             return PeerReply.current(
                 try await link.forward(PeerRequest.current.encoded(), to: member, deadline: .milliseconds(wait)))
         } catch {
-            log.debug("a member cannot say what is current", metadata: ["member": "\(member)", "error": "\(error)"])
+            log.debug(
+                "cannot get the current log index from a member",
+                metadata: ["member": "\(member)", "error": "\(error)"])
             return nil
         }
     }
@@ -77,7 +80,7 @@ extension CoreOwner {
             index = try? await readBarrier(deadline: .milliseconds(Self.noLeaderMilliseconds))
         }
         if index == nil {
-            log.warning("no leader yet: this node acts on the state it has")
+            log.warning("no leader yet; using the local copy of the cluster state")
             stateOwner.put(.event(.confirmed(false)))
         }
         stateOwner.put(.event(.current(at: index ?? proposals.appliedIndex)))

@@ -21,7 +21,7 @@ extension CoreOwner {
         _ change: Change, request: String? = nil, act: Act? = nil, deadline: Duration
     ) async throws -> (index: UInt64, effect: Applied.Effect) {
         if proposals.isFull || consensus.isFull {
-            throw Problem(.busy, "too many requests wait for this node", hint: "try again in a moment")
+            throw Problem(.busy, "too many requests are queued on this node", hint: "try again in a moment")
         }
         if let problem = try await refusalForSpace(of: change) { throw problem }
         if change.level > .first { try await require(change.level) }
@@ -73,12 +73,13 @@ extension CoreOwner {
         guard let text = status.condition else { return nil }
         let isWritable = condition.withLock { $0 } == nil
         if isWritable, try await state.read({ try change.isRemoval(in: $0) }) { return nil }
-        return Problem(.noSpace, text, hint: "free space; writes resume by themselves, running apps are not affected")
+        return Problem(
+            .noSpace, text, hint: "free up disk space; writes resume automatically, and running apps are not affected")
     }
 
     static let inDoubt = Problem(
-        .timeout, "the change was not agreed in time; it may still take effect",
-        hint: "look before you repeat it, or give an Idempotency-Key and repeat it safely")
+        .timeout, "the change was not committed in time; it may still take effect",
+        hint: "check the result before you retry, or send an Idempotency-Key to retry safely")
 
     /// For a level every node knows already: it rises by itself.
     static let levelMilliseconds: Int64 = 3_000
@@ -97,36 +98,40 @@ extension CoreOwner {
     }
 
     package static let noLeader = Problem(
-        .noLeader, "no leader can take the change now: nothing was changed",
+        .noLeader, "no leader is available to accept the change: nothing was changed",
         hint:
-            "a majority of the voters must be up and reach one another; `hivemind cluster status` shows who is missing")
+            "run `hivemind cluster status` to find the unreachable nodes; a majority of the voters must be up and "
+            + "able to reach each other")
 
     package static func problem(_ refusal: Refusal) -> Problem {
         switch refusal {
         case .notLeader, .transferring: noLeader
         case .membership(.lastVoter):
             Problem(
-                .conflict, "this is the last node that votes: the cluster would be without one",
-                hint: "let another vote first: hivemind node ls, hivemind node role NAME voter")
+                .conflict, "this node is the last voter, and a cluster needs at least one",
+                hint: "promote another node first: hivemind node ls, hivemind node role NAME voter")
         case .membership(.quorumUnreachable(let answering, let quorum)):
             Problem(
                 .conflict,
-                "only \(answering) of those who would vote then answer, \(quorum) are needed: nothing was changed",
-                hint: "bring the others back first: `hivemind cluster status` shows who is not heard")
+                "the change would break quorum: \(quorum) of the resulting voters must be reachable, but only "
+                    + "\(plural(answering, "is", "are")); nothing was changed",
+                hint: "start the unreachable voters first; run `hivemind cluster status` to list them")
         case .membership(.changeUnderWay), .membership(.leaderNotReady), .membership(.transferUnderWay):
             Problem(
-                .conflict, "another change of the members, or of the leader, is under way: nothing was changed",
+                .conflict, "another membership or leader change is in progress: nothing was changed",
                 hint: "try again in a moment")
         case .membership(let refusal):
             Problem(
-                .conflict, "the members cannot change like this: \(refusal)",
-                hint: "`hivemind cluster status` shows what each of them does")
+                .conflict, "cannot change the cluster membership: \(refusal.text)",
+                hint: "run `hivemind cluster status` to see the role of each member")
         case .busyBytes(let limit):
-            Problem(.busy, "more than \(limit >> 20) MiB of changes wait to be applied", hint: "try again in a moment")
+            Problem(
+                .busy, "more than \(limit >> 20) MiB of changes are waiting to be applied",
+                hint: "try again in a moment")
         case .busyEntries(let limit):
-            Problem(.busy, "more than \(limit) changes wait to be applied", hint: "try again in a moment")
+            Problem(.busy, "more than \(limit) changes are waiting to be applied", hint: "try again in a moment")
         case .tooLarge(let bytes, let limit):
-            Problem(.payloadTooLarge, "a change of \(bytes) bytes is above the limit of \(limit)")
+            Problem(.payloadTooLarge, "a change of \(bytes) bytes exceeds the limit of \(limit)")
         }
     }
 
@@ -148,12 +153,12 @@ extension CoreOwner {
             let reply = try await link.forward(
                 PeerRequest.propose(payload).encoded(), to: leader, deadline: .milliseconds(wait))
             guard let result = PeerReply.placement(reply) else {
-                log.warning("a forwarded change got an answer that cannot be read", metadata: ["member": "\(leader)"])
+                log.warning("cannot read the response to a forwarded change", metadata: ["member": "\(leader)"])
                 return .unanswered
             }
             return result
         } catch {
-            log.debug("a change could not be forwarded", metadata: ["member": "\(leader)", "error": "\(error)"])
+            log.debug("cannot forward a change to the leader", metadata: ["member": "\(leader)", "error": "\(error)"])
             return error.isWithoutEffect ? .refused(.notLeader(leader: nil)) : .unanswered
         }
     }
@@ -236,6 +241,26 @@ extension CoreOwner {
                 case .refused, .unanswered: refuse(proposal)
                 }
             }
+        }
+    }
+}
+
+extension MembershipRefusal {
+    /// The cause, for an error message.
+    fileprivate var text: String {
+        switch self {
+        case .isMember: "the node is already a member"
+        case .isNoMember: "the node is not a member"
+        case .isNoLearner: "the node is not a standby"
+        case .isNoVoter: "the node is not a voter"
+        case .lastVoter: "the node is the last voter"
+        case .wasRemoved: "the node was removed from the cluster"
+        case .tooMany(let limit): "the limit of \(limit) current or removed members is reached"
+        case .changeUnderWay: "another membership change is in progress"
+        case .leaderNotReady: "the leader is not ready yet"
+        case .transferUnderWay: "a leader change is in progress"
+        case .learnerBehind(_, let entries): "the standby is \(plural(entries, "log entry", "log entries")) behind"
+        case .quorumUnreachable: "too few of the resulting voters are reachable"
         }
     }
 }

@@ -87,7 +87,8 @@ package final class LogFollower: Sendable {
             } catch {
                 if error.code == .timeout { timeouts += 1 }
                 log.info(
-                    "a member cannot be followed", metadata: ["member": "\(member)", "error": "\(error.message)"])
+                    "cannot follow the Raft log of a member",
+                    metadata: ["member": "\(member)", "error": "\(error.message)"])
                 choice.failed(member, at: Clock.monotonic())
                 lonely(since: heardAt)
             }
@@ -103,7 +104,7 @@ package final class LogFollower: Sendable {
             let meta = try await state.read { try $0.meta() }
             return LogPosition(index: meta.appliedIndex, term: meta.appliedTerm)
         } catch {
-            log.warning("the state cannot be read now", metadata: ["error": "\(error)"])
+            log.warning("cannot read the cluster state", metadata: ["error": "\(error)"])
             return nil
         }
     }
@@ -117,7 +118,7 @@ package final class LogFollower: Sendable {
             isTold = isTold || meta.isSucceeding
             down = Set(nodes.filter { $0.liveness == .down }.map(\.member))
         } catch {
-            log.warning("the state cannot be read now", metadata: ["error": "\(error)"])
+            log.warning("cannot read the cluster state", metadata: ["error": "\(error)"])
         }
         // A state that names nobody is a new node's, one of another cluster names others: it was told who is there.
         return choice.next(
@@ -133,7 +134,7 @@ package final class LogFollower: Sendable {
         let bytes = try await link.forward(
             request.encoded(), to: member, deadline: .milliseconds(Int64(wait) + patience))
         guard let answer = EntryAnswer(decoding: bytes, after: position) else {
-            throw PeerError(.protocolFault, "it answers with what cannot be read")
+            throw PeerError(.protocolFault, "the member sent an invalid response")
         }
         return answer
     }
@@ -179,7 +180,7 @@ package final class LogFollower: Sendable {
             defer { shared.member = member }
             return shared.member != member
         }
-        if isNews, let member { log.info("follows the log", metadata: ["member": "\(member)"]) }
+        if isNews, let member { log.info("following the Raft log", metadata: ["member": "\(member)"]) }
         consensus.heard(term: term, leader: leader, commitIndex: commitIndex)
     }
 
@@ -198,13 +199,13 @@ package final class LogFollower: Sendable {
             return shared.installed
         }
         log.notice(
-            isDiverged ? "the state here is of another history, it is replaced" : "needs a snapshot",
+            isDiverged ? "the local cluster state has diverged; replacing it" : "requesting a snapshot",
             metadata: ["member": "\(member)"])
         do throws(PeerError) {
             let reply = try await link.forward(PeerRequest.snapshot.encoded(), to: member, deadline: .seconds(5))
-            guard reply == [1] else { throw PeerError(.busy, "it sends no snapshot now") }
+            guard reply == [1] else { throw PeerError(.busy, "the member cannot send a snapshot right now") }
         } catch {
-            log.info("no snapshot comes", metadata: ["member": "\(member)", "error": "\(error.message)"])
+            log.info("cannot get a snapshot", metadata: ["member": "\(member)", "error": "\(error.message)"])
             return choice.failed(member, at: Clock.monotonic())
         }
         var end = Clock.monotonic() + Self.snapshotMilliseconds

@@ -36,7 +36,7 @@ package final class ScheduledSnapshots: Sendable {
                 let manifest = try await snapshots.run { [snapshots] in try snapshots.takeScheduled() }
                 schedule.taken(monotonic: Clock.monotonic())
                 failure.withLock { $0 = nil }
-                log.info("a scheduled snapshot was taken", metadata: ["index": "\(manifest.position.index)"])
+                log.info("scheduled snapshot created", metadata: ["index": "\(manifest.position.index)"])
             } catch {
                 schedule.failed(monotonic: Clock.monotonic())
                 tell("\(error)")
@@ -51,6 +51,6 @@ package final class ScheduledSnapshots: Sendable {
             defer { failure = text }
             return failure == nil
         }
-        if isNew { log.warning("a scheduled snapshot was skipped", metadata: ["error": "\(why)"]) }
+        if isNew { log.warning("scheduled snapshot skipped", metadata: ["error": "\(why)"]) }
     }
 }

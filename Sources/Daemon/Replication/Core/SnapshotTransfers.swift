@@ -71,13 +71,13 @@ package final class SnapshotTransfers: Sendable {
             let (source, meta) = try await snapshots.source(
                 term: status.term, applied: proposals.appliedIndex, logBase: status.baseIndex,
                 isCurrent: isCurrent)
-            log.info("sends a snapshot", metadata: ["member": "\(member)", "index": "\(meta.position.index)"])
+            log.info("sending a snapshot", metadata: ["member": "\(member)", "index": "\(meta.position.index)"])
             let verdict = try await transport.sendSnapshot(source, to: member)
             log.info("snapshot sent", metadata: ["member": "\(member)", "verdict": "\(verdict)"])
             consensus.put(.snapshotSent(to: member, meta, succeeded: verdict == .accepted))
         } catch {
             log.warning(
-                "a snapshot could not be sent, will retry", metadata: ["member": "\(member)", "error": "\(error)"])
+                "cannot send a snapshot; will retry", metadata: ["member": "\(member)", "error": "\(error)"])
             let origin = SnapshotMeta(
                 position: .origin, configuration: ConfigurationPoint(index: 0, membership: Membership(voters: [])))
             consensus.put(.snapshotSent(to: member, origin, succeeded: false))
@@ -94,16 +94,16 @@ package final class SnapshotTransfers: Sendable {
         let replaces = comparer.isWrong || (status.isObserver && follower.isDiverged)
         let have = status.isObserver ? proposals.appliedIndex : status.commitIndex
         guard offer.term >= status.term, replaces || offer.meta.position.index > have
-        else { throw PeerError(.refused, "the snapshot ends before what this member has") }
+        else { throw PeerError(.refused, "the snapshot is older than this member's state") }
         let clusterID = try await state.read { try $0.meta().clusterID }
-        log.info("receives a snapshot", metadata: ["member": "\(member)", "index": "\(offer.meta.position.index)"])
+        log.info("receiving a snapshot", metadata: ["member": "\(member)", "index": "\(offer.meta.position.index)"])
         guard status.isObserver else {
             return try await snapshots.receive(offer, clusterID: clusterID) { [consensus] manifest in
                 consensus.put(
                     .snapshotReceived(from: member, term: offer.term, manifest.meta, replacesState: replaces))
             }
         }
-        guard follower.begin() else { throw PeerError(.busy, "another snapshot arrives already") }
+        guard follower.begin() else { throw PeerError(.busy, "another snapshot is already being received") }
         do {
             let reception = try await snapshots.receive(offer, clusterID: clusterID) { [stateOwner] manifest in
                 stateOwner.put(.replace(manifest.meta, isForced: replaces))

@@ -80,7 +80,7 @@ package final class SnapshotWorker: Sendable {
             do {
                 for store in [store, scheduled, manual] { try store.forget() }
             } catch {
-                log.warning("snapshots of a wrong state could not be removed", metadata: ["error": "\(error)"])
+                log.warning("cannot delete the snapshots of a diverged state", metadata: ["error": "\(error)"])
             }
         }
     }
@@ -111,14 +111,14 @@ package final class SnapshotWorker: Sendable {
     private func take(into store: SnapshotStore, copies: UInt64) throws -> SnapshotManifest {
         guard !isDistrusted.withLock({ $0 }) else {
             throw SnapshotError(
-                .failed, "the state of this node differs from a majority's: no snapshot is taken of it",
-                hint: "it is being replaced; ask another node, or try again in a moment")
+                .failed, "cannot create a snapshot: this node's copy of the cluster state differs from the majority",
+                hint: "use another node, or try again in a moment, after the copy has been replaced")
         }
         let began = Clock.monotonic()
         let manifest = try store.take(from: state, at: Clock.now(), copies: copies)
         let took = Clock.monotonic() - began
         log.debug(
-            "snapshot taken",
+            "snapshot created",
             metadata: [
                 "index": "\(manifest.position.index)", "bytes": "\(manifest.bytes)", "milliseconds": "\(took)",
             ])
@@ -132,7 +132,7 @@ package final class SnapshotWorker: Sendable {
             do {
                 body(try take())
             } catch {
-                log.warning("no snapshot could be taken, the log keeps growing", metadata: ["error": "\(error)"])
+                log.warning("cannot create a snapshot; the Raft log keeps growing", metadata: ["error": "\(error)"])
             }
         }
     }
@@ -177,7 +177,7 @@ extension SnapshotWorker {
         try await run { [self] in
             let manifest = try SnapshotManifest(decoding: offer.manifest)
             guard manifest.meta == offer.meta, manifest.bytes == offer.bytes else {
-                throw SnapshotError(.damaged, "the offer and the manifest speak of different snapshots")
+                throw SnapshotError(.damaged, "the snapshot offer does not match its manifest")
             }
             let receiver = try SnapshotReceiver(manifest, into: store, clusterID: clusterID)
             return Reception(receiver, worker: self, received: received)
@@ -195,7 +195,7 @@ extension SnapshotWorker {
             {
                 newest = try take()
             }
-            guard let newest else { throw SnapshotError(.notFound, "there is no snapshot") }
+            guard let newest else { throw SnapshotError(.notFound, "no snapshot is available") }
             return try store.reader(of: newest.name)
         }
         let manifest = reader.manifest

@@ -74,7 +74,7 @@ final class StateComparer: Sendable {
                 digestsInput.yield(digest)
                 heard(digest.bytes, of: own, at: digest.index)
             } catch {
-                log.warning("the state could not be compared", metadata: ["error": "\(error)"])
+                log.warning("cannot compare the cluster state", metadata: ["error": "\(error)"])
             }
         }
     }
@@ -94,7 +94,9 @@ final class StateComparer: Sendable {
                 return !compared.isWrong
             })
         else { return }
-        log.critical("this node's state differs from a majority's, it is replaced", metadata: ["index": "\(index)"])
+        log.critical(
+            "this node's copy of the cluster state differs from the majority; replacing it",
+            metadata: ["index": "\(index)"])
         snapshots.distrust()
         wrongInput.yield(index)
     }
@@ -124,7 +126,8 @@ final class StateComparer: Sendable {
             do {
                 _ = try await link.forward(request, to: other, deadline: Self.deadline)
             } catch {
-                log.debug("a member does not compare", metadata: ["member": "\(other)", "error": "\(error)"])
+                log.debug(
+                    "cannot send the state digest to a member", metadata: ["member": "\(other)", "error": "\(error)"])
             }
         }
     }
@@ -144,7 +147,9 @@ final class StateComparer: Sendable {
                     heard(digest, of: voter, at: index)
                     silent.removeAll { $0 == voter }
                 } catch {
-                    log.debug("a voter does not compare", metadata: ["member": "\(voter)", "error": "\(error)"])
+                    log.debug(
+                        "cannot get the state digest from a voter",
+                        metadata: ["member": "\(voter)", "error": "\(error)"])
                 }
             }
         }

@@ -170,7 +170,7 @@ package final class StateOwner: @unchecked Sendable {
         } catch {
             sinks.node.fail(
                 DaemonError(
-                    "the state cannot be written: \(error)", hint: "check the disk, then start the daemon again"))
+                    "cannot write the cluster state: \(error)", hint: "check the disk, then start the daemon again"))
         }
     }
 
@@ -227,7 +227,7 @@ package final class StateOwner: @unchecked Sendable {
             if core.isHalted { held = [] }
         }
         if shared.withLock({ $0.isOutOfSpace }) {
-            log.info("the state's disk has room again")
+            log.info("disk space for the cluster state is available again")
             shared.withLock { $0.isOutOfSpace = false }
         }
     }
@@ -238,12 +238,14 @@ package final class StateOwner: @unchecked Sendable {
             return !status.isOutOfSpace
         }
         guard isNews else { return }
-        log.error("the state's disk is full, changes wait", metadata: ["error": "\(error)"])
+        log.error("the disk of the cluster state is full; changes are on hold", metadata: ["error": "\(error)"])
         do {
             // Makes room for entries that are committed already. They are few, as new changes are refused.
             try writer.giveUpBallast()
         } catch {
-            log.warning("the log's reserve could not be given to the state", metadata: ["error": "\(error)"])
+            log.warning(
+                "cannot release the Raft log's reserved disk space for the cluster state",
+                metadata: ["error": "\(error)"])
         }
     }
 
@@ -264,12 +266,12 @@ package final class StateOwner: @unchecked Sendable {
             case .placement(let app, let reason): placed.withLock { $0[app] = reason }
             case .caughtUp(let index):
                 shared.withLock { $0.isCaughtUp = true }
-                log.info("state is current", metadata: ["index": "\(index)"])
+                log.info("cluster state is up to date", metadata: ["index": "\(index)"])
             case .compare(let picture): sinks.compare(picture)
             case .nodes: sinks.node.nodes()
             case .checkpoint(let applied): sinks.checkpoint(applied)
             case .halt(let message):
-                log.critical("this node can no longer follow the log", metadata: ["error": "\(message)"])
+                log.critical("this node can no longer apply the Raft log", metadata: ["error": "\(message)"])
                 shared.withLock { $0.halted = message }
             }
         }
@@ -287,7 +289,7 @@ package final class StateOwner: @unchecked Sendable {
             }
             while answer.withLock({ $0 == nil }) { done.wait(seconds: 1) }
             guard let piece = try answer.withLock({ try $0?.get() }), !piece.isEmpty else {
-                throw LogError(.notAvailable, "entries from \(next) on are not in the log")
+                throw LogError(.notAvailable, "the Raft log has no entries from index \(next) onward")
             }
             try apply(piece, sinks)
             next += UInt64(piece.count)
@@ -330,7 +332,7 @@ package final class StateOwner: @unchecked Sendable {
         try resetLog(to: position)
         try sinks.begin(position, meta.configuration)
         observer = nil
-        log.notice("this node is a member of the log from now on", metadata: ["index": "\(position.index)"])
+        log.notice("this node is now a Raft member", metadata: ["index": "\(position.index)"])
     }
 
     /// Waits for the log's thread.
@@ -348,7 +350,7 @@ package final class StateOwner: @unchecked Sendable {
     /// First the state, then the log, each durable; the marker in the store lets the next start finish the rest.
     private func install(_ install: Install, isOtherHistory: Bool = false, _ sinks: Sinks) throws {
         guard let snapshot = snapshots.snapshots.last(where: { $0.meta == install.meta }) else {
-            throw SnapshotError(.notFound, "the snapshot of entry \(install.meta.position.index) is gone")
+            throw SnapshotError(.notFound, "the snapshot at entry \(install.meta.position.index) no longer exists")
         }
         try snapshots.beginInstall(snapshot)
         try state.install(snapshot, from: snapshots)
@@ -356,7 +358,7 @@ package final class StateOwner: @unchecked Sendable {
         try snapshots.endInstall()
         held = []
         proposals.replaced(through: install.meta.position.index, isOtherHistory: isOtherHistory)
-        log.info("the state is a snapshot's now", metadata: ["index": "\(install.meta.position.index)"])
+        log.info("snapshot installed", metadata: ["index": "\(install.meta.position.index)"])
         try step(.stateReplaced, sinks)
         sinks.installed(install)
     }

@@ -45,8 +45,8 @@ package struct ClusterKey: Sendable, CustomStringConvertible, CustomReflectable 
             return String(decoding: try AES.GCM.open(try AES.GCM.SealedBox(combined: data), using: key), as: UTF8.self)
         } catch {
             throw DaemonError(
-                "a secret of the cluster cannot be opened with this node's cluster key",
-                hint: "the key of another cluster is in this data directory, or the state is damaged")
+                "cannot decrypt a cluster secret with this node's cluster key",
+                hint: "check the data directory: it has the key of another cluster, or its state is damaged")
         }
     }
 
@@ -111,7 +111,7 @@ package struct ClusterFiles: Sendable {
 
     private func makeDirectory() throws(DaemonError) {
         if mkdir(directory, 0o700) != 0, errno != EEXIST {
-            throw DaemonError("cannot make `\(directory)`: \(String(cString: strerror(errno)))")
+            throw DaemonError("cannot create `\(directory)`: \(String(cString: strerror(errno)))")
         }
     }
 

@@ -44,15 +44,15 @@ package final class NodeDirectory {
         self.path = path
         guard access(path, F_OK) == 0 else {
             throw Problem(
-                .notFound, "there is no data directory `\(path)`",
-                hint: "name the one the daemon was started with: --data-dir DIR")
+                .notFound, "data directory `\(path)` does not exist",
+                hint: "specify the daemon's data directory with --data-dir DIR")
         }
         do { lock = try FileLock(path + "/lock") } catch {
             guard error.isTaken else {
                 throw Problem(.internal, "cannot lock `\(path)/lock`: \(error)", hint: "run as root")
             }
             throw Problem(
-                .conflict, "a daemon uses `\(path)`", hint: "stop it first: what runs must not be changed from outside")
+                .conflict, "a running daemon is using `\(path)`", hint: "stop the daemon first")
         }
     }
 
@@ -67,7 +67,7 @@ package final class NodeDirectory {
         do {
             return try JSON.decode(Plan.self, from: data)
         } catch {
-            throw Problem(.internal, "`\(path)/\(planName)` cannot be read: \(error)", hint: "restore it from a backup")
+            throw Problem(.internal, "cannot read `\(path)/\(planName)`: \(error)", hint: "restore it from a backup")
         }
     }
 
@@ -94,8 +94,8 @@ package final class NodeDirectory {
             case .restore: "hivemind admin restore` or `hivemind cluster snapshot restore"
             }
         throw DaemonError(
-            "`\(command)` was interrupted in `\(path)`: state and log do not fit together yet",
-            hint: "run it again, it goes on where it stopped")
+            "`\(command)` was interrupted in `\(path)`: the cluster state and the Raft log are inconsistent",
+            hint: "run the command again; it continues where it stopped")
     }
 
     // MARK: - Files
@@ -124,13 +124,15 @@ package final class NodeDirectory {
 
     package func requireFree(_ bytes: Int64, to what: String) throws(Problem) {
         guard let free = DiskRoom(at: path)?.freeBytes else {
-            throw Problem(.internal, "cannot ask for the free space of `\(path)`: \(Self.text(errno))")
+            throw Problem(.internal, "cannot determine the free space of `\(path)`: \(Self.text(errno))")
         }
         // A little more than the copy: state and log are written to afterwards.
         guard free > bytes + (64 << 20) else {
             throw Problem(
-                .noSpace, "to \(what) takes \(bytes) bytes and some room to work, \(free) are free at `\(path)`",
-                hint: "free space on that disk first: nothing was changed")
+                .noSpace,
+                "not enough disk space to \(what): \(bytes) bytes plus 64 MiB are needed, but only \(free) "
+                    + "are free at `\(path)`",
+                hint: "free up space on that disk first; nothing was changed")
         }
     }
 
@@ -141,7 +143,7 @@ package final class NodeDirectory {
         let unfinished = "\(path)/\(target).unfinished", finished = "\(path)/\(target)"
         try removeTree(unfinished)
         guard mkdir(unfinished, 0o700) == 0 else {
-            throw Problem(.internal, "cannot make `\(unfinished)`: \(Self.text(errno))")
+            throw Problem(.internal, "cannot create `\(unfinished)`: \(Self.text(errno))")
         }
         for name in names where files.fileExists(atPath: "\(path)/\(name)") {
             try Self.copyTree("\(path)/\(name)", to: "\(unfinished)/\(name)")
@@ -163,7 +165,7 @@ package final class NodeDirectory {
             throw Problem(.internal, "cannot read `\(source)`: \(text(errno))")
         }
         guard status.st_mode & S_IFMT == S_IFDIR else { return try copyFile(source, to: target) }
-        guard mkdir(target, 0o700) == 0 else { throw Problem(.internal, "cannot make `\(target)`: \(text(errno))") }
+        guard mkdir(target, 0o700) == 0 else { throw Problem(.internal, "cannot create `\(target)`: \(text(errno))") }
         for name in try FileManager.default.contentsOfDirectory(atPath: source).sorted() {
             try copyTree("\(source)/\(name)", to: "\(target)/\(name)")
         }
@@ -180,7 +182,7 @@ package final class NodeDirectory {
             if input >= 0 { close(input) }
             throw Problem(
                 status == ENOENT ? .notFound : .internal, "cannot read `\(path)`: \(text(status))",
-                hint: "check the path and its rights")
+                hint: "check the path and its permissions")
         }
         defer { close(input) }
         var buffer = [UInt8](repeating: 0, count: 1 << 20)
@@ -211,7 +213,7 @@ package final class NodeDirectory {
                 guard written > 0 else {
                     throw Problem(
                         errno == ENOSPC ? .noSpace : .internal, "cannot write `\(target)`: \(text(errno))",
-                        hint: "free space on that disk first")
+                        hint: "free up space on that disk first")
                 }
                 rest = rest.dropFirst(written)
             }

@@ -45,12 +45,12 @@ package struct NodeFile: Codable, Hashable {
         guard let data = FileManager.default.contents(atPath: path) else {
             throw Problem(
                 .notFound, "`\(dataDirectory)` is not the data directory of a node: it has no `\(fileName)`",
-                hint: "name the one the daemon was started with: --data-dir DIR")
+                hint: "specify the daemon's data directory with --data-dir DIR")
         }
         do {
             return try JSON.decode(NodeFile.self, from: data)
         } catch {
-            throw Problem(.internal, "`\(path)` cannot be read: \(error)", hint: "restore it from a backup")
+            throw Problem(.internal, "cannot read `\(path)`: \(error)", hint: "restore it from a backup")
         }
     }
 
@@ -88,12 +88,13 @@ package struct NodeFile: Codable, Hashable {
         package func checkPorts() throws(Problem) {
             for (what, port) in [("nodes", peerPort), ("the API", apiPort)] where !(1...65_535).contains(port) {
                 throw Problem(
-                    .badRequest, "\(port) is no port for \(what)",
-                    hint: "use one of 1...65535, or leave it out for the standard one")
+                    .badRequest, "invalid port \(port) for \(what)",
+                    hint: "use a port from 1 to 65535, or omit it to use the default")
             }
             guard peerPort != apiPort else {
                 throw Problem(
-                    .badRequest, "nodes and the API cannot both have port \(apiPort)", hint: "give them one each")
+                    .badRequest, "the peer port and the API port cannot both be \(apiPort)",
+                    hint: "use two different ports")
             }
         }
     }

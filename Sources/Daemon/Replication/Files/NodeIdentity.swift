@@ -27,8 +27,8 @@ package final class NodeIdentity: Sendable {
     private let mark: String
     package static let markName = "quarantine"
     private static let replacement =
-        "it may have forgotten votes and acknowledgements, so it must not go on under its id: give the machine an empty "
-        + "data directory and a new member id; the other members have everything"
+        "give the machine an empty data directory and a new member id; the other members have all the data. This "
+        + "node may have lost votes and acknowledgements, so it must not continue under its current id"
 
     /// Takes the lock and reads or makes the identity.
     /// - Parameter peers: the cluster this node is to belong to; nil for a node that makes one of its own.
@@ -62,7 +62,7 @@ package final class NodeIdentity: Sendable {
     ) throws -> NodeFile {
         if let reason = FileManager.default.contents(atPath: "\(dataDirectory)/\(markName)") {
             throw DaemonError(
-                "the data directory `\(dataDirectory)` is in quarantine: \(String(decoding: reason, as: UTF8.self))",
+                "the data directory `\(dataDirectory)` is quarantined: \(String(decoding: reason, as: UTF8.self))",
                 hint: replacement)
         }
         try NodeDirectory.refuseUnfinished(dataDirectory)
@@ -98,15 +98,15 @@ package final class NodeIdentity: Sendable {
     ) throws(DaemonError) {
         guard file.clusterId == peers.clusterID else {
             throw DaemonError(
-                "the data directory `\(dataDirectory)` belongs to cluster `\(file.clusterId)`, the peer list to "
-                    + "`\(peers.clusterID)`",
-                hint: "give the node's own --data-dir, or an empty one for a new node")
+                "the data directory `\(dataDirectory)` belongs to cluster `\(file.clusterId)`, but the peer list is "
+                    + "for cluster `\(peers.clusterID)`",
+                hint: "specify this node's own --data-dir, or an empty directory for a new node")
         }
         guard file.memberId == peers.own.id, file.name == peers.own.name else {
             throw DaemonError(
-                "the data directory `\(dataDirectory)` belongs to node `\(file.name)` (member \(file.memberId)), the peer "
-                    + "list says `\(peers.own.name)` (member \(peers.own.id))",
-                hint: "give the node's own --data-dir, or an empty one for a new node")
+                "the data directory `\(dataDirectory)` belongs to node `\(file.name)` (member \(file.memberId)), but "
+                    + "the peer list specifies `\(peers.own.name)` (member \(peers.own.id))",
+                hint: "specify this node's own --data-dir, or an empty directory for a new node")
         }
     }
 
@@ -130,18 +130,18 @@ package final class NodeIdentity: Sendable {
         switch error.code {
         case .missing:
             DaemonError(
-                "\(error.message): there is none in `\(directory)/log`",
-                hint: "put it back as it was (is its disk mounted?), never an older copy. Without it the node may have "
-                    + "forgotten votes and acknowledgements and must not go on under its id: give the machine an empty data "
-                    + "directory, and in a cluster a new member id; a node alone begins again from a snapshot: "
-                    + "hivemind cluster snapshot restore FILE")
+                "\(error.message) (expected in `\(directory)/log`)",
+                hint: "check that its disk is mounted and put the original log back, never an older copy. Without "
+                    + "it, the node may have lost votes and acknowledgements and must not continue under its "
+                    + "current id: give the machine an empty data directory and, in a cluster, a new member "
+                    + "id. Restore a single node from a snapshot: hivemind cluster snapshot restore FILE")
         case .stateBehind:
             DaemonError(
                 "\(error.message); see `\(directory)/state.sqlite`",
                 hint:
-                    "put state.sqlite back with its -wal file (is its disk mounted?), or the newest snapshot of this node "
-                    + "into `\(directory)/snapshots` and take state.sqlite away; if both are lost, give the machine an empty "
-                    + "data directory and a new member id")
+                    "check that its disk is mounted and put state.sqlite back with its -wal file, or copy this "
+                    + "node's latest snapshot into `\(directory)/snapshots` and remove state.sqlite; if both are "
+                    + "lost, give the machine an empty data directory and a new member id")
         default: nil
         }
     }
@@ -150,7 +150,7 @@ package final class NodeIdentity: Sendable {
     /// - Returns: the error to end with.
     package func quarantine(_ damage: LogError) throws -> DaemonError {
         try DurableFile.write(Data(damage.message.utf8), to: mark)
-        return DaemonError("this node is in quarantine from now on: \(damage.message)", hint: Self.replacement)
+        return DaemonError("this node is now quarantined: \(damage.message)", hint: Self.replacement)
     }
 
     /// As the kernel has it.
@@ -179,13 +179,13 @@ package final class DirectoryLock: Sendable {
         do {
             try FileManager.default.createDirectory(atPath: dataDirectory, withIntermediateDirectories: true)
         } catch {
-            throw DaemonError("cannot make the data directory `\(dataDirectory)`: \(error)")
+            throw DaemonError("cannot create the data directory `\(dataDirectory)`: \(error)")
         }
         do { lock = try FileLock(dataDirectory + "/lock") } catch {
             guard error.isTaken else { throw DaemonError("cannot lock `\(dataDirectory)/lock`: \(error)") }
             throw DaemonError(
-                "another daemon uses `\(dataDirectory)`",
-                hint: "stop it first, or give this one its own --data-dir and --socket")
+                "another daemon is using `\(dataDirectory)`",
+                hint: "stop that daemon first, or start this daemon with its own --data-dir and --socket")
         }
     }
 }

@@ -56,10 +56,10 @@ package struct CertificateAuthority: Sendable {
             self.certificate = try Certificate(pemEncoded: certificate)
             self.key = try Certificate.PrivateKey(pemEncoded: key)
         } catch {
-            throw DaemonError("the cluster's authority cannot be read: \(error)")
+            throw DaemonError("cannot read the cluster's certificate authority: \(error)")
         }
         guard self.key.publicKey == self.certificate.publicKey else {
-            throw DaemonError("the authority's key does not belong to its certificate")
+            throw DaemonError("the CA key does not match the CA certificate")
         }
     }
 
@@ -114,7 +114,7 @@ package struct CertificateAuthority: Sendable {
         _ request: CertificateSigningRequest, to subject: Subject, now: Date
     ) throws(DaemonError) -> Certificate {
         guard request.publicKey.isValidSignature(request.signature, for: request) else {
-            throw DaemonError("the request for a certificate is not signed with its own key")
+            throw DaemonError("the certificate signing request is not signed with its own key")
         }
         do {
             return try Certificate(
@@ -138,7 +138,7 @@ package struct CertificateAuthority: Sendable {
                 },
                 issuerPrivateKey: key)
         } catch {
-            throw DaemonError("the certificate of `\(subject.name)` cannot be made: \(error)")
+            throw DaemonError("cannot issue a certificate for `\(subject.name)`: \(error)")
         }
     }
 }

@@ -18,17 +18,17 @@ package struct CertificateReload: Service {
     package func run() async throws {
         for await _ in await UnixSignalsSequence(trapping: .sighup).cancelOnGracefulShutdown() {
             guard let transport else {
-                log.info("there are no certificates to read again: this node is alone")
+                log.info("no certificates to reload: this is a standalone node")
                 continue
             }
             do {
                 try await transport.reloadCertificates()
                 log.info(
-                    "certificates are read again",
+                    "certificates reloaded",
                     metadata: ["valid until": "\(transport.certificateExpiry.formatted(.iso8601))"])
             } catch {
                 log.error(
-                    "certificates cannot be used, those read before stay in use", metadata: ["error": "\(error)"])
+                    "cannot reload the certificates; keeping the previous ones", metadata: ["error": "\(error)"])
             }
         }
     }

@@ -111,7 +111,7 @@ final class Dialer: @unchecked Sendable {
         if wasOpen { attempts = 0 }
         if let error { report(error, wasOpen: wasOpen) }
         state = .idle
-        if !wasOpen { failed(error ?? PeerError(.notConnected, "the connection ended")) }
+        if !wasOpen { failed(error ?? PeerError(.notConnected, "the connection was closed")) }
         guard isEager, case .idle = state else { return }
         state = .waiting(loop.scheduleTask(in: pause()) { self.dial() })
     }
@@ -133,15 +133,15 @@ final class Dialer: @unchecked Sendable {
         case .refused where error.isOtherSide && (error.refusal == .removed || error.refusal == .incarnation):
             // Whoever says so and on whichever stream: it is about this member, and waiting does not help.
             environment.rateLimitedLog.log(
-                .critical, "the cluster does not take this member any more", key: "not taken", metadata: facts)
+                .critical, "the cluster no longer accepts this member", key: "not taken", metadata: facts)
         case .refused, .insecure, .protocolFault:
             let reason = error.refusal.map { " \($0)" } ?? ""
             environment.rateLimitedLog.log(
-                .error, "peer cannot be reached for good", key: "\(peer.id) \(kind) \(error.code)\(reason)",
+                .error, "cannot connect to a peer: persistent error", key: "\(peer.id) \(kind) \(error.code)\(reason)",
                 metadata: facts)
         default:
             environment.rateLimitedLog.log(
-                wasOpen ? .info : .debug, "peer connection ended", key: "\(peer.id) \(kind) \(wasOpen)",
+                wasOpen ? .info : .debug, "peer connection closed", key: "\(peer.id) \(kind) \(wasOpen)",
                 metadata: facts)
         }
     }

@@ -66,7 +66,8 @@ final class ForwardLink: Sendable {
         guard payload.count <= ForwardedBody.payloadBytesMax else {
             throw PeerError(
                 .tooLarge,
-                "a request of \(payload.count) bytes to `\(peer.name)`, at most \(ForwardedBody.payloadBytesMax) can be sent"
+                "a request of \(payload.count) bytes to `\(peer.name)` exceeds the limit of "
+                    + "\(ForwardedBody.payloadBytesMax)"
             )
         }
         let end = NIODeadline.now() + TimeAmount(min(max(deadline, .zero), Self.deadlineMax))
@@ -79,14 +80,14 @@ final class ForwardLink: Sendable {
                 begin(id, Pending(continuation: continuation, deadline: end, bytes: payload.count + 256), payload)
             }
         } onCancel: {
-            self.finish(id, .failure(PeerError(.cancelled, "the request to `\(peer.name)` was given up")))
+            self.finish(id, .failure(PeerError(.cancelled, "the request to `\(peer.name)` was cancelled")))
         }
         return try answer.get()
     }
 
     func stop() -> EventLoopFuture<Void> {
         state.withLock { $0.isStopped = true }
-        finishAll(where: { _ in true }) { _ in PeerError(.stopped, "this member stops") }
+        finishAll(where: { _ in true }) { _ in PeerError(.stopped, "this node is shutting down") }
         return dialler.stop()
     }
 
@@ -94,10 +95,11 @@ final class ForwardLink: Sendable {
 
     private func begin(_ id: UInt64, _ pending: Pending, _ payload: [UInt8]) {
         let start: Start = state.withLock { state in
-            if state.isStopped { return .refused(PeerError(.stopped, "this member stops")) }
+            if state.isStopped { return .refused(PeerError(.stopped, "this node is shutting down")) }
             guard state.pending.count < limits.requestsMax, state.bytes + pending.bytes <= limits.requestBytesMax else {
                 return .refused(
-                    PeerError(.busy, "too many requests to `\(peer.name)` wait for an answer", hint: "try again"))
+                    PeerError(
+                        .busy, "too many requests to `\(peer.name)` are waiting for a response", hint: "try again"))
             }
             state.pending[id] = pending
             state.bytes += pending.bytes
@@ -110,7 +112,7 @@ final class ForwardLink: Sendable {
         case .queued(let drain, let sweep):
             // A task cancelled before this point was not found by its handler.
             if Task.isCancelled {
-                finish(id, .failure(PeerError(.cancelled, "the request to `\(peer.name)` was given up")))
+                finish(id, .failure(PeerError(.cancelled, "the request to `\(peer.name)` was cancelled")))
             }
             if drain { stream.loop.execute { [stream] in stream.drain() } }
             if sweep { stream.loop.scheduleTask(in: .milliseconds(20)) { self.sweep() } }
@@ -133,8 +135,8 @@ final class ForwardLink: Sendable {
         let now = NIODeadline.now()
         finishAll(where: { $0.deadline <= now }) { pending in
             pending.isSent
-                ? PeerError(.timeout, "`\(peer.name)` did not answer in time")
-                : PeerError(.notConnected, "no connection to `\(peer.name)` in time; nothing was sent")
+                ? PeerError(.timeout, "`\(peer.name)` did not respond in time")
+                : PeerError(.notConnected, "timed out connecting to `\(peer.name)`; nothing was sent")
         }
         let goesOn = state.withLock { state in
             state.isSweeping = !state.pending.isEmpty
@@ -177,10 +179,10 @@ final class ForwardLink: Sendable {
         case .done: finish(id, .success(payload))
         case .busy:
             finish(
-                id, .failure(PeerError(.busy, "`\(peer.name)` works on too many requests already", hint: "try again")))
+                id, .failure(PeerError(.busy, "`\(peer.name)` is handling too many requests", hint: "try again")))
         case .unanswerable:
-            finish(id, .failure(PeerError(.connectionLost, "`\(peer.name)` could not send the answer")))
-        case nil: finish(id, .failure(PeerError(.protocolFault, "`\(peer.name)` answers with status \(status)")))
+            finish(id, .failure(PeerError(.connectionLost, "`\(peer.name)` could not send its response")))
+        case nil: finish(id, .failure(PeerError(.protocolFault, "`\(peer.name)` responded with status \(status)")))
         }
     }
 
@@ -188,7 +190,7 @@ final class ForwardLink: Sendable {
         finishAll(where: { $0.isSent }) { _ in
             PeerError(
                 .connectionLost,
-                "the connection to `\(peer.name)` ended before it answered: \(error?.message ?? "closed")")
+                "the connection to `\(peer.name)` was lost before it responded: \(error?.message ?? "closed")")
         }
         let isWaiting = state.withLock { state in
             // What came too late for the connection that ended goes to the next one.

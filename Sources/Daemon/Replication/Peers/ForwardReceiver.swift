@@ -59,13 +59,13 @@ final class ForwardReceiver: PeerStream, @unchecked Sendable {
 
     func received(_ frame: Frame, on connection: PeerConnection) throws(PeerError) {
         let (id, milliseconds, payload) = try ForwardedBody.split(frame.payload)
-        guard served[id] == nil else { throw PeerError(.protocolFault, "`\(peer.name)` uses request id \(id) twice") }
+        guard served[id] == nil else { throw PeerError(.protocolFault, "`\(peer.name)` used request id \(id) twice") }
         guard served.count + unsent.count < limits.servedMax,
             servedBytes + unsentBytes + payload.count <= limits.servedBytesMax
         else {
             // Whoever asks on and on and reads no answers is not asked to stop, but stopped.
             guard connection.isWritable else {
-                throw PeerError(.protocolFault, "`\(peer.name)` sends requests and reads no answers")
+                throw PeerError(.protocolFault, "`\(peer.name)` sends requests without reading the responses")
             }
             unsent.append(Reply(id: id, status: .busy, payload: []))
             return

@@ -20,7 +20,7 @@ enum ForwardedBody {
         var payload = payload
         guard let id = payload.readInteger(endianness: .little, as: UInt64.self),
             let word = payload.readInteger(endianness: .little, as: UInt32.self)
-        else { throw PeerError(.protocolFault, "a request or reply without its header") }
+        else { throw PeerError(.protocolFault, "received a request or response without a header") }
         return (id, word, payload.array)
     }
 }

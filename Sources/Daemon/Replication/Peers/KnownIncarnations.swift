@@ -42,8 +42,8 @@ package final class KnownIncarnations: Sendable {
                 return
             } catch {
                 throw DaemonError(
-                    "`\(path)` cannot be read: \(error)",
-                    hint: "restore it from a backup; without it this member counts as a new one")
+                    "cannot read `\(path)`: \(error)",
+                    hint: "restore it from a backup; without it, this node is treated as a new member")
             }
         }
         var generator = SystemRandomNumberGenerator()
@@ -59,7 +59,8 @@ package final class KnownIncarnations: Sendable {
         try known.withLock { (table) throws(DaemonError) -> Bool in
             if let seen = table[member] { return seen == incarnation }
             guard table.count < Self.knownMax else {
-                throw DaemonError("`\(path)` already names \(Self.knownMax) members, member id \(member) has no place")
+                throw DaemonError(
+                    "cannot add member id \(member): `\(path)` has reached the limit of \(Self.knownMax) members")
             }
             var next = table
             next[member] = incarnation
@@ -79,7 +80,7 @@ package final class KnownIncarnations: Sendable {
         do {
             try DurableFile.write(try JSON.encode(File(incarnation: own, known: known), pretty: true), to: path)
         } catch {
-            throw DaemonError("cannot record who the members are in `\(path)`: \(error)")
+            throw DaemonError("cannot save the member list to `\(path)`: \(error)")
         }
     }
 }

@@ -52,8 +52,8 @@ package struct LoneAuthority: Service {
                 certificate: String(decoding: pem, as: UTF8.self), key: String(decoding: key, as: UTF8.self))
         } catch {
             throw DaemonError(
-                "`\(stem).pem` and its key cannot be used: \(error.message)",
-                hint: "delete both for a new authority; clients then need its digest")
+                "cannot use `\(stem).pem` and its key: \(error.message)",
+                hint: "delete both files to create a new certificate authority; clients then need its new digest")
         }
     }
 
@@ -71,7 +71,7 @@ package struct LoneAuthority: Service {
                 do {
                     try Self.issue(by: authority, to: subject, in: files)
                     try await certificates.reload()
-                } catch { log.warning("the certificate of the API is not renewed", metadata: ["error": "\(error)"]) }
+                } catch { log.warning("cannot renew the API certificate", metadata: ["error": "\(error)"]) }
             }
         }
     }

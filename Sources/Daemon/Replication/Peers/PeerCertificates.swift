@@ -87,7 +87,7 @@ package final class PeerCertificates: Sendable {
         try checkTimes(leaf, of: files.certificate, now: now)
         for authority in authorities { try checkTimes(authority.parsed, of: files.authority, now: now) }
         guard key.parsed.publicKey == leaf.publicKey else {
-            throw DaemonError("the key `\(files.key)` does not belong to the certificate `\(files.certificate)`")
+            throw DaemonError("the key `\(files.key)` does not match the certificate `\(files.certificate)`")
         }
         try await checkChain(chain.map(\.parsed), authorities.map(\.parsed), files)
         let names = names(of: leaf)
@@ -101,7 +101,7 @@ package final class PeerCertificates: Sendable {
         do {
             return try makeContexts(authorities, chain, files, key: key.pem)
         } catch {
-            throw DaemonError("TLS cannot be set up with `\(files.certificate)` and `\(files.key)`: \(error)")
+            throw DaemonError("cannot set up TLS with `\(files.certificate)` and `\(files.key)`: \(error)")
         }
     }
 
@@ -133,7 +133,7 @@ package final class PeerCertificates: Sendable {
         var warnings: [String] = []
         if let mode = mode(of: files.key), mode & 0o077 != 0 {
             warnings.append(
-                "the key `\(files.key)` can be read by others than its owner: chmod 600 \(files.key)")
+                "the key `\(files.key)` is accessible to other users; run: chmod 600 \(files.key)")
         }
         var known: [String: String] = [:]
         for authority in authorities {
@@ -170,9 +170,9 @@ package final class PeerCertificates: Sendable {
             }
             if !pairs.isEmpty { return pairs }
         } catch {
-            throw DaemonError("`\(path)` holds no certificate that can be read: \(error)", hint: "it must be PEM")
+            throw DaemonError("`\(path)` contains no readable certificate: \(error)", hint: "use a PEM file")
         }
-        throw DaemonError("`\(path)` holds no certificate", hint: "it must be PEM")
+        throw DaemonError("`\(path)` contains no certificate", hint: "use a PEM file")
     }
 
     private static func privateKey(in path: String) throws(DaemonError) -> Key {
@@ -182,7 +182,7 @@ package final class PeerCertificates: Sendable {
                 pem: bytes, parsed: try Certificate.PrivateKey(pemEncoded: String(decoding: bytes, as: UTF8.self)))
         } catch {
             throw DaemonError(
-                "`\(path)` holds no private key that can be read", hint: "it must be PEM and without passphrase")
+                "`\(path)` contains no readable private key", hint: "use a PEM file without a passphrase")
         }
     }
 
@@ -190,7 +190,9 @@ package final class PeerCertificates: Sendable {
         guard let data = FileManager.default.contents(atPath: path) else {
             throw DaemonError("cannot read `\(path)`: \(String(cString: strerror(errno)))")
         }
-        guard data.count <= 1 << 20 else { throw DaemonError("`\(path)` is larger than 1 MiB: no certificate") }
+        guard data.count <= 1 << 20 else {
+            throw DaemonError("`\(path)` is too large for a certificate (more than 1 MiB)")
+        }
         return Array(data)
     }
 
@@ -204,13 +206,15 @@ package final class PeerCertificates: Sendable {
     private static func checkTimes(_ certificate: Certificate, of path: String, now: Date) throws(DaemonError) {
         if now < certificate.notValidBefore {
             throw DaemonError(
-                "the certificate `\(path)` is not valid before \(text(certificate.notValidBefore)), it is \(text(now))",
-                hint: "see that the clock is right")
+                "the certificate `\(path)` is not valid before \(text(certificate.notValidBefore)); the current time "
+                    + "is \(text(now))",
+                hint: "check the system clock")
         }
         if now > certificate.notValidAfter {
             throw DaemonError(
-                "the certificate `\(path)` expired at \(text(certificate.notValidAfter)), it is \(text(now))",
-                hint: "issue a new one, or see that the clock is right")
+                "the certificate `\(path)` expired at \(text(certificate.notValidAfter)); the current time is "
+                    + "\(text(now))",
+                hint: "issue a new certificate, or check the system clock")
         }
     }
 
@@ -222,8 +226,9 @@ package final class PeerCertificates: Sendable {
             leaf: chain[0], intermediates: CertificateStore(chain.dropFirst()))
         guard case .validCertificate = result else {
             throw DaemonError(
-                "the certificate `\(files.certificate)` is not signed by the authority in `\(files.authority)`",
-                hint: "issue it with that authority, or give the right one as \"ca\"")
+                "the certificate `\(files.certificate)` is not signed by the certificate authority in "
+                    + "`\(files.authority)`",
+                hint: "issue it from that CA, or set \"ca\" to the correct CA certificate")
         }
     }
 
@@ -232,7 +237,7 @@ package final class PeerCertificates: Sendable {
         guard let usage = try? certificate.extensions.extendedKeyUsage, !usage.contains(.any) else { return }
         guard usage.contains(.clientAuth), usage.contains(.serverAuth) else {
             throw DaemonError(
-                "the certificate `\(path)` is not for both ends of a connection",
+                "the certificate `\(path)` is not valid for both server and client authentication",
                 hint: "issue it with extendedKeyUsage = serverAuth, clientAuth")
         }
     }

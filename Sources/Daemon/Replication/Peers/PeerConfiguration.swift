@@ -64,10 +64,11 @@ package struct PeerConfiguration: Hashable, Sendable {
     package static func load(path: String, nodeName: String) throws(DaemonError) -> PeerConfiguration {
         guard let data = FileManager.default.contents(atPath: path) else {
             throw DaemonError(
-                "cannot read the peer list `\(path)`: \(String(cString: strerror(errno)))", hint: "see --peers")
+                "cannot read the peer list `\(path)`: \(String(cString: strerror(errno)))",
+                hint: "check the path given with --peers")
         }
         guard data.count <= fileBytesMax else {
-            throw DaemonError("the peer list `\(path)` has \(data.count) bytes, at most \(fileBytesMax) are allowed")
+            throw DaemonError("the peer list `\(path)` has \(data.count) bytes, more than the limit of \(fileBytesMax)")
         }
         let directory = path.lastIndex(of: "/").map { String(path[...$0]) } ?? ""
         return try parse(data, path: path, directory: directory, nodeName: nodeName)
@@ -77,7 +78,7 @@ package struct PeerConfiguration: Hashable, Sendable {
         _ data: Data, path: String, directory: String, nodeName: String
     ) throws(DaemonError) -> PeerConfiguration {
         func fault(_ text: String, hint: String? = nil) -> DaemonError {
-            DaemonError("the peer list `\(path)` cannot be used: \(text)", hint: hint)
+            DaemonError("invalid peer list `\(path)`: \(text)", hint: hint)
         }
         let file: File
         do {
@@ -85,21 +86,23 @@ package struct PeerConfiguration: Hashable, Sendable {
         } catch {
             throw fault(
                 explain(error),
-                hint: #"it looks like {"cluster_id": "prod", "members": [{"id": 1, "name": "a", "#
+                hint: #"use this format: {"cluster_id": "prod", "members": [{"id": 1, "name": "a", "#
                     + #""address": "10.0.0.1:4484"}], "ca": "ca.pem", "certificate": "a.pem", "key": "a.key"}"#)
         }
         guard (1...64).contains(file.clusterId.utf8.count), file.clusterId.allSatisfy(isPlain) else {
             throw fault("cluster_id must have 1 to 64 letters, digits, `-`, `_` or `.`")
         }
         guard (1...membersMax).contains(file.members.count) else {
-            throw fault("it has \(file.members.count) members, 1 to \(membersMax) are possible")
+            throw fault("it has \(file.members.count) members; expected 1 to \(membersMax)")
         }
         var peers: [Peer] = []
         for (index, member) in file.members.enumerated() {
             let entry = "member \(index + 1) (`\(member.name)`)"
-            guard member.id != 0 else { throw fault("\(entry) has id 0", hint: "ids are 1 or more, never used again") }
+            guard member.id != 0 else {
+                throw fault("\(entry) has id 0", hint: "use an id of 1 or more that has never been used before")
+            }
             guard (1...63).contains(member.name.utf8.count), member.name.allSatisfy(isPlain) else {
-                throw fault("\(entry): a name has 1 to 63 letters, digits, `-`, `_` or `.`")
+                throw fault("\(entry): a name must have 1 to 63 letters, digits, `-`, `_` or `.`")
             }
             guard let address = PeerAddress(member.address), address.port != 0 else {
                 throw fault("\(entry): invalid address `\(member.address)`", hint: "for example 10.0.0.1:4484")
@@ -112,7 +115,7 @@ package struct PeerConfiguration: Hashable, Sendable {
                     throw fault("two members are named `\(member.name)`")
                 }
                 if other.address == address {
-                    throw fault("`\(other.name)` and `\(member.name)` both are at \(address)")
+                    throw fault("`\(other.name)` and `\(member.name)` both have the address \(address)")
                 }
             }
             peers.append(Peer(id: member.id, name: member.name, address: address))
@@ -120,12 +123,13 @@ package struct PeerConfiguration: Hashable, Sendable {
         let name = file.`self` ?? nodeName
         guard let own = peers.first(where: { $0.name == name }) else {
             throw fault(
-                "no member is named `\(name)`, as this node is",
-                hint: file.`self` == nil ? "name this node's entry with \"self\", or start it with --node-name" : nil)
+                "no member has this node's name, `\(name)`",
+                hint: file.`self` == nil
+                    ? "select this node's entry with \"self\", or start the daemon with --node-name" : nil)
         }
         var listen = own.address
         if let text = file.listen {
-            guard let address = PeerAddress(text) else { throw fault("invalid address to listen on: `\(text)`") }
+            guard let address = PeerAddress(text) else { throw fault("invalid listen address `\(text)`") }
             listen = address
         }
         func resolved(_ path: String) -> String { path.hasPrefix("/") ? path : directory + path }

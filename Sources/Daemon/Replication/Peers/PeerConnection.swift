@@ -130,7 +130,7 @@ package final class PeerConnection: ChannelInboundHandler, @unchecked Sendable {
     func handlerAdded(context: ChannelHandlerContext) {
         self.context = context
         deadline = loop.scheduleTask(in: environment.limits.handshake) { [weak self] in
-            self?.fail(PeerError(.timeout, "the other side did not finish its greeting in time"))
+            self?.fail(PeerError(.timeout, "the peer did not finish the handshake in time"))
         }
     }
 
@@ -145,7 +145,7 @@ package final class PeerConnection: ChannelInboundHandler, @unchecked Sendable {
             let tls = try context.pipeline.syncOperations.handler(type: NIOSSLHandler.self)
             names = try tls.peerCertificate.map(PeerCertificates.names(of:)) ?? []
         } catch {
-            return fail(PeerError(.insecure, "the certificate of the other side cannot be read: \(error)"))
+            return fail(PeerError(.insecure, "cannot read the peer's certificate: \(error)"))
         }
         phase = .greeting(names: names)
         guard case .dialler(let peer, let stream, _) = side else { return }
@@ -188,7 +188,7 @@ package final class PeerConnection: ChannelInboundHandler, @unchecked Sendable {
         if case .open(let stream) = phase { stream.closed(self, cause) }
         phase = .closed
         if cause == nil, !wasOpen {
-            cause = PeerError(.notConnected, "the other side hung up before it said who it is")
+            cause = PeerError(.notConnected, "the peer closed the connection before identifying itself")
         }
         ended(cause, wasOpen)
         context.fireChannelInactive()
@@ -216,16 +216,16 @@ package final class PeerConnection: ChannelInboundHandler, @unchecked Sendable {
             }
         case .refusal:
             guard let refusal = PeerRefusal(decoding: frame.payload.array[...]) else {
-                throw PeerError(.protocolFault, "a refusal that cannot be read")
+                throw PeerError(.protocolFault, "cannot read the peer's rejection message")
             }
-            var error = PeerError(.refused, "the other side refuses: \(refusal.text)", refusal: refusal.code)
+            var error = PeerError(.refused, "the peer rejected the connection: \(refusal.text)", refusal: refusal.code)
             error.isOtherSide = true
             throw error
         case .hello: try hello(frame.payload.array[...])
         case .welcome: try welcome(frame.payload.array[...])
         default:
             guard case .open(let stream) = phase else {
-                throw PeerError(.protocolFault, "a \(frame.kind) frame before the greeting ended")
+                throw PeerError(.protocolFault, "unexpected \(frame.kind) frame during the handshake")
             }
             try stream.received(frame, on: self)
         }
@@ -233,7 +233,7 @@ package final class PeerConnection: ChannelInboundHandler, @unchecked Sendable {
 
     private func hello(_ bytes: ArraySlice<UInt8>) throws(PeerError) {
         guard case .acceptor = side, case .greeting(let names) = phase else {
-            throw PeerError(.protocolFault, "a hello where none may come")
+            throw PeerError(.protocolFault, "unexpected hello frame")
         }
         // One hello a connection.
         frames.expected = [.refusal]
@@ -244,7 +244,7 @@ package final class PeerConnection: ChannelInboundHandler, @unchecked Sendable {
         case .hello(let decoded): hello = decoded
         case .foreignVersion(let low, let high):
             return refuse(PeerRefusal(.version, PeerDirectory.foreignVersion(low, high)))
-        case .malformed: return refuse(PeerRefusal(.malformed, "the hello cannot be read"))
+        case .malformed: return refuse(PeerRefusal(.malformed, "cannot read the hello frame"))
         }
         let peer: Peer
         switch directory.judge(hello, names: names) {
@@ -269,10 +269,10 @@ package final class PeerConnection: ChannelInboundHandler, @unchecked Sendable {
 
     private func welcome(_ bytes: ArraySlice<UInt8>) throws(PeerError) {
         guard case .dialler(let peer, _, _) = side, case .greeting = phase else {
-            throw PeerError(.protocolFault, "a welcome where none may come")
+            throw PeerError(.protocolFault, "unexpected welcome frame")
         }
         guard let welcome = Welcome(decoding: bytes) else {
-            throw PeerError(.protocolFault, "a welcome that cannot be read")
+            throw PeerError(.protocolFault, "cannot read the welcome frame")
         }
         frames.expected = [.refusal]
         phase = .checking
@@ -293,8 +293,8 @@ package final class PeerConnection: ChannelInboundHandler, @unchecked Sendable {
                 self.refuse(PeerRefusal(.incarnation, PeerDirectory.otherIncarnation(of: peer)))
             case .failure(let error):
                 self.environment.rateLimitedLog.log(
-                    .error, "a member cannot be taken", key: "admit", metadata: ["error": "\(error)"])
-                self.refuse(PeerRefusal(.busy, "this member cannot record who you are now; try again"))
+                    .error, "cannot accept a member's connection", key: "admit", metadata: ["error": "\(error)"])
+                self.refuse(PeerRefusal(.busy, "cannot save the identity of the connecting node right now; try again"))
             }
         }
     }
@@ -323,7 +323,7 @@ package final class PeerConnection: ChannelInboundHandler, @unchecked Sendable {
     private func tick(isDialler: Bool) {
         silentPings += 1
         guard silentPings <= environment.limits.silentPings else {
-            return fail(PeerError(.connectionLost, "nothing was heard for \(environment.limits.silentPings) pings"))
+            return fail(PeerError(.connectionLost, "no response to \(environment.limits.silentPings) pings"))
         }
         guard isDialler else { return }
         // To a peer that does not read, more pings would only pile up.

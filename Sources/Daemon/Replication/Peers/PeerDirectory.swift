@@ -67,22 +67,22 @@ package struct PeerDirectory: Hashable, Sendable {
             return .failure(
                 PeerRefusal(
                     .removed,
-                    "you were removed: member id \(hello.from) left cluster `\(clusterID)` and never comes back; "
-                        + "to return, empty the data directory and join anew"))
+                    "member id \(hello.from) was removed from cluster `\(clusterID)` and cannot be reused; to "
+                        + "rejoin, empty the data directory and join again"))
         }
         guard let peer = peers[hello.from] else {
             return .failure(
                 PeerRefusal(
                     .notMember,
-                    "member id \(hello.from) is not a member of cluster `\(clusterID)` as `\(own.name)` knows it"))
+                    "member id \(hello.from) is not a member of cluster `\(clusterID)`, according to `\(own.name)`"))
         }
         if let wrong = wrongCertificate(of: peer, names: names) { return .failure(wrong) }
         guard hello.to == own.id else {
             return .failure(
                 PeerRefusal(
                     .notYou,
-                    "you look for member id \(hello.to), but this is `\(own.name)`, member id \(own.id); "
-                        + "see the addresses in your peer list"))
+                    "the connection is for member id \(hello.to), but reached `\(own.name)` (member id \(own.id)); "
+                        + "check the addresses in the peer list"))
         }
         return .success(peer)
     }
@@ -94,7 +94,9 @@ package struct PeerDirectory: Hashable, Sendable {
         }
         guard welcome.from == peer.id else {
             return PeerRefusal(
-                .notYou, "`\(own.name)` looks for member id \(peer.id) at \(peer.address), but \(welcome.from) answers")
+                .notYou,
+                "`\(own.name)` expected member id \(peer.id) at \(peer.address), but member id "
+                    + "\(welcome.from) responded")
         }
         guard PeerProtocol.versions.contains(welcome.version) else {
             return PeerRefusal(.version, Self.foreignVersion(welcome.version, welcome.version))
@@ -111,22 +113,22 @@ package struct PeerDirectory: Hashable, Sendable {
         return PeerRefusal(
             .certificate,
             "the certificate names \(said), but member id \(peer.id) is `\(peer.name)`; "
-                + (peer.uri.map { "its certificate names \($0)" }
+                + (peer.uri.map { "its certificate must name \($0)" }
                     ?? "give it a certificate with the DNS subject alternative name `\(peer.name)`"))
     }
 
     static func foreignVersion(_ low: UInt16, _ high: UInt16) -> String {
-        "protocol versions \(low) to \(high) are offered, this member speaks \(PeerProtocol.versions.lowerBound) to "
-            + "\(PeerProtocol.versions.upperBound); upgrade the older one"
+        "protocol versions \(low) to \(high) were offered, but this member supports "
+            + "\(PeerProtocol.versions.lowerBound) to \(PeerProtocol.versions.upperBound); upgrade the older node"
     }
 
     static func otherIncarnation(of peer: Peer) -> String {
-        "member id \(peer.id) (`\(peer.name)`) came back with an empty data directory: its votes are forgotten; "
-            + "remove it and add it anew"
+        "`\(peer.name)` (member id \(peer.id)) reconnected with an empty data directory and has lost its votes; "
+            + "remove the node and add it again"
     }
 
     private static func otherCluster(own: String, other: String) -> String {
-        "cluster `\(other.prefix(64))` speaks to cluster `\(own)`; see `cluster_id` in the peer list"
+        "a node of cluster `\(other.prefix(64))` connected to cluster `\(own)`; check `cluster_id` in the peer list"
     }
 
 }

@@ -71,12 +71,12 @@ struct FrameReader {
             let raw = received.getInteger(at: start + 4, as: UInt8.self)
         else { return release() }
         guard let kind = FrameKind(rawValue: raw) else {
-            throw PeerError(.protocolFault, "frame of kind \(raw), unknown to this build")
+            throw PeerError(.protocolFault, "unknown frame kind \(raw)")
         }
-        guard expected.contains(kind) else { throw PeerError(.protocolFault, "a \(kind) frame where none may come") }
+        guard expected.contains(kind) else { throw PeerError(.protocolFault, "unexpected \(kind) frame") }
         guard Int(length) <= kind.payloadBytesMax else {
             throw PeerError(
-                .protocolFault, "\(kind) frame of \(length) bytes, at most \(kind.payloadBytesMax) are allowed")
+                .protocolFault, "\(kind) frame of \(length) bytes exceeds the limit of \(kind.payloadBytesMax)")
         }
         guard received.readableBytes >= Self.headerBytes + Int(length) else { return release() }
         received.moveReaderIndex(forwardBy: Self.headerBytes)

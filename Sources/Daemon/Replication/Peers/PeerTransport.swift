@@ -29,7 +29,7 @@ package struct PeerEvents: Sendable {
         refused: @escaping @Sendable (MemberID, PeerRefusal.Code) -> Void = { _, _ in },
         request: @escaping @Sendable (MemberID, [UInt8]) async -> [UInt8] = { _, _ in [] },
         snapshot: @escaping @Sendable (MemberID, SnapshotOffer) async throws -> any SnapshotReception = { _, _ in
-            throw PeerError(.busy, "this member takes no snapshots")
+            throw PeerError(.busy, "this member does not accept snapshots")
         }
     ) {
         self.messages = messages
@@ -139,10 +139,10 @@ package final class PeerTransport: Service {
         } catch {
             state.withLock { $0.isRunning = false }
             throw DaemonError(
-                "cannot listen for members on \(listen): \(error)",
-                hint: "see that nothing else has the port")
+                "cannot listen for peer connections on \(listen): \(error)",
+                hint: "check that no other program is using the port")
         }
-        environment.log.info("listens for members", metadata: ["address": "\(listen)"])
+        environment.log.info("listening for peer connections", metadata: ["address": "\(listen)"])
         connectLinks()
     }
 
@@ -165,7 +165,7 @@ package final class PeerTransport: Service {
             let (connection, intake) = (accepted.connection, accepted.intake)
             connection.loop.execute {
                 intake?.task?.cancel()
-                connection.refuse(PeerRefusal(.stopping, "this member stops"))
+                connection.refuse(PeerRefusal(.stopping, "the node is shutting down"))
             }
             closing.append(accepted.channel.closeFuture)
         }
@@ -195,7 +195,7 @@ package final class PeerTransport: Service {
 
     private func warnOfCertificates() {
         for warning in environment.certificates.current.warnings {
-            environment.log.warning("certificate files need care", metadata: ["detail": "\(warning)"])
+            environment.log.warning("problem with the certificate files", metadata: ["detail": "\(warning)"])
         }
     }
 
@@ -228,7 +228,10 @@ package final class PeerTransport: Service {
                 let code: PeerRefusal.Code = directory.removed.contains(peer.id) ? .removed : .notMember
                 connection.refuse(
                     PeerRefusal(
-                        code, code == .removed ? "you were removed from the cluster" : "you are not a member any more"))
+                        code,
+                        code == .removed
+                            ? "this node was removed from the cluster"
+                            : "this node is no longer a member of the cluster"))
             }
         }
         connectLinks()
@@ -308,7 +311,7 @@ package final class PeerTransport: Service {
     package func forward(_ payload: [UInt8], to member: MemberID, deadline: Duration) async throws(PeerError) -> [UInt8]
     {
         guard let link = state.withLock({ $0.links[member]?.forward }) else {
-            throw PeerError(.unknownPeer, "member id \(member) is not known here")
+            throw PeerError(.unknownPeer, "unknown member id \(member)")
         }
         return try await link.send(payload, deadline: deadline)
     }
@@ -317,7 +320,7 @@ package final class PeerTransport: Service {
     package func fetch(_ payload: [UInt8], from member: MemberID, deadline: Duration) async throws(PeerError) -> [UInt8]
     {
         guard let link = state.withLock({ $0.links[member]?.blobs }) else {
-            throw PeerError(.unknownPeer, "member id \(member) is not known here")
+            throw PeerError(.unknownPeer, "unknown member id \(member)")
         }
         return try await link.send(payload, deadline: deadline)
     }
@@ -327,17 +330,17 @@ package final class PeerTransport: Service {
     /// - Throws: `PeerError`, `.busy` when enough snapshots are under way; errors of the source; `CancellationError`.
     package func sendSnapshot(_ source: SnapshotSource, to member: MemberID) async throws -> SnapshotVerdict {
         guard let peer = environment.directory.peers[member] else {
-            throw PeerError(.unknownPeer, "member id \(member) is not known here")
+            throw PeerError(.unknownPeer, "unknown member id \(member)")
         }
         guard source.offer.manifest.count <= SnapshotOffer.manifestBytesMax else {
-            throw PeerError(.tooLarge, "a snapshot's manifest of \(source.offer.manifest.count) bytes")
+            throw PeerError(.tooLarge, "the snapshot manifest is too large: \(source.offer.manifest.count) bytes")
         }
         let isTaken = state.withLock { state in
             guard state.isRunning, state.outgoing < environment.limits.snapshotsOutgoingMax else { return false }
             state.outgoing += 1
             return true
         }
-        guard isTaken else { throw PeerError(.busy, "enough snapshots are being sent already") }
+        guard isTaken else { throw PeerError(.busy, "too many snapshots are already being sent") }
         defer { state.withLock { $0.outgoing -= 1 } }
         return try await SnapshotSender(peer, loop: group.next(), environment: environment).send(source)
     }
@@ -353,7 +356,7 @@ package final class PeerTransport: Service {
             .serverChannelOption(.backlog, value: 256)
             .childChannelInitializer { [weak self] channel in
                 channel.eventLoop.makeCompletedFuture {
-                    guard let self else { throw PeerError(.stopped, "this member stops") }
+                    guard let self else { throw PeerError(.stopped, "the node is shutting down") }
                     try self.accept(channel)
                 }
             }
@@ -366,7 +369,7 @@ package final class PeerTransport: Service {
         let greeted = Greeted()
         let connection = PeerConnection(
             .acceptor { [weak self] connection, peer, kind in
-                guard let self else { return .failure(PeerRefusal(.stopping, "this member stops")) }
+                guard let self else { return .failure(PeerRefusal(.stopping, "the node is shutting down")) }
                 greeted.isDone = true
                 self.state.withLock { $0.greeting -= 1 }
                 return self.stream(of: connection, id, peer, kind)
@@ -384,7 +387,8 @@ package final class PeerTransport: Service {
         }
         guard isAdmitted else {
             environment.rateLimitedLog.log(
-                .warning, "too many connections, one is not taken", key: "accept", metadata: ["from": "\(remote)"])
+                .warning, "rejected a peer connection: too many connections", key: "accept",
+                metadata: ["from": "\(remote)"])
             throw PeerError(.busy, "too many connections")
         }
         do {
@@ -406,7 +410,7 @@ package final class PeerTransport: Service {
         of connection: PeerConnection, _ id: ObjectIdentifier, _ peer: Peer, _ kind: StreamKind
     ) -> Result<any PeerStream, PeerRefusal> {
         guard state.withLock({ $0.isRunning }) else {
-            return .failure(PeerRefusal(.stopping, "this member stops"))
+            return .failure(PeerRefusal(.stopping, "the node is shutting down"))
         }
         switch kind {
         case .raft:
@@ -431,7 +435,7 @@ package final class PeerTransport: Service {
                 return true
             }
             guard isTaken else {
-                return .failure(PeerRefusal(.busy, "this member takes enough snapshots already"))
+                return .failure(PeerRefusal(.busy, "this member is already receiving too many snapshots"))
             }
             let intake = SnapshotIntake(
                 peer, limits: environment.limits, begin: events.snapshot,
@@ -458,7 +462,7 @@ package final class PeerTransport: Service {
         if let old { old.loop.execute { old.close() } }
         // It is there: what this side has to say need not wait for the next attempt.
         link?.hurry()
-        environment.log.info("member is heard", metadata: ["peer": "\(peer.name)", "member": "\(peer.id)"])
+        environment.log.info("member connected", metadata: ["peer": "\(peer.name)", "member": "\(peer.id)"])
     }
 
     private func unheard(_ member: MemberID, _ id: ObjectIdentifier) {
@@ -491,7 +495,7 @@ package final class PeerTransport: Service {
         let source = error.code == .refused || error.code == .insecure ? " \(remote)" : ""
         let reason = error.refusal.map { " \($0)" } ?? ""
         environment.rateLimitedLog.log(
-            level, wasOpen ? "member's connection ended" : "connection is not taken",
+            level, wasOpen ? "member disconnected" : "peer connection rejected",
             key: "ended \(wasOpen) \(error.code)\(reason)\(source) \(connection?.peer?.name ?? "")", metadata: facts)
     }
 }

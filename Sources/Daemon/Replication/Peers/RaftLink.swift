@@ -225,7 +225,7 @@ private final class RaftLinkStream: PeerStream, @unchecked Sendable {
     }
 
     func received(_ frame: Frame, on connection: PeerConnection) throws(PeerError) {
-        throw PeerError(.protocolFault, "a \(frame.kind) frame on a stream that goes the other way")
+        throw PeerError(.protocolFault, "unexpected \(frame.kind) frame on an outgoing stream")
     }
 
     func writabilityChanged(_ connection: PeerConnection) {
@@ -311,7 +311,8 @@ final class RaftReceiver: PeerStream, @unchecked Sendable {
         guard message.from == peer.id, message.to == own else {
             throw PeerError(
                 .protocolFault,
-                "`\(peer.name)` (member id \(peer.id)) sends a message from \(message.from) to \(message.to)")
+                "`\(peer.name)` (member id \(peer.id)) sent a misaddressed message, from \(message.from) to "
+                    + "\(message.to)")
         }
         messages.append(message)
     }

@@ -46,16 +46,18 @@ final class SnapshotIntake: PeerStream, @unchecked Sendable {
         switch frame.kind {
         case .snapshotOffer:
             guard task == nil, let offer = SnapshotOffer(decoding: frame.payload.array[...]) else {
-                throw PeerError(.protocolFault, "`\(peer.name)` offers a snapshot that cannot be read, or a second one")
+                throw PeerError(.protocolFault, "`\(peer.name)` sent an invalid or duplicate snapshot offer")
             }
             let loop = connection.loop
             task = Task { await self.take(offer, loop) }
         default:
             guard task != nil, let chunk = SnapshotChunk(decoding: frame.payload.array) else {
-                throw PeerError(.protocolFault, "`\(peer.name)` sends a chunk that cannot be read, or without an offer")
+                throw PeerError(
+                    .protocolFault, "`\(peer.name)` sent a snapshot chunk that is invalid or has no preceding offer")
             }
             if case .dropped = input.yield(chunk) {
-                throw PeerError(.protocolFault, "`\(peer.name)` sends chunks without waiting for acknowledgements")
+                throw PeerError(
+                    .protocolFault, "`\(peer.name)` sent snapshot chunks without waiting for acknowledgements")
             }
         }
     }
@@ -72,7 +74,7 @@ final class SnapshotIntake: PeerStream, @unchecked Sendable {
         stall?.cancel()
         stall = connection?.loop.scheduleTask(in: limits.snapshotStall) { [weak self] in
             guard let self else { return }
-            self.connection?.fail(PeerError(.timeout, "the snapshot of `\(self.peer.name)` made no progress"))
+            self.connection?.fail(PeerError(.timeout, "the snapshot transfer from `\(self.peer.name)` stalled"))
         }
     }
 
@@ -102,14 +104,15 @@ final class SnapshotIntake: PeerStream, @unchecked Sendable {
     ) async throws -> Bool {
         var have = reception.resumeOffset
         guard have <= offer.bytes else {
-            throw PeerError(.protocolFault, "more is there already than the snapshot has")
+            throw PeerError(.protocolFault, "the data already received is larger than the snapshot")
         }
         write(.snapshotResume, on: loop) { $0.put(have) }
         var next = chunks.makeAsyncIterator()
         while have < offer.bytes {
             guard let chunk = await next.next() else { return false }
             guard chunk.offset == have, UInt64(chunk.bytes.count) <= offer.bytes - have else {
-                throw PeerError(.protocolFault, "a chunk for \(chunk.offset) where \(have) is next")
+                throw PeerError(
+                    .protocolFault, "received a snapshot chunk at offset \(chunk.offset); expected offset \(have)")
             }
             try await reception.write(chunk)
             have += UInt64(chunk.bytes.count)

@@ -40,7 +40,8 @@ final class SnapshotSender: PeerStream, @unchecked Sendable {
             channel = try await PeerSocket.connect(
                 to: peer, .snapshot, stream: self, loop: loop, environment: environment,
                 ended: { error, _ in
-                    let error = error ?? PeerError(.connectionLost, "the snapshot's connection ended")
+                    let error =
+                        error ?? PeerError(.connectionLost, "the connection was closed during the snapshot transfer")
                     self.over.withLock { $0 = error }
                     self.input.finish(throwing: error)
                 }
@@ -50,14 +51,14 @@ final class SnapshotSender: PeerStream, @unchecked Sendable {
         }
         defer { channel.close(promise: nil) }
         var next = events.makeAsyncIterator()
-        guard case .opened? = try await next.next() else { throw failure("begins without a welcome") }
+        guard case .opened? = try await next.next() else { throw failure("did not complete the handshake") }
         write(.snapshotOffer) { source.offer.encode(into: &$0) }
         switch try await next.next() {
         case .resume(let offset) where offset <= source.offer.bytes:
             if offset == source.offer.bytes { arm(environment.limits.snapshotVerdict) }
             return try await stream(source, from: offset, &next)
         case .verdict(.refused(let why)): return .refused(why)
-        default: throw failure("does not say where to begin")
+        default: throw failure("did not send the offset at which to start the snapshot transfer")
         }
     }
 
@@ -75,21 +76,23 @@ final class SnapshotSender: PeerStream, @unchecked Sendable {
                 let chunk = try await source.read(sent)
                 guard chunk.offset == sent, (1...SnapshotChunk.bytesMax).contains(chunk.bytes.count),
                     sent + UInt64(chunk.bytes.count) <= total
-                else { throw PeerError(.protocolFault, "the snapshot gives a chunk that does not fit at \(sent)") }
+                else { throw PeerError(.protocolFault, "the snapshot returned an invalid chunk at offset \(sent)") }
                 try await pace.wait(for: chunk.bytes.count)
                 write(.snapshotChunk) { $0.put(chunk.encoded()) }
                 sent += UInt64(chunk.bytes.count)
             }
             switch try await next.next() {
             case .acknowledged(let offset):
-                guard offset >= acknowledged, offset <= sent else { throw failure("acknowledges what was not sent") }
+                guard offset >= acknowledged, offset <= sent else {
+                    throw failure("acknowledged snapshot data that was not sent")
+                }
                 acknowledged = offset
                 if acknowledged == total { arm(environment.limits.snapshotVerdict) }
             case .verdict(let verdict):
-                if verdict == .accepted, acknowledged < total { throw failure("accepts what it does not have") }
+                if verdict == .accepted, acknowledged < total { throw failure("accepted an incomplete snapshot") }
                 return verdict
             case nil: throw CancellationError()
-            case .opened, .resume: throw failure("answers out of turn")
+            case .opened, .resume: throw failure("sent an unexpected response during the snapshot transfer")
             }
         }
     }
@@ -111,7 +114,7 @@ final class SnapshotSender: PeerStream, @unchecked Sendable {
             self.stall?.cancel()
             self.stall = self.loop.scheduleTask(in: limit) { [weak self] in
                 guard let self else { return }
-                self.connection?.fail(PeerError(.timeout, "the snapshot for `\(self.peer.name)` made no progress"))
+                self.connection?.fail(PeerError(.timeout, "the snapshot transfer to `\(self.peer.name)` stalled"))
             }
         }
     }
@@ -132,12 +135,12 @@ final class SnapshotSender: PeerStream, @unchecked Sendable {
         switch frame.kind {
         case .snapshotVerdict:
             guard let verdict = SnapshotVerdict(decoding: payload.array[...]) else {
-                throw PeerError(.protocolFault, "`\(peer.name)` gives a verdict that cannot be read")
+                throw PeerError(.protocolFault, "`\(peer.name)` sent an invalid snapshot result")
             }
             give(.verdict(verdict), connection)
         default:
             guard let offset = payload.readInteger(endianness: .little, as: UInt64.self) else {
-                throw PeerError(.protocolFault, "`\(peer.name)` answers a snapshot without an offset")
+                throw PeerError(.protocolFault, "`\(peer.name)` sent a snapshot response without an offset")
             }
             give(frame.kind == .snapshotResume ? .resume(offset) : .acknowledged(offset), connection)
         }
@@ -145,7 +148,7 @@ final class SnapshotSender: PeerStream, @unchecked Sendable {
 
     private func give(_ event: Event, _ connection: PeerConnection) {
         if case .dropped = input.yield(event) {
-            connection.fail(PeerError(.protocolFault, "`\(peer.name)` answers more than it was asked"))
+            connection.fail(PeerError(.protocolFault, "`\(peer.name)` sent too many responses"))
         }
     }
 

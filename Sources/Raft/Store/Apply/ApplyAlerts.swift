@@ -66,7 +66,8 @@ extension Applier {
             return .refused(
                 Problem(
                     .notFound, "no alert \(Validation.shown(change.id))",
-                    hint: "`hivemind alert ls` shows what there is"))
+                    hint: worded(
+                        "run `hivemind alert ls` to list the alerts", was: "`hivemind alert ls` shows what there is")))
         }
         return .done(.changed)
     }
@@ -94,7 +95,11 @@ extension Applier {
         let isNew = !known.contains { $0.name == target.name }
         guard !isNew || known.count < Self.notifyTargetsMax else {
             return .refused(
-                Problem(.conflict, "there are \(known.count) places already", hint: "hivemind notify rm NAME"))
+                Problem(
+                    .conflict,
+                    worded(
+                        "limit of \(known.count) notification targets reached",
+                        was: "there are \(known.count) places already"), hint: "hivemind notify rm NAME"))
         }
         try db.run(
             """
@@ -121,8 +126,13 @@ extension Applier {
         guard db.changesCount > 0 else {
             return .refused(
                 Problem(
-                    .notFound, "nobody named \(Validation.shown(change.name)) is told of alerts",
-                    hint: "`hivemind notify ls` shows who is"))
+                    .notFound,
+                    worded(
+                        "no notification target \(Validation.shown(change.name))",
+                        was: "nobody named \(Validation.shown(change.name)) is told of alerts"),
+                    hint: worded(
+                        "run `hivemind notify ls` to list the notification targets",
+                        was: "`hivemind notify ls` shows who is")))
         }
         try db.run("DELETE FROM notify_jobs WHERE target = ?", [change.name])
         try db.run("DELETE FROM notify_alerts WHERE target = ?", [change.name])

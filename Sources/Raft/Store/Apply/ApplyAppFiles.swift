@@ -212,7 +212,8 @@ extension Applier {
             return .refused(
                 Problem(
                     .payloadTooLarge,
-                    "namespace `\(file.namespace)` has more than \(Self.stagedBytesMax >> 20) MiB of uploads that wait for a deploy",
+                    "namespace `\(file.namespace)` has more than \(Self.stagedBytesMax >> 20) MiB of uploads waiting "
+                        + "for a deploy",
                     hint: "put large files into the image or a volume; unused uploads expire after an hour"))
         }
         return .done(.changed)

@@ -16,21 +16,29 @@ extension Applier {
     }
 
     func unknownApp(_ key: ObjectKey) -> Problem {
-        Problem(.notFound, "no app `\(key)`", hint: "`hivemind app ls` shows what there is")
+        Problem(
+            .notFound, "no app `\(key)`",
+            hint: worded("run `hivemind app ls` to list the apps", was: "`hivemind app ls` shows what there is"))
     }
 
     func check(_ condition: Precondition, version: UInt64?, what: String) -> Problem? {
         switch condition {
         case .none: nil
         case .absent:
-            version.map { Problem(.preconditionFailed, "\(what) exists already (version \($0))") }
+            version.map {
+                Problem(
+                    .preconditionFailed,
+                    worded("\(what) already exists (version \($0))", was: "\(what) exists already (version \($0))"))
+            }
         case .version(let wanted):
             version == wanted
                 ? nil
                 : Problem(
                     .preconditionFailed,
                     version.map { "\(what) has version \($0), not \(wanted)" } ?? "\(what) does not exist",
-                    hint: "read it again and repeat the change on what you find")
+                    hint: worded(
+                        "read the current version and apply your change to it",
+                        was: "read it again and repeat the change on what you find"))
         }
     }
 }

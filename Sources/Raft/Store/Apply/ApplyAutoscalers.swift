@@ -23,7 +23,11 @@ extension Applier {
         if service.spec.isGlobal {
             return .refused(
                 Problem(
-                    .badRequest, "service `\(change.service)` of app `\(key)` is global: it has one task on every node",
+                    .badRequest,
+                    worded(
+                        "cannot autoscale service `\(change.service)` of app `\(key)`: it is global and runs "
+                            + "one task on every node",
+                        was: "service `\(change.service)` of app `\(key)` is global: it has one task on every node"),
                     hint: "deploy it with --mode replicated"))
         }
         // It is of the command before.

@@ -81,7 +81,8 @@ extension StateMachine {
                     return batch.applied
                 }
             } catch let error as DatabaseError where error.isNoSpace {
-                throw NoSpace(description: "no room for the state: \(error.message ?? "the disk is full")")
+                throw NoSpace(
+                    description: "no disk space for the cluster state: \(error.message ?? "the disk is full")")
             }
             // Not for one met again after a crash: the state is further already.
             if let compared, rest[compared].index == applied {
@@ -200,8 +201,12 @@ private struct ApplyBatch {
             // Every replica meets the same rows and refuses alike: better than never applying again.
             return .refused(
                 Problem(
-                    .internal, "the change contradicts the state: \(error.message ?? "constraint failed")",
-                    hint: "this is a defect; please report it"))
+                    .internal,
+                    worded(
+                        "the change violates a constraint of the cluster state: "
+                            + "\(error.message ?? "constraint failed")",
+                        was: "the change contradicts the state: \(error.message ?? "constraint failed")"),
+                    hint: worded("this is a bug; please report it", was: "this is a defect; please report it")))
         }
     }
 

@@ -23,8 +23,11 @@ extension Applier {
         guard MetaRow.downAfterRange.contains(milliseconds) else {
             return .refused(
                 Problem(
-                    .badRequest, "a node cannot be down after \(milliseconds) ms",
-                    hint: "between 3 seconds and an hour"))
+                    .badRequest,
+                    worded(
+                        "invalid node down timeout: \(milliseconds) ms",
+                        was: "a node cannot be down after \(milliseconds) ms"),
+                    hint: worded("specify a value between 3 seconds and 1 hour", was: "between 3 seconds and an hour")))
         }
         try db.run("UPDATE meta SET down_after_ms = ? WHERE id = 1", [milliseconds])
         return .done(.changed)
@@ -93,8 +96,15 @@ extension Applier {
         let count = try view.nodes().count
         guard count < 2 else {
             return Problem(
-                .conflict, "whether nodes encrypt their traffic is decided before others join: there are \(count)",
-                hint: "on a node that is alone: hivemind cluster init --encrypt")
+                .conflict,
+                worded(
+                    "cannot change traffic encryption after other nodes have joined: the cluster has "
+                        + "\(count) nodes",
+                    was: "whether nodes encrypt their traffic is decided before others join: there are "
+                        + "\(count)"),
+                hint: worded(
+                    "enable it before other nodes join: hivemind cluster init --encrypt",
+                    was: "on a node that is alone: hivemind cluster init --encrypt"))
         }
         guard isEncrypted else {
             try db.run("DELETE FROM settings WHERE name = 'encryption'")
@@ -106,10 +116,16 @@ extension Applier {
     }
 
     private func refusal(ofOverlayPort port: UInt16) throws -> Problem? {
-        guard port > 0 else { return Problem(.badRequest, "0 is not a port", hint: "for example 4790") }
+        guard port > 0 else {
+            return Problem(
+                .badRequest, worded("invalid overlay port 0", was: "0 is not a port"), hint: "for example 4790")
+        }
         if try StateView(db: db).settings().nodePorts.contains(port) {
             return Problem(
-                .portConflict, "nodes have UDP port \(port) for other traffic of theirs",
+                .portConflict,
+                worded(
+                    "UDP port \(port) is reserved for other traffic between nodes",
+                    was: "nodes have UDP port \(port) for other traffic of theirs"),
                 hint: "choose another overlay port")
         }
         let owner = try db.row(
@@ -131,12 +147,22 @@ extension Applier {
         if let fault = ranges.fault { return Problem(.badRequest, fault, hint: "for example 10.210.0.0/16") }
         let nodes = try view.nodes()
         guard nodes.count == 1, var node = nodes.first else {
-            return Problem(.conflict, "the address ranges of a cluster of \(nodes.count) nodes cannot change")
+            return Problem(
+                .conflict,
+                worded(
+                    "cannot change the address ranges after other nodes have joined: the cluster has "
+                        + "\(nodes.count) nodes",
+                    was: "the address ranges of a cluster of \(nodes.count) nodes cannot change"))
         }
         if let app = try view.apps().first {
             return Problem(
-                .conflict, "the address ranges cannot change while there are apps: `\(app.key.name)`",
-                hint: "delete them first: hivemind app ls")
+                .conflict,
+                worded(
+                    "cannot change the address ranges while apps exist, such as `\(app.key.name)`",
+                    was: "the address ranges cannot change while there are apps: `\(app.key.name)`"),
+                hint: worded(
+                    "delete all apps first; run `hivemind app ls` to list them",
+                    was: "delete them first: hivemind app ls"))
         }
         try db.run(
             "UPDATE meta SET container_range = ?, virtual_range = ? WHERE id = 1",

@@ -54,7 +54,11 @@ extension Applier {
         }
         guard existing != nil else {
             return .refused(
-                Problem(.notFound, "no config `\(change.config)`", hint: "`hivemind config ls` shows what there is"))
+                Problem(
+                    .notFound, "no config `\(change.config)`",
+                    hint: worded(
+                        "run `hivemind config ls` to list the configs", was: "`hivemind config ls` shows what there is")
+                ))
         }
         if let problem = try configIsDeleted(change.config) { return .refused(problem) }
         try db.run(

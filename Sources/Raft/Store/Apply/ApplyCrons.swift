@@ -7,7 +7,9 @@ extension Applier {
     static let cronsMax = 5_000
 
     private func unknownCron(_ key: ObjectKey) -> Problem {
-        Problem(.notFound, "no schedule `\(key)`", hint: "`hivemind cron ls` shows what there is")
+        Problem(
+            .notFound, "no schedule `\(key)`",
+            hint: worded("run `hivemind cron ls` to list the schedules", was: "`hivemind cron ls` shows what there is"))
     }
 
     func putCron(_ change: PutCron) throws -> Applied.Outcome {
@@ -20,7 +22,10 @@ extension Applier {
         if isNew, count >= Self.cronsMax {
             return .refused(
                 Problem(
-                    .conflict, "there are \(count) schedules already", hint: "take some away: hivemind cron rm NAME"))
+                    .conflict,
+                    worded("limit of \(count) schedules reached", was: "there are \(count) schedules already"),
+                    hint: worded(
+                        "delete a schedule: hivemind cron rm NAME", was: "take some away: hivemind cron rm NAME")))
         }
         try db.run(
             """
@@ -85,7 +90,11 @@ extension Applier {
         if let last, cron.overlap == .skip {
             return .refused(
                 Problem(
-                    .conflict, "job `\(last)` of schedule `\(key)` is not over, and its runs do not overlap",
+                    .conflict,
+                    worded(
+                        "job `\(last)` of schedule `\(key)` has not finished, and the schedule does not "
+                            + "allow overlapping runs",
+                        was: "job `\(last)` of schedule `\(key)` is not over, and its runs do not overlap"),
                     hint: "hivemind job wait \(last), or hivemind job cancel \(last)"))
         }
         // As at its times, a run follows no other jobs.
@@ -93,7 +102,11 @@ extension Applier {
         run.spec.after = nil
         let outcome = try enqueue(run, follows: cron.overlap == .wait ? last : nil, scheduledAt: nil)
         guard case .done = outcome else { return outcome }
-        if cron.overlap == .replace { try replace(open, of: key, because: "somebody asked for the next one") }
+        if cron.overlap == .replace {
+            try replace(
+                open, of: key,
+                because: worded("replaced by a manually started run", was: "somebody asked for the next one"))
+        }
         try db.run(
             "UPDATE crons SET last_at = ?, last_job = ?, version = ? WHERE namespace = ? AND name = ?",
             [now.milliseconds, "\(change.name)-\(index)", version, key.namespace, key.name])
@@ -109,17 +122,32 @@ extension Applier {
         let job = "\(key.name)-\(index)"
         let open = try openRuns(of: key)
         var omission: String?
-        if change.isLate { omission = "\(change.at) had passed too long ago when the cluster could start it" }
+        if change.isLate {
+            omission = worded(
+                "the run scheduled for \(change.at) missed its start deadline",
+                was: "\(change.at) had passed too long ago when the cluster could start it")
+        }
         let waiting = try waitingJobCount()
-        if waiting >= Self.jobsWaitingMax { omission = "\(waiting) jobs waited already at \(change.at)" }
+        if waiting >= Self.jobsWaitingMax {
+            omission = worded(
+                "the job queue was full at \(change.at) (\(waiting) jobs)",
+                was: "\(waiting) jobs waited already at \(change.at)")
+        }
         if omission == nil { omission = try refusal(ofQueueingIn: key.namespace)?.detail }
         if omission == nil, let last = open.first {
             switch cron.overlap {
-            case .skip: omission = "job `\(last.text("id"))` was not over at \(change.at)"
+            case .skip:
+                omission = worded(
+                    "job `\(last.text("id"))` had not finished at \(change.at)",
+                    was: "job `\(last.text("id"))` was not over at \(change.at)")
             case .wait where last.text("state") == JobState.queued.rawValue:
-                omission = "job `\(last.text("id"))` waited already at \(change.at)"
+                omission = worded(
+                    "job `\(last.text("id"))` was still queued at \(change.at)",
+                    was: "job `\(last.text("id"))` waited already at \(change.at)")
             case .wait: break
-            case .replace: try replace(open, of: key, because: "the next one was due")
+            case .replace:
+                try replace(
+                    open, of: key, because: worded("replaced by the next scheduled run", was: "the next one was due"))
             }
         }
         // How the last one ended is not how a time that was left out did.
@@ -143,7 +171,7 @@ extension Applier {
             _ = try endJob(
                 EndJob(
                     job: ObjectKey(namespace: key.namespace, name: job), state: .cancelled,
-                    reason: Reason(.stopped, "left out: \(omission)")))
+                    reason: Reason(.stopped, worded("skipped: \(omission)", was: "left out: \(omission)"))))
         }
         return .done(.changed)
     }

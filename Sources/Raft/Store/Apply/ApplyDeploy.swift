@@ -70,7 +70,11 @@ extension Applier {
             // Its image may ask for a volume.
             if service.update?.mode == .blueGreen, let obstacle = service.obstacleBeside {
                 return Problem(
-                    .badRequest, "service `\(service.name)` of app `\(key)` cannot come in blue-green: \(obstacle)",
+                    .badRequest,
+                    worded(
+                        "service `\(service.name)` of app `\(key)` cannot use a blue-green rollout: "
+                            + "\(obstacle)",
+                        was: "service `\(service.name)` of app `\(key)` cannot come in blue-green: \(obstacle)"),
                     hint: "use --update-mode rolling")
             }
             let volumes = service.volumes(of: ReplicaVolumes.numbers(of: service.replicas))
@@ -105,8 +109,11 @@ extension Applier {
         let (services, lost) = try publishPorts(key, wanted, before: old)
         if let port = lost.first {
             return Problem(
-                .portConflict, "no port of 30000–32767 is free",
-                hint: "name a host port: --port HOST:\(port.containerPort)")
+                .portConflict,
+                worded("no free host port in the range 30000–32767", was: "no port of 30000–32767 is free"),
+                hint: worded(
+                    "specify a host port: --port HOST:\(port.containerPort)",
+                    was: "name a host port: --port HOST:\(port.containerPort)"))
         }
         var renewed = Set(try services.filter { try !keepsTasks($0, present, key) }.map(\.name))
         if !isShare { renewed = try withFollowers(of: renewed, among: services, key, isWayBack: finished != nil) }

@@ -26,8 +26,13 @@ extension Applier {
         guard policies.count < Self.networkPoliciesMax else {
             return .refused(
                 Problem(
-                    .conflict, "there are \(policies.count) such policies already",
-                    hint: "take some away, or name several in one: --to db cache"))
+                    .conflict,
+                    worded(
+                        "limit of \(policies.count) egress policies reached",
+                        was: "there are \(policies.count) such policies already"),
+                    hint: worded(
+                        "delete a policy, or list several destinations in one policy: --to db cache",
+                        was: "take some away, or name several in one: --to db cache")))
         }
         try db.run(
             "INSERT INTO egress_policies VALUES (?, ?, ?, ?, ?)",
@@ -63,8 +68,12 @@ extension Applier {
             for own in [ranges.containers, ranges.virtual]
             where own.contains(range.network) && range.prefix >= own.prefix {
                 return Problem(
-                    .invalidSpec, "\(range) are addresses of containers, which change",
-                    hint: "name their app, or namespace:NAME")
+                    .invalidSpec,
+                    worded(
+                        "a policy cannot use \(range): these are container addresses, which change",
+                        was: "\(range) are addresses of containers, which change"),
+                    hint: worded(
+                        "specify the app, or namespace:NAME, instead", was: "name their app, or namespace:NAME"))
             }
         }
         return nil
@@ -72,15 +81,27 @@ extension Applier {
 
     static func otherPolicy(_ key: ObjectKey) -> Problem {
         Problem(
-            .conflict, "there is a policy `\(key)` already, which says something else",
-            hint: "several add up: give this one another name, or take that one away: "
-                + "hivemind security network-policy delete \(key.name)")
+            .conflict,
+            worded(
+                "policy `\(key)` already exists with different rules",
+                was: "there is a policy `\(key)` already, which says something else"),
+            hint: worded(
+                "choose another name (policies are additive), or delete the existing policy: "
+                    + "hivemind security network-policy delete \(key.name)",
+                was: "several add up: give this one another name, or take that one away: hivemind "
+                    + "security network-policy delete \(key.name)"))
     }
 
     /// Anybody may name a namespace that has nothing yet.
     static func tooManyClosed(_ count: Int, flag: String = "") -> Problem {
         Problem(
-            .conflict, "\(count) namespaces deny by default already",
-            hint: "open those that are empty: hivemind security network-policy default allow\(flag) --namespace NAME")
+            .conflict,
+            worded(
+                "limit of \(count) default-deny namespaces reached", was: "\(count) namespaces deny by default already"),
+            hint: worded(
+                "reset the default of an unused namespace: hivemind security network-policy default "
+                    + "allow\(flag) --namespace NAME",
+                was: "open those that are empty: hivemind security network-policy default allow\(flag) "
+                    + "--namespace NAME"))
     }
 }

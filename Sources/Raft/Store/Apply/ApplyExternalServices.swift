@@ -13,16 +13,26 @@ extension Applier {
         if try appRow(key) != nil {
             return .refused(
                 Problem(
-                    .conflict, "`\(key)` is an app, whose name leads to it",
-                    hint: "choose another name for what is outside"))
+                    .conflict,
+                    worded(
+                        "cannot create external service `\(key)`: an app has that name",
+                        was: "`\(key)` is an app, whose name leads to it"),
+                    hint: worded(
+                        "choose another name for the external service", was: "choose another name for what is outside"))
+            )
         }
         if case .address(.v4(let address)) = change.place.host {
             let ranges = try StateMachine.meta(db).ranges
             guard !ranges.containers.contains(address), !ranges.virtual.contains(address) else {
                 return .refused(
                     Problem(
-                        .invalidSpec, "\(address) belongs to the cluster, which gives it to another app some day",
-                        hint: "apps are found by their own names, and by further ones: --network-alias"))
+                        .invalidSpec,
+                        worded(
+                            "\(address) is a cluster address and may later be assigned to another app",
+                            was: "\(address) belongs to the cluster, which gives it to another app some day"),
+                        hint: worded(
+                            "use the app's name, or give the app another DNS name with --network-alias",
+                            was: "apps are found by their own names, and by further ones: --network-alias")))
             }
         }
         let known = try StateView(db: db).externalService(key)
@@ -32,7 +42,10 @@ extension Applier {
             guard count < Self.externalServicesMax else {
                 return .refused(
                     Problem(
-                        .conflict, "there are \(count) external services already", hint: "hivemind service rm NAME"))
+                        .conflict,
+                        worded(
+                            "limit of \(count) external services reached",
+                            was: "there are \(count) external services already"), hint: "hivemind service rm NAME"))
             }
             try takeName(key)
         }
@@ -54,8 +67,16 @@ extension Applier {
             let isApp = try appRow(key) != nil
             return .refused(
                 Problem(
-                    .notFound, isApp ? "`\(key)` is an app, no external service" : "no external service `\(key)`",
-                    hint: isApp ? "hivemind app delete \(key.name)" : "`hivemind service ls` shows what there is"))
+                    .notFound,
+                    isApp
+                        ? worded(
+                            "`\(key)` is an app, not an external service",
+                            was: "`\(key)` is an app, no external service") : "no external service `\(key)`",
+                    hint: isApp
+                        ? "hivemind app delete \(key.name)"
+                        : worded(
+                            "run `hivemind service ls` to list the services",
+                            was: "`hivemind service ls` shows what there is")))
         }
         touched.policies = true
         return .done(.changed)
@@ -65,7 +86,14 @@ extension Applier {
     func refusal(ofNaming key: ObjectKey) throws -> Problem? {
         guard let other = try StateView(db: db).externalService(key) else { return nil }
         return Problem(
-            .conflict, "`\(key)` leads to \(other.place), outside of the cluster",
-            hint: "choose another name for the app, or take that one away: hivemind service rm \(key.name)")
+            .conflict,
+            worded(
+                "the name `\(key)` belongs to an external service that points to \(other.place)",
+                was: "`\(key)` leads to \(other.place), outside of the cluster"),
+            hint: worded(
+                "choose another name for the app, or delete the external service: hivemind service "
+                    + "rm \(key.name)",
+                was: "choose another name for the app, or take that one away: hivemind service rm "
+                    + "\(key.name)"))
     }
 }

@@ -27,8 +27,12 @@ extension Applier {
             guard (count ?? 0) < Self.secretsMax else {
                 return .refused(
                     Problem(
-                        .conflict, "there are \(count ?? 0) secrets already",
-                        hint: "take some away: hivemind secret rm NAME"))
+                        .conflict,
+                        worded(
+                            "limit of \(count ?? 0) secrets reached", was: "there are \(count ?? 0) secrets already"),
+                        hint: worded(
+                            "delete a secret: hivemind secret rm NAME", was: "take some away: hivemind secret rm NAME"))
+                )
             }
         }
         try db.run(
@@ -48,7 +52,9 @@ extension Applier {
             return .refused(
                 Problem(
                     .conflict, "secret `\(key)` is used by the route `\(route.address)`",
-                    hint: "change the route first, or take it away: hivemind route rm \(route.address)"))
+                    hint: worded(
+                        "change the route first, or delete it: hivemind route rm \(route.address)",
+                        was: "change the route first, or take it away: hivemind route rm \(route.address)")))
         }
         let backups = try StateView(db: db).volumeBackups().filter {
             try $0.volume.namespace == key.namespace && !isSuspended($0)
@@ -56,9 +62,16 @@ extension Applier {
         if let row = backups.first(where: { $0.rule.bucket?.credentials == key.name }) {
             return .refused(
                 Problem(
-                    .conflict, "secret `\(key)` opens the bucket for backups of volume `\(row.volume)`",
+                    .conflict,
+                    worded(
+                        "secret `\(key)` holds the credentials for the backups of volume `\(row.volume)`",
+                        was: "secret `\(key)` opens the bucket for backups of volume `\(row.volume)`"),
                     hint:
-                        "name another one there first, or end them: hivemind volume backup \(row.volume.name) --schedule off"
+                        worded(
+                            "switch the backups to another secret first, or turn them off: hivemind volume "
+                                + "backup \(row.volume.name) --schedule off",
+                            was: "name another one there first, or end them: hivemind volume backup "
+                                + "\(row.volume.name) --schedule off")
                 ))
         }
         try db.run("DELETE FROM secret_versions WHERE namespace = ? AND name = ?", [key.namespace, key.name])
@@ -119,8 +132,12 @@ extension Applier {
                     if let version = file.version {
                         guard try exists(kind, key, version) else {
                             return Problem(
-                                .notFound, "\(kind.rawValue) `\(key)` has no version \(version) any more",
-                                hint: "leave the version out for the newest")
+                                .notFound,
+                                worded(
+                                    "version \(version) of \(kind.rawValue) `\(key)` does not exist or is no longer kept",
+                                    was: "\(kind.rawValue) `\(key)` has no version \(version) any more"),
+                                hint: worded(
+                                    "omit the version to use the latest", was: "leave the version out for the newest"))
                         }
                         continue
                     }
@@ -150,7 +167,11 @@ extension Applier {
         Problem(
             .notFound, "no \(kind.rawValue) `\(key)`",
             hint:
-                "`hivemind \(kind.rawValue) ls` shows what there is; hivemind \(kind.rawValue) set \(key.name) writes it"
+                worded(
+                    "run `hivemind \(kind.rawValue) ls` to list the \(kind.rawValue)s, or create it: "
+                        + "hivemind \(kind.rawValue) set \(key.name)",
+                    was: "`hivemind \(kind.rawValue) ls` shows what there is; hivemind \(kind.rawValue) set "
+                        + "\(key.name) writes it")
         )
     }
 
@@ -160,7 +181,11 @@ extension Applier {
         let apps = Set(uses.map(\.app.name)).sorted().prefix(5).map { "`\($0)`" }.joined(separator: ", ")
         return Problem(
             .conflict, "\(kind.rawValue) `\(key)` is used by app \(apps)",
-            hint: "take it away there first: hivemind app update \(app) --\(kind.rawValue)-rm \(key.name)")
+            hint: worded(
+                "remove it from the app first: hivemind app update \(app) --\(kind.rawValue)-rm "
+                    + "\(key.name)",
+                was: "take it away there first: hivemind app update \(app) --\(kind.rawValue)-rm "
+                    + "\(key.name)"))
     }
 
     /// From a job that is to have it.

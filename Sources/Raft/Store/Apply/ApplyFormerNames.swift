@@ -67,8 +67,14 @@ extension Applier {
                 let users = try volumeUsers(ObjectKey(namespace: key.namespace, name: name))
                 guard let heir = heirs.first(where: users.contains) else { continue }
                 return Problem(
-                    .conflict, "volume `\(name)` has the data of app `\(heir)`, which was called `\(key.name)`",
-                    hint: "name another one for this app: --volume NAME:\(mount.target)")
+                    .conflict,
+                    worded(
+                        "volume `\(name)` holds the data of app `\(heir)`, which was renamed from "
+                            + "`\(key.name)`",
+                        was: "volume `\(name)` has the data of app `\(heir)`, which was called `\(key.name)`"),
+                    hint: worded(
+                        "specify another volume for this app: --volume NAME:\(mount.target)",
+                        was: "name another one for this app: --volume NAME:\(mount.target)"))
             }
         }
         return nil

@@ -14,7 +14,11 @@ extension Applier {
         let job = ObjectKey(namespace: model.namespace, name: InstallationJob.id(of: model.name))
         guard let after else {
             note(.job, job, .deleted)
-            if before == .running { try happened(.job, job, JobState.cancelled.rawValue, detail: "it was cancelled") }
+            if before == .running {
+                try happened(
+                    .job, job, JobState.cancelled.rawValue,
+                    detail: worded("the installation was cancelled", was: "it was cancelled"))
+            }
             return value
         }
         // One that is tried again begins anew, as other jobs do.

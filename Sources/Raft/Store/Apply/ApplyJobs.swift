@@ -16,14 +16,19 @@ extension Applier {
     func jobRow(_ key: ObjectKey) throws -> JobRow? { try StateView(db: db).job(key) }
 
     private func unknownJob(_ key: ObjectKey) -> Problem {
-        Problem(.notFound, "no job `\(key)`", hint: "`hivemind job ls` shows what there is")
+        Problem(
+            .notFound, "no job `\(key)`",
+            hint: worded("run `hivemind job ls` to list the jobs", was: "`hivemind job ls` shows what there is"))
     }
 
     /// Why an app cannot be changed by itself, or nil.
     func refusal(ofChanging key: ObjectKey) throws -> Problem? {
         guard let job = try jobRow(key) else { return nil }
         return Problem(
-            .conflict, "`\(key)` is a run of job `\(job.name)`, no app",
+            .conflict,
+            worded(
+                "`\(key)` is a run of job `\(job.name)`, not an app",
+                was: "`\(key)` is a run of job `\(job.name)`, no app"),
             hint: "hivemind job cancel \(key.name), hivemind job retry \(key.name)")
     }
 
@@ -55,7 +60,10 @@ extension Applier {
         guard waiting < Self.jobsWaitingMax else {
             return .refused(
                 Problem(
-                    .busy, "\(waiting) jobs wait already", hint: "try again later; `hivemind job ls` shows them"))
+                    .busy, worded("the job queue is full (\(waiting) jobs)", was: "\(waiting) jobs wait already"),
+                    hint: worded(
+                        "try again later; run `hivemind job ls` to list the queued jobs",
+                        was: "try again later; `hivemind job ls` shows them")))
         }
         let key = ObjectKey(namespace: change.namespace, name: "\(change.name)-\(index)")
         var others = follows.map { [($0, false)] } ?? []
@@ -75,8 +83,13 @@ extension Applier {
             case .failed, .cancelled:
                 return .refused(
                     Problem(
-                        .conflict, "job `\(id)` did not complete: what follows it would never start",
-                        hint: "hivemind job retry \(id), and let it follow that"))
+                        .conflict,
+                        worded(
+                            "job `\(id)` did not complete, so a job that depends on it would never start",
+                            was: "job `\(id)` did not complete: what follows it would never start"),
+                        hint: worded(
+                            "run `hivemind job retry \(id)` and depend on the new job",
+                            was: "hivemind job retry \(id), and let it follow that")))
             }
         }
         var spec = change.spec
@@ -215,7 +228,11 @@ extension Applier {
             let follower = ObjectKey(namespace: key.namespace, name: row.text("job"))
             guard let job = try jobRow(follower), job.state == .queued else { continue }
             if row.flag("needs_success"), state != .completed {
-                let reason = Reason(.stopped, "job `\(key.name)`, which it was to follow, did not complete")
+                let reason = Reason(
+                    .stopped,
+                    worded(
+                        "it depends on job `\(key.name)`, which did not complete",
+                        was: "job `\(key.name)`, which it was to follow, did not complete"))
                 lost.append((EndJob(job: follower, state: .cancelled, reason: reason), name: job.name))
             } else {
                 try db.run(

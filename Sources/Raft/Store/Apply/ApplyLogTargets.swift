@@ -15,7 +15,10 @@ extension Applier {
         guard !isNew || known.count < Self.logTargetsMax else {
             return .refused(
                 Problem(
-                    .conflict, "logs are sent to \(known.count) places already", hint: "hivemind log-target rm NAME"))
+                    .conflict,
+                    worded(
+                        "limit of \(known.count) log targets reached",
+                        was: "logs are sent to \(known.count) places already"), hint: "hivemind log-target rm NAME"))
         }
         try db.run(
             """
@@ -38,7 +41,9 @@ extension Applier {
             return .refused(
                 Problem(
                     .notFound, "no log target \(Validation.shown(change.name))",
-                    hint: "`hivemind log-target ls` shows where logs are sent"))
+                    hint: worded(
+                        "run `hivemind log-target ls` to list the log targets",
+                        was: "`hivemind log-target ls` shows where logs are sent")))
         }
         return .done(.changed)
     }

@@ -22,8 +22,13 @@ extension Applier {
         guard policies.count < Self.networkPoliciesMax else {
             return .refused(
                 Problem(
-                    .conflict, "there are \(policies.count) network policies already",
-                    hint: "take some away, or name several callers in one: --from web api"))
+                    .conflict,
+                    worded(
+                        "limit of \(policies.count) network policies reached",
+                        was: "there are \(policies.count) network policies already"),
+                    hint: worded(
+                        "delete a policy, or list several callers in one policy: --from web api",
+                        was: "take some away, or name several callers in one: --from web api")))
         }
         try db.run(
             "INSERT INTO network_policies VALUES (?, ?, ?, ?, ?)",
@@ -49,7 +54,9 @@ extension Applier {
             return .refused(
                 Problem(
                     .notFound, "no network policy `\(change.policy)`",
-                    hint: "`hivemind security network-policy ls` shows what there is"))
+                    hint: worded(
+                        "run `hivemind security network-policy ls` to list the policies",
+                        was: "`hivemind security network-policy ls` shows what there is")))
         }
         try markPolicy(change.policy.namespace, change.policy.name, isTenants: false)
         touched.policies = true

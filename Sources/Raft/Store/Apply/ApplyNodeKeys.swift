@@ -15,10 +15,18 @@ extension Applier {
         let owner = try db.row(
             "SELECT node FROM node_keys WHERE public_key = ? AND node != ? ORDER BY node LIMIT 1", [key, node.id.raw])
         if let owner {
+            let ownerName = try view.node(NodeID(owner.text("node")))?.name ?? owner.text("node")
             return .refused(
                 Problem(
-                    .conflict, "node \(owner.text("node")) encrypts with the same key as `\(node.name)`",
-                    hint: "one has a copy of the other's data directory: give it an empty one, and let it join again"))
+                    .conflict,
+                    worded(
+                        "nodes `\(ownerName)` and `\(node.name)` have the same encryption key",
+                        was: "node \(owner.text("node")) encrypts with the same key as `\(node.name)`"),
+                    hint: worded(
+                        "one node has a copy of the other's data directory: empty that directory and join "
+                            + "the node again",
+                        was: "one has a copy of the other's data directory: give it an empty one, and let it join "
+                            + "again")))
         }
         try db.run(
             "INSERT OR REPLACE INTO node_keys VALUES (?, ?, ?)", [node.id.raw, key, Int(change.end.port)])

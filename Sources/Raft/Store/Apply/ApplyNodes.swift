@@ -18,7 +18,9 @@ extension Applier {
             return .refused(
                 Problem(
                     .conflict, "subnet \(subnet) belongs to node `\(other.text("name"))`",
-                    hint: "a data directory whose node.json was lost must be started with its backup"))
+                    hint: worded(
+                        "if node.json is missing from the data directory, restore it from a backup",
+                        was: "a data directory whose node.json was lost must be started with its backup")))
         }
         guard let existing = try nodeRow(node.id) else {
             var new = node
@@ -40,22 +42,35 @@ extension Applier {
         if let existing = try nodeRow(node.id) {
             return .refused(
                 Problem(
-                    .conflict, "node \(existing.id) (`\(existing.name)`) is a node of this cluster already",
-                    hint: "`hivemind node ls` shows them; one that never came: hivemind node remove \(existing.name)"))
+                    .conflict,
+                    worded(
+                        "node `\(existing.name)` (id \(existing.id)) is already in this cluster",
+                        was: "node \(existing.id) (`\(existing.name)`) is a node of this cluster already"),
+                    hint: worded(
+                        "run `hivemind node ls` to list the nodes; if its join never finished: hivemind node "
+                            + "remove \(existing.name)",
+                        was: "`hivemind node ls` shows them; one that never came: hivemind node remove "
+                            + "\(existing.name)")))
         }
         guard let token = try db.row("SELECT * FROM join_tokens WHERE id = ?", [change.token]).map(JoinTokenRow.init)
         else {
             return .refused(
                 Problem(
                     .unauthenticated,
-                    "join token \(change.token) is not known here: revoked, or of another cluster",
-                    hint: "make a new one on a node of the cluster: hivemind cluster token create"))
+                    worded(
+                        "unknown join token \(change.token): it was revoked or belongs to another cluster",
+                        was: "join token \(change.token) is not known here: revoked, or of another cluster"),
+                    hint: worded(
+                        "create a new token on a node of the cluster: hivemind cluster token create",
+                        was: "make a new one on a node of the cluster: hivemind cluster token create")))
         }
         guard token.expiresAt > now else {
             return .refused(
                 Problem(
                     .unauthenticated, "join token \(token.id) expired at \(token.expiresAt)",
-                    hint: "make a new one on a node of the cluster: hivemind cluster token create"))
+                    hint: worded(
+                        "create a new token on a node of the cluster: hivemind cluster token create",
+                        was: "make a new one on a node of the cluster: hivemind cluster token create")))
         }
         if token.role != .auto, node.pin != .auto, node.pin != token.role {
             return .refused(
@@ -63,7 +78,11 @@ extension Applier {
                     .forbidden,
                     "join token \(token.id) is for nodes of role \(token.role.rawValue), not \(node.pin.rawValue)",
                     hint:
-                        "leave --role out, or make another token: hivemind cluster token create --role \(node.pin.rawValue)"
+                        worded(
+                            "omit --role, or create another token: hivemind cluster token create --role "
+                                + "\(node.pin.rawValue)",
+                            was: "leave --role out, or make another token: hivemind cluster token create --role "
+                                + "\(node.pin.rawValue)")
                 ))
         }
         if let left = token.usesLeft {
@@ -71,7 +90,9 @@ extension Applier {
                 return .refused(
                     Problem(
                         .unauthenticated, "join token \(token.id) is used up",
-                        hint: "make a new one on a node of the cluster: hivemind cluster token create"))
+                        hint: worded(
+                            "create a new token on a node of the cluster: hivemind cluster token create",
+                            was: "make a new one on a node of the cluster: hivemind cluster token create")))
             }
             try db.run(
                 "UPDATE join_tokens SET uses_left = ?, version = ? WHERE id = ?", [left - 1, version, token.id])
@@ -84,7 +105,9 @@ extension Applier {
             return .refused(
                 Problem(
                     .conflict, "no subnet is free for another node",
-                    hint: "remove nodes that are gone: hivemind node remove NAME"))
+                    hint: worded(
+                        "remove unused nodes: hivemind node remove NAME",
+                        was: "remove nodes that are gone: hivemind node remove NAME")))
         }
         node.subnet = subnet
         node.member = try nextMember()
@@ -109,15 +132,29 @@ extension Applier {
     private func refusal(of node: NodeRow) throws -> Problem? {
         if let other = try db.row("SELECT id FROM nodes WHERE name = ? AND id != ?", [node.name, node.id.raw]) {
             return Problem(
-                .conflict, "node name `\(node.name)` is taken by node \(other.text("id"))",
+                .conflict,
+                worded(
+                    "node name `\(node.name)` is already used by another node (id \(other.text("id")))",
+                    was: "node name `\(node.name)` is taken by node \(other.text("id"))"),
                 hint:
-                    "choose another --node-name; if it was an earlier attempt of this machine that did not end, remove it "
-                    + "on a node of the cluster: hivemind node remove \(node.name)")
+                    worded(
+                        "choose another --node-name; if the name is left from an unfinished join of this "
+                            + "machine, run this on a node of the cluster: hivemind node remove \(node.name)",
+                        was: "choose another --node-name; if it was an earlier attempt of this machine that did "
+                            + "not end, remove it on a node of the cluster: hivemind node remove \(node.name)"))
         }
         if let gone = try db.row("SELECT * FROM removed_nodes WHERE id = ?", [node.id.raw]).map(RemovedNodeRow.init) {
             return Problem(
-                .conflict, "node \(gone.id) (`\(gone.name)`) was removed from the cluster at \(gone.removedAt)",
-                hint: "to come back as a new node, start the daemon with an empty data directory and join again")
+                .conflict,
+                worded(
+                    "node `\(gone.name)` (id \(gone.id)) was removed from the cluster at "
+                        + "\(gone.removedAt)",
+                    was: "node \(gone.id) (`\(gone.name)`) was removed from the cluster at \(gone.removedAt)"),
+                hint: worded(
+                    "to rejoin as a new node, start the daemon with an empty data directory and join "
+                        + "again",
+                    was: "to come back as a new node, start the daemon with an empty data directory and join "
+                        + "again"))
         }
         return nil
     }
@@ -212,7 +249,11 @@ extension Applier {
         guard try role(of: node.member) == .observer else {
             return .refused(
                 Problem(
-                    .conflict, "node `\(node.name)` is still a member of the log", hint: "remove the member first"))
+                    .conflict,
+                    worded(
+                        "node `\(node.name)` is still a Raft member",
+                        was: "node `\(node.name)` is still a member of the log"),
+                    hint: worded("remove it from the Raft membership first", was: "remove the member first")))
         }
         let reason = Reason(.nodeLost, "node `\(node.name)` was removed from the cluster")
         let tasks = try db.rows(
@@ -250,7 +291,9 @@ extension Applier {
     }
 
     static func noNode(_ id: NodeID) -> Problem {
-        Problem(.notFound, "no node \(id)", hint: "`hivemind node ls` shows what there is")
+        Problem(
+            .notFound, worded("no node with id \(id)", was: "no node \(id)"),
+            hint: worded("run `hivemind node ls` to list the nodes", was: "`hivemind node ls` shows what there is"))
     }
 
     // MARK: - Tokens
@@ -262,8 +305,11 @@ extension Applier {
         guard count < Self.joinTokensMax else {
             return .refused(
                 Problem(
-                    .conflict, "there are \(count) join tokens already",
-                    hint: "revoke some: hivemind cluster token revoke ID"))
+                    .conflict,
+                    worded("limit of \(count) join tokens reached", was: "there are \(count) join tokens already"),
+                    hint: worded(
+                        "revoke a token: hivemind cluster token revoke ID",
+                        was: "revoke some: hivemind cluster token revoke ID")))
         }
         try db.run(
             "INSERT INTO join_tokens VALUES (?, ?, ?, ?, ?, ?, ?)",
@@ -277,14 +323,20 @@ extension Applier {
     func rotateJoinToken(_ change: RotateJoinToken) throws -> Applied.Outcome {
         guard let old = try db.row("SELECT * FROM join_tokens WHERE id = ?", [change.id]).map(JoinTokenRow.init) else {
             return .refused(
-                Problem(.notFound, "no join token `\(change.id)`", hint: "`hivemind cluster token ls` shows them"))
+                Problem(
+                    .notFound, "no join token `\(change.id)`",
+                    hint: worded(
+                        "run `hivemind cluster token ls` to list the join tokens",
+                        was: "`hivemind cluster token ls` shows them")))
         }
         guard old.expiresAt > now, old.usesLeft != 0 else {
             return .refused(
                 Problem(
                     .conflict,
                     "join token \(old.id) \(old.usesLeft == 0 ? "is used up" : "expired at \(old.expiresAt)")",
-                    hint: "make a new one: hivemind cluster token create"))
+                    hint: worded(
+                        "create a new token: hivemind cluster token create",
+                        was: "make a new one: hivemind cluster token create")))
         }
         // A new id, too: an application that was checked against the old secret must find nothing when it is applied.
         try db.run("DELETE FROM join_tokens WHERE id = ?", [old.id])

@@ -18,7 +18,10 @@ extension Applier {
         guard known != nil || count < Self.quotasMax else {
             return .refused(
                 Problem(
-                    .conflict, "there are \(count) quotas already", hint: "take some away: hivemind quota rm NAMESPACE")
+                    .conflict, worded("limit of \(count) quotas reached", was: "there are \(count) quotas already"),
+                    hint: worded(
+                        "delete a quota: hivemind quota rm NAMESPACE",
+                        was: "take some away: hivemind quota rm NAMESPACE"))
             )
         }
         let limits = change.limits
@@ -47,7 +50,8 @@ extension Applier {
             return .refused(
                 Problem(
                     .notFound, "namespace `\(change.namespace)` has no quota",
-                    hint: "`hivemind quota ls` shows which have one"))
+                    hint: worded(
+                        "run `hivemind quota ls` to list the quotas", was: "`hivemind quota ls` shows which have one")))
         }
         try keepStorageLimits(NamespaceQuota(), of: change.namespace)
         touched.jobs = true

@@ -17,8 +17,13 @@ extension Applier {
             guard count < (owner == nil ? Self.registryLoginsMax : Self.namespaceLoginsMax) else {
                 return .refused(
                     Problem(
-                        .conflict, "there are \(count) logins of registries already",
-                        hint: "take some away: hivemind image logout REGISTRY"))
+                        .conflict,
+                        worded(
+                            "limit of \(count) registry logins reached",
+                            was: "there are \(count) logins of registries already"),
+                        hint: worded(
+                            "delete a login: hivemind image logout REGISTRY",
+                            was: "take some away: hivemind image logout REGISTRY")))
             }
         }
         try db.run(

@@ -57,7 +57,10 @@ extension Applier {
         try noteShown(change.app)
         try happened(
             .app, change.app, "prepared",
-            detail: "release \(rollout.release): the command of service \(change.service) ended well")
+            detail: worded(
+                "release \(rollout.release): the --before-release command of service "
+                    + "`\(change.service)` succeeded",
+                was: "release \(rollout.release): the command of service \(change.service) ended well"))
         return .done(.changed)
     }
 

@@ -101,7 +101,9 @@ extension Applier {
             return .refused(
                 Problem(
                     .notFound, "app `\(key)` has no release \(change.release)",
-                    hint: "`hivemind app history \(key.name)` shows those that are kept"))
+                    hint: worded(
+                        "run `hivemind app history \(key.name)` to list the available releases",
+                        was: "`hivemind app history \(key.name)` shows those that are kept")))
         }
         if try keptRelease(of: key) == change.release { return try switchBack(app, to: change.release) }
         let present = try serviceRows(key).filter { !$0.removed }

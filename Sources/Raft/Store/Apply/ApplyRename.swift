@@ -74,7 +74,8 @@ extension Applier {
         }
         note(.app, key, .deleted)
         note(.app, names.new, .created)
-        try happened(.app, names.new, "renamed", detail: "it was called \(key.name)")
+        try happened(
+            .app, names.new, "renamed", detail: worded("previous name: \(key.name)", was: "it was called \(key.name)"))
         touched.apps.formUnion([key, names.new])
         return .done(.changed)
     }
@@ -91,24 +92,42 @@ extension Applier {
         }
         if let other = try appRow(new) {
             return Problem(
-                .conflict, "there is an app `\(new)` already" + (other.deleting ? ", which is being deleted" : ""),
+                .conflict,
+                worded("app `\(new)` already exists", was: "there is an app `\(new)` already")
+                    + (other.deleting ? worded(" and is being deleted", was: ", which is being deleted") : ""),
                 hint: other.deleting
                     ? "try again when `hivemind app ls` no longer shows it"
-                    : "choose another name, or give that app one first: hivemind app rename \(new.name) NAME")
+                    : worded(
+                        "choose another name, or rename that app first: hivemind app rename \(new.name) NAME",
+                        was: "choose another name, or give that app one first: hivemind app rename \(new.name) "
+                            + "NAME"))
         }
         if let problem = try refusal(ofNaming: new) { return problem }
         if let rollout = try currentRollout(old), rollout.state == .running {
             let rests = try guide(of: rollout)?.rest != nil
             return Problem(
-                .conflict, "release \(rollout.release) of app `\(old)` is coming in",
+                .conflict,
+                worded(
+                    "cannot rename app `\(old)` during the rollout of release \(rollout.release)",
+                    was: "release \(rollout.release) of app `\(old)` is coming in"),
                 hint: rests
-                    ? "decide about it first: `hivemind app promote \(old.name)` or `hivemind app abort \(old.name)`"
-                    : "try again when it is there: `hivemind app info \(old.name)` says how far it is")
+                    ? worded(
+                        "finish the rollout first: `hivemind app promote \(old.name)` or `hivemind app abort "
+                            + "\(old.name)`",
+                        was: "decide about it first: `hivemind app promote \(old.name)` or `hivemind app abort "
+                            + "\(old.name)`")
+                    : worded(
+                        "try again after the rollout; run `hivemind app info \(old.name)` to see its progress",
+                        was: "try again when it is there: `hivemind app info \(old.name)` says how far it is"))
         }
         // Both would have one name.
         guard names.hasService, try hasService(new.name, of: old) else { return nil }
         return Problem(
-            .conflict, "an earlier release of app `\(old)` has a service `\(new.name)` beside `\(old.name)`",
+            .conflict,
+            worded(
+                "an earlier release of app `\(old)` has both a service `\(new.name)` and a service "
+                    + "`\(old.name)`",
+                was: "an earlier release of app `\(old)` has a service `\(new.name)` beside `\(old.name)`"),
             hint: "choose another name")
     }
 

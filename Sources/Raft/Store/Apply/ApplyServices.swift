@@ -26,8 +26,11 @@ extension Applier {
             guard let address = try takeVirtualAddress(owner: "service/\(key.namespace)/\(key.name)/\(spec.name)")
             else {
                 return Problem(
-                    .conflict, "no virtual address is free for service `\(spec.name)`",
-                    hint: "delete apps no longer needed")
+                    .conflict,
+                    worded(
+                        "no free virtual IP address for service `\(spec.name)`",
+                        was: "no virtual address is free for service `\(spec.name)`"),
+                    hint: worded("delete unused apps", was: "delete apps no longer needed"))
             }
             vip = address
         }

@@ -109,7 +109,7 @@ extension Applier {
             return try removeNetworkPolicy(NetworkPolicyChange(policy: key))
         case .setIngressDefault(let namespace, let denies):
             if !denies, protected.ingressDefaults.contains(namespace) {
-                return Self.refused("the default of namespace `\(namespace)`", "lift it")
+                return Self.refused("the default policy of namespace `\(namespace)`", "remove it")
             }
             let outcome = try setNetworkDefault(SetNetworkDefault(namespace: namespace, denies: denies))
             if case .done(.changed) = outcome {
@@ -118,7 +118,7 @@ extension Applier {
             return outcome
         case .setEgressDefault(let namespace, let denies):
             if !denies, protected.egressDefaults.contains(namespace) {
-                return Self.refused("the egress default of namespace `\(namespace)`", "lift it")
+                return Self.refused("the default egress policy of namespace `\(namespace)`", "remove it")
             }
             let outcome = try setEgressDefault(namespace, denies)
             if case .done(.changed) = outcome {
@@ -147,7 +147,7 @@ extension Applier {
             if isAllowed { continue }
             if let policy = covering.first { return Self.refused("policy `\(policy.key)`", action) }
             if protected.ingressDefaults.contains(key.namespace), !caller.isWithin(key.namespace) {
-                return Self.refused("the default of namespace `\(key.namespace)`", action)
+                return Self.refused("the default policy of namespace `\(key.namespace)`", action)
             }
         }
         let outcome = try putNetworkPolicy(PutNetworkPolicy(policy: key, spec: spec))
@@ -169,7 +169,7 @@ extension Applier {
             ) {
                 let rule = covering.first.map { "egress policy `\($0.key)`" }
                 return Self.refused(
-                    rule ?? "the egress default of namespace `\(key.namespace)`",
+                    rule ?? "the default egress policy of namespace `\(key.namespace)`",
                     "allow `\(spec.from)` to call `\(goal)`")
             }
         }

@@ -20,12 +20,19 @@ extension Applier {
         guard count < Self.apiTokensMax else {
             return .refused(
                 Problem(
-                    .conflict, "there are \(count) API tokens already",
-                    hint: "revoke some: hivemind auth token revoke ID"))
+                    .conflict,
+                    worded("limit of \(count) API tokens reached", was: "there are \(count) API tokens already"),
+                    hint: worded(
+                        "revoke a token: hivemind auth token revoke ID",
+                        was: "revoke some: hivemind auth token revoke ID")))
         }
         // Ids are random: whoever meets one that is there is to make another, not to replace it.
         guard try db.row("SELECT id FROM api_tokens WHERE id = ?", [token.id]) == nil else {
-            return .refused(Problem(.conflict, "there is an API token \(token.id) already", hint: "try again"))
+            return .refused(
+                Problem(
+                    .conflict,
+                    worded("API token \(token.id) already exists", was: "there is an API token \(token.id) already"),
+                    hint: "try again"))
         }
         try db.run(
             "INSERT INTO api_tokens VALUES (?, ?, ?, ?, ?, ?, ?, ?)",

@@ -79,7 +79,10 @@ extension Applier {
         }
         try noteProgress(rollout)
         try noteShown(key)
-        try happened(.app, key, "switched", detail: "release \(rollout.release) has the traffic")
+        try happened(
+            .app, key, "switched",
+            detail: worded(
+                "traffic switched to release \(rollout.release)", was: "release \(rollout.release) has the traffic"))
         return .done(.changed)
     }
 
@@ -160,7 +163,9 @@ extension Applier {
         try restoreOwnFiles(of: key)
         try updateVolumeUsers(key)
         touched.apps.insert(key)
-        let words = ["release \(release) has the traffic again"] + notes
+        let words =
+            [worded("traffic switched back to release \(release)", was: "release \(release) has the traffic again")]
+            + notes
         try happened(.app, key, "switched_back", detail: words.joined(separator: "; "))
         return .done(.rollout(id: id, created: false))
     }

@@ -59,7 +59,7 @@ extension Applier {
             return .refused(
                 Problem(
                     .notFound, "volume `\(key)` has no backup schedule for `\(place)`",
-                    hint: "its targets are \(targets.joined(separator: ", "))"))
+                    hint: "use one of its backup targets: \(targets.joined(separator: ", "))"))
         }
         for row in ended {
             try releaseBackups(of: row)
@@ -92,7 +92,8 @@ extension Applier {
 
     static func noBackups(_ key: ObjectKey) -> Problem {
         Problem(
-            .notFound, "no regular backups of volume `\(key)` are made",
+            .notFound,
+            worded("volume `\(key)` has no backup schedule", was: "no regular backups of volume `\(key)` are made"),
             hint: "hivemind volume backup \(key.name) --schedule \"0 3 * * *\" --to /mnt/backup")
     }
 
@@ -111,7 +112,12 @@ extension Applier {
             return .done(.changed)
         }
         if let schedule = change.end?.schedule, schedule != row.schedule {
-            return .refused(Problem(.conflict, "the schedule of the backups of volume `\(key)` has changed meanwhile"))
+            return .refused(
+                Problem(
+                    .conflict,
+                    worded(
+                        "the backup schedule of volume `\(key)` has changed in the meantime",
+                        was: "the schedule of the backups of volume `\(key)` has changed meanwhile")))
         }
         guard let end = change.end else {
             try update(row, "running_since = ?", [now.milliseconds])

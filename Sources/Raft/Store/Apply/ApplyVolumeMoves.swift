@@ -22,17 +22,29 @@ extension Applier {
             }
         }
         guard let from = homes.first, homes.count == 1 else {
-            return .refused(Problem(.conflict, "these volumes are not on one node", hint: "move them one by one"))
+            return .refused(
+                Problem(
+                    .conflict,
+                    worded("the volumes are not all on the same node", was: "these volumes are not on one node"),
+                    hint: "move them one by one"))
         }
         guard from != target.id else {
             return .refused(
                 Problem(
-                    .conflict, "volume `\(change.volumes.first ?? "")` is on node `\(target.name)` already",
+                    .conflict,
+                    worded(
+                        "volume `\(change.volumes.first ?? "")` is already on node `\(target.name)`",
+                        was: "volume `\(change.volumes.first ?? "")` is on node `\(target.name)` already"),
                     hint: "hivemind volume ls"))
         }
         guard try view.volumeMoves().count(where: { !$0.phase.isOver }) < Self.volumeMovesMax else {
             return .refused(
-                Problem(.busy, "\(Self.volumeMovesMax) moves are under way", hint: "wait until one of them is over"))
+                Problem(
+                    .busy,
+                    worded(
+                        "limit of \(Self.volumeMovesMax) concurrent volume moves reached",
+                        was: "\(Self.volumeMovesMax) moves are under way"),
+                    hint: worded("wait for a move to finish", was: "wait until one of them is over")))
         }
         for key in keys {
             try db.run(
@@ -51,13 +63,23 @@ extension Applier {
     /// Where a volume is that can be moved.
     private func home(of key: ObjectKey, _ view: StateView) throws -> Result<NodeID, Problem> {
         guard let volume = try view.volume(key), !volume.deleting else {
-            return .failure(Problem(.notFound, "no volume `\(key)`", hint: "`hivemind volume ls` shows what there is"))
+            return .failure(
+                Problem(
+                    .notFound, "no volume `\(key)`",
+                    hint: worded(
+                        "run `hivemind volume ls` to list the volumes", was: "`hivemind volume ls` shows what there is")
+                ))
         }
         guard let home = volume.node, try view.node(home) != nil else {
             return .failure(
                 Problem(
-                    .conflict, "volume `\(key)` is on no node of the cluster",
-                    hint: "the first task that uses it decides where it is"))
+                    .conflict,
+                    worded(
+                        "volume `\(key)` is not on any node of the cluster",
+                        was: "volume `\(key)` is on no node of the cluster"),
+                    hint: worded(
+                        "start a task that uses the volume: it is created on that task's node",
+                        was: "the first task that uses it decides where it is")))
         }
         if let problem = try refusal(ofMoving: key) { return .failure(problem) }
         return .success(home)
@@ -71,9 +93,13 @@ extension Applier {
         return Problem(
             .conflict,
             move.phase == .cleaning
-                ? "the old copy of volume `\(key)` on node `\(name)` is not deleted yet"
+                ? worded(
+                    "the old copy of volume `\(key)` on node `\(name)` has not been deleted yet",
+                    was: "the old copy of volume `\(key)` on node `\(name)` is not deleted yet")
                 : "volume `\(key)` is being moved",
-            hint: "hivemind volume move \(key.name) shows how far that is")
+            hint: worded(
+                "run `hivemind volume move \(key.name)` to see the progress",
+                was: "hivemind volume move \(key.name) shows how far that is"))
     }
 
     func stepVolumeMove(_ change: StepVolumeMove) throws -> Applied.Outcome {
@@ -151,7 +177,13 @@ extension Applier {
         }.map(\.id)
         let names = move.volumes.map { "`\($0)`" }.joined(separator: ", ")
         _ = try stopTasks(
-            StopTasks(tasks: tasks, reason: Reason(.nodeDrained, "moves to another node with its data: \(names)")))
+            StopTasks(
+                tasks: tasks,
+                reason: Reason(
+                    .nodeDrained,
+                    worded(
+                        "moving to another node with its volumes: \(names)",
+                        was: "moves to another node with its data: \(names)"))))
     }
 
     private func put(_ move: VolumeMoveRow, on node: NodeID) throws {

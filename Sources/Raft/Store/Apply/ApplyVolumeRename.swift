@@ -53,7 +53,9 @@ extension Applier {
         }
         note(.volume, old, .deleted)
         note(.volume, new, .created)
-        try happened(.volume, new, "renamed", app: users.first, detail: "it was called \(old.name)")
+        try happened(
+            .volume, new, "renamed", app: users.first,
+            detail: worded("previous name: \(old.name)", was: "it was called \(old.name)"))
         touched.volumes.formUnion([old, new])
         touched.apps.formUnion(users.map { ObjectKey(namespace: old.namespace, name: $0) })
         return .done(.changed)
@@ -90,7 +92,9 @@ extension Applier {
         if let problem = try refusal(ofMoving: old) { return problem }
         if let other = try view.volume(new) {
             return Problem(
-                .conflict, "there is a volume `\(new)` already" + (other.deleting ? ", which is being deleted" : ""),
+                .conflict,
+                worded("volume `\(new)` already exists", was: "there is a volume `\(new)` already")
+                    + (other.deleting ? worded(" and is being deleted", was: ", which is being deleted") : ""),
                 hint: other.deleting ? "try again in a moment" : "choose another name")
         }
         if let problem = try refusal(ofTakingName: new) { return problem }
@@ -98,7 +102,12 @@ extension Applier {
             "SELECT weights FROM weights_volumes WHERE namespace = ? AND volume = ?", [old.namespace, old.name])
         {
             return Problem(
-                .conflict, "volume `\(old)` has the files of model `\(model.text("weights"))`, which needs its name",
+                .conflict,
+                worded(
+                    "cannot rename volume `\(old)`: it holds the files of model "
+                        + "`\(model.text("weights"))`",
+                    was: "volume `\(old)` has the files of model `\(model.text("weights"))`, which needs its "
+                        + "name"),
                 hint: "copy it instead: hivemind volume clone \(old.name) \(new.name)")
         }
         if let job = try view.comingJobs(namespace: old.namespace, naming: old.name).first(where: {
@@ -112,7 +121,9 @@ extension Applier {
             }
             return Problem(
                 .volumeInUse, "volume `\(old)` is used by job `\(user)`",
-                hint: "wait until it is over, or end it: hivemind job cancel \(user)")
+                hint: worded(
+                    "wait for the job to finish, or cancel it: hivemind job cancel \(user)",
+                    was: "wait until it is over, or end it: hivemind job cancel \(user)"))
         }
         return try refusal(ofNumbered: [old, new])
     }
@@ -129,8 +140,12 @@ extension Applier {
                 }
                 return Problem(
                     .conflict,
-                    "`\(key.name)` is what a replica of service `\(row.text("service"))` of app `\(row.text("app"))` "
-                        + "calls its own volume: it mounts `\(name)`", hint: "copy it instead: hivemind volume clone")
+                    worded(
+                        "`\(key.name)` is the name of a per-replica volume: service `\(row.text("service"))` "
+                            + "of app `\(row.text("app"))` mounts `\(name)`",
+                        was: "`\(key.name)` is what a replica of service `\(row.text("service"))` of app "
+                            + "`\(row.text("app"))` calls its own volume: it mounts `\(name)`"),
+                    hint: "copy it instead: hivemind volume clone")
             }
         }
         return nil
@@ -150,16 +165,29 @@ extension Applier {
 
     private static func unfinished(_ row: FormerVolumeRow) -> Problem {
         Problem(
-            .conflict, "the node of volume `\(row.volume)` has not taken its new name in yet",
-            hint: "finish that first: hivemind volume rename \(row.former.name) \(row.volume.name)")
+            .conflict,
+            worded(
+                "the node of volume `\(row.volume)` has not finished the previous rename",
+                was: "the node of volume `\(row.volume)` has not taken its new name in yet"),
+            hint: worded(
+                "finish that rename first: hivemind volume rename \(row.former.name) "
+                    + "\(row.volume.name)",
+                was: "finish that first: hivemind volume rename \(row.former.name) \(row.volume.name)"))
     }
 
     /// A former name would stand for a new, empty volume, which nobody means.
     func refusal(ofFormerVolume key: ObjectKey) throws -> Problem? {
         guard let former = try StateView(db: db).formerVolume(key) else { return nil }
         return Problem(
-            .conflict, "volume `\(key)` is called `\(former.volume.name)` now",
-            hint: "write --volume \(former.volume.name):PATH; for an empty one: hivemind volume create \(key.name)")
+            .conflict,
+            worded(
+                "volume `\(key)` was renamed to `\(former.volume.name)`",
+                was: "volume `\(key)` is called `\(former.volume.name)` now"),
+            hint: worded(
+                "use --volume \(former.volume.name):PATH, or create an empty volume: hivemind volume "
+                    + "create \(key.name)",
+                was: "write --volume \(former.volume.name):PATH; for an empty one: hivemind volume create "
+                    + "\(key.name)"))
     }
 
     // MARK: - Specs

@@ -19,7 +19,7 @@ extension Applier {
         case .commit:
             guard try StateView(db: db).volumeRestores(on: change.node).contains(where: { $0.volume == key }) else {
                 return .refused(
-                    Problem(.conflict, "the restore of volume `\(key)` was cancelled", hint: "run it again"))
+                    Problem(.conflict, "the restore of volume `\(key)` was cancelled", hint: "run the restore again"))
             }
             if let problem = try refusal(ofRestoring: change) { return .refused(problem) }
             if let problem = try commit(change) { return .refused(problem) }
@@ -42,7 +42,7 @@ extension Applier {
         let (key, view) = (change.volume, StateView(db: db))
         guard let target = try view.node(change.node) else { return Self.noNode(change.node) }
         guard target.liveness != .down else {
-            return Problem(.conflict, "node `\(target.name)` is down", hint: "name another node with --node")
+            return Problem(.conflict, "node `\(target.name)` is down", hint: "specify another node with --node")
         }
         guard let volume = try view.volume(key) else { return try refusal(ofTakingName: key) }
         guard try view.needsHome(key) else {
@@ -59,7 +59,8 @@ extension Applier {
         let name = try view.loss(of: volume)?.nodeName ?? "NODE"
         return Problem(
             .conflict, "volume `\(key)` was being moved when node `\(name)` went down",
-            hint: "try again in a moment; if the node is gone for good, end the move: hivemind node remove \(name)")
+            hint: "try again in a moment; if the node is permanently lost, remove it to end the move: hivemind "
+                + "node remove \(name)")
     }
 
     private func commit(_ change: RestoreVolume) throws -> Problem? {
@@ -130,8 +131,8 @@ extension Applier {
         guard try view.oldCopies().contains(where: { $0.volume == key && $0.isPending }) else { return nil }
         let name = try view.volume(key)?.node.flatMap(view.node)?.name ?? "NODE"
         return Problem(
-            .conflict, "volume `\(key)` is an old copy on node `\(name)`, which has not come back yet",
-            hint: "start that node; if it is gone for good: hivemind node remove \(name)")
+            .conflict, "volume `\(key)` is an old copy on node `\(name)`, which has not reconnected yet",
+            hint: "start that node; if it is permanently lost: hivemind node remove \(name)")
     }
 
     func forgetOldCopy(_ key: ObjectKey) throws {

@@ -35,7 +35,11 @@ extension Applier {
                 """, [key.namespace, key.name])
         else {
             return .refused(
-                Problem(.notFound, "no volume `\(key)`", hint: "`hivemind volume ls` shows what there is"))
+                Problem(
+                    .notFound, "no volume `\(key)`",
+                    hint: worded(
+                        "run `hivemind volume ls` to list the volumes", was: "`hivemind volume ls` shows what there is")
+                ))
         }
         if let problem = try refusal(ofTaking: key) { return .refused(problem) }
         if !row.flag("lost"), let problem = try refusal(ofMoving: key) { return .refused(problem) }

@@ -25,7 +25,9 @@ extension Applier {
             return .refused(
                 Problem(
                     .notFound, "app `\(key)` has no service \(Validation.shown(service))",
-                    hint: "`hivemind app info \(key.name)` shows what it has"))
+                    hint: worded(
+                        "run `hivemind app info \(key.name)` to list its services",
+                        was: "`hivemind app info \(key.name)` shows what it has")))
         }
         let known = try view.webRoute(address)
         if let other = try owner(of: address, besides: change.namespace) {
@@ -35,7 +37,9 @@ extension Applier {
                     .conflict,
                     "domain `\(address.domain)` belongs to namespace `\(other.namespace)`"
                         + (isSame ? "" : ", which has `\(other.domain)`"),
-                    hint: "take its routes away there first: hivemind route ls --namespace \(other.namespace)"
+                    hint: worded(
+                        "delete its routes in that namespace first: hivemind route ls --namespace \(other.namespace)",
+                        was: "take its routes away there first: hivemind route ls --namespace \(other.namespace)")
                 ).about(Problem.Subject(kind: "domain", name: address.domain), ownedBy: .namespace(other.namespace)))
         }
         if let known, known.spec == change.spec { return .done(.unchanged) }
@@ -43,7 +47,9 @@ extension Applier {
             let count = try db.row("SELECT count(*) AS n FROM web_routes")?.integer("n") ?? 0
             guard count < Self.webRoutesMax else {
                 return .refused(
-                    Problem(.conflict, "there are \(count) routes already", hint: "take some away: hivemind route rm"))
+                    Problem(
+                        .conflict, worded("limit of \(count) routes reached", was: "there are \(count) routes already"),
+                        hint: worded("delete a route: hivemind route rm", was: "take some away: hivemind route rm")))
             }
             if address.match != nil, let problem = try refusalOfHeaders() { return .refused(problem) }
         }
@@ -70,8 +76,14 @@ extension Applier {
         let count = try db.row("SELECT count(*) AS n FROM web_routes WHERE instr(path, '#') > 0")?.integer("n") ?? 0
         guard count >= Self.headerRoutesMax else { return nil }
         return Problem(
-            .conflict, "there are \(count) routes already that look at headers",
-            hint: "take some away: hivemind route rm; or give what differs a domain or path of its own")
+            .conflict,
+            worded(
+                "limit of \(count) routes with header conditions reached",
+                was: "there are \(count) routes already that look at headers"),
+            hint: worded(
+                "delete a route with `hivemind route rm`, or use separate domains or paths instead "
+                    + "of headers",
+                was: "take some away: hivemind route rm; or give what differs a domain or path of its own"))
     }
 
     /// Of a route that is there.
@@ -113,7 +125,10 @@ extension Applier {
             [change.address.domain, change.address.storedPath, change.namespace])
         guard db.changesCount > 0 else {
             return .refused(
-                Problem(.notFound, "no route `\(change.address)`", hint: "`hivemind route ls` shows what there is"))
+                Problem(
+                    .notFound, "no route `\(change.address)`",
+                    hint: worded(
+                        "run `hivemind route ls` to list the routes", was: "`hivemind route ls` shows what there is")))
         }
         try forgetCertificates()
         return .done(.changed)

@@ -20,18 +20,35 @@ extension Applier {
         if let known = try view.weights(key) { return try retry(known, change) }
         guard try db.rows("SELECT name FROM weights").count < Self.weightsMax else {
             return .refused(
-                Problem(.conflict, "there are \(Self.weightsMax) models", hint: "remove some: hivemind model prune"))
+                Problem(
+                    .conflict,
+                    worded("limit of \(Self.weightsMax) models reached", was: "there are \(Self.weightsMax) models"),
+                    hint: worded("delete unused models: hivemind model prune", was: "remove some: hivemind model prune")
+                ))
         }
         guard (1...Self.placesMax).contains(change.places.count),
             Set(change.places.map(\.volume)).count == change.places.count
-        else { return .refused(Problem(.badRequest, "a model has 1 to \(Self.placesMax) volumes")) }
+        else {
+            return .refused(
+                Problem(
+                    .badRequest,
+                    worded(
+                        "a model must have 1 to \(Self.placesMax) volumes",
+                        was: "a model has 1 to \(Self.placesMax) volumes")))
+        }
         for place in change.places {
             guard try view.node(place.node) != nil else { return .refused(Self.noNode(place.node)) }
             guard try view.volume(ObjectKey(namespace: key.namespace, name: place.volume)) == nil else {
                 return .refused(
                     Problem(
-                        .conflict, "there is a volume `\(place.volume)` already",
-                        hint: "choose another name with --name, or: hivemind volume delete \(place.volume)"))
+                        .conflict,
+                        worded(
+                            "volume `\(place.volume)` already exists",
+                            was: "there is a volume `\(place.volume)` already"),
+                        hint: worded(
+                            "choose another name with --name, or delete the volume: hivemind volume delete "
+                                + "\(place.volume)",
+                            was: "choose another name with --name, or: hivemind volume delete \(place.volume)")))
             }
         }
         let files = String(decoding: try JSON.encodeExact(change.files), as: UTF8.self)
@@ -62,8 +79,11 @@ extension Applier {
             return .refused(
                 Problem(
                     .conflict,
-                    "model `\(key)` is there already: \(known.source.model) at \(known.source.commit.prefix(12)), with "
-                        + "\(known.files.count) files",
+                    worded(
+                        "model `\(key)` already exists: \(known.source.model) at "
+                            + "\(known.source.commit.prefix(12)), with \(plural(known.files.count, "file"))",
+                        was: "model `\(key)` is there already: \(known.source.model) at "
+                            + "\(known.source.commit.prefix(12)), with \(known.files.count) files"),
                     hint: "choose another name with --name, or remove it first: hivemind model rm \(key.name)"))
         }
         guard known.volumes.contains(where: { $0.phase == .failed }) else { return .done(.unchanged) }
@@ -72,7 +92,10 @@ extension Applier {
                 return .refused(
                     Problem(
                         .conflict, "the node of volume `\(volume.key)` was removed, or the volume is being deleted",
-                        hint: "install the model again without it: hivemind volume delete \(volume.key.name)"))
+                        hint: worded(
+                            "delete the volume, then install the model again: hivemind volume delete "
+                                + "\(volume.key.name)",
+                            was: "install the model again without it: hivemind volume delete \(volume.key.name)")))
             }
         }
         try db.run(
@@ -126,7 +149,11 @@ extension Applier {
             try happened(.volume, volume.key, "not filled", detail: reason.message)
             guard volume.phase == .fetching else { break }
             // What they wait for does not come.
-            let other = Reason(.volumeFailed, "volume `\(volume.key)` did not get the files", hint: reason.hint)
+            let other = Reason(
+                .volumeFailed,
+                worded(
+                    "cannot write the model files to volume `\(volume.key)`",
+                    was: "volume `\(volume.key)` did not get the files"), hint: reason.hint)
             for waiting in all where waiting.phase == .waiting { try set(waiting.key, .failed, other) }
         default: return .done(.unchanged)
         }
@@ -169,12 +196,19 @@ extension Applier {
         _ key: ObjectKey, _ volumes: [WeightsVolumeRow], unfinished: Bool
     ) throws -> Applied.Outcome {
         guard try StateView(db: db).weights(key) != nil else {
-            return .refused(Problem(.notFound, "no model `\(key)`", hint: "`hivemind model ls` shows what there is"))
+            return .refused(
+                Problem(
+                    .notFound, "no model `\(key)`",
+                    hint: worded(
+                        "run `hivemind model ls` to list the models", was: "`hivemind model ls` shows what there is")))
         }
         if unfinished, volumes.allSatisfy({ $0.phase == .ready }) {
             return .refused(
                 Problem(
-                    .conflict, "model `\(key)` is all there: there is nothing to cancel",
+                    .conflict,
+                    worded(
+                        "nothing to cancel: model `\(key)` is fully installed",
+                        was: "model `\(key)` is all there: there is nothing to cancel"),
                     hint: "to remove it: hivemind model rm \(key.name)"))
         }
         // All of them or none.
@@ -214,7 +248,10 @@ extension Applier {
             let key = ObjectKey(namespace: volume.key.namespace, name: volume.weights)
             let reason = Reason(
                 .nodeLost, "the node of volume `\(volume.key)` was removed from the cluster",
-                hint: "delete it, and install the model again: hivemind volume delete \(volume.key.name)")
+                hint: worded(
+                    "delete the volume, then install the model again: hivemind volume delete "
+                        + "\(volume.key.name)",
+                    was: "delete it, and install the model again: hivemind volume delete \(volume.key.name)"))
             try notingInstallation(of: key) {
                 try set(volume.key, .failed, reason)
                 try settleWeights(key)

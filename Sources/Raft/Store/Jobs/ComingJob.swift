@@ -16,8 +16,12 @@ public struct ComingJob: Hashable, Sendable {
     /// What to do before something can be taken from it.
     public var hint: String {
         isSchedule
-            ? "change that schedule first, or end it: hivemind cron rm \(key.name)"
-            : "wait until it is over, or end it: hivemind job cancel \(key.name)"
+            ? worded(
+                "change that schedule first, or delete it: hivemind cron rm \(key.name)",
+                was: "change that schedule first, or end it: hivemind cron rm \(key.name)")
+            : worded(
+                "wait for the job to finish, or cancel it: hivemind job cancel \(key.name)",
+                was: "wait until it is over, or end it: hivemind job cancel \(key.name)")
     }
 }
 

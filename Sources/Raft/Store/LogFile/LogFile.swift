@@ -401,7 +401,9 @@ public final class LogFile {
 
 extension LogError {
     static func noSpace(_ error: DiskError) -> Self {
-        Self(.noSpace, "no room for the log: \(error)", hint: "free space on the log's disk", status: error.status)
+        Self(
+            .noSpace, "no disk space for the Raft log: \(error)", hint: "free up space on the disk of the Raft log",
+            status: error.status)
     }
 
     static func notAvailable(_ index: UInt64, _ extent: LogExtent) -> Self {
@@ -412,9 +414,9 @@ extension LogError {
         Self(
             .missing,
             minimumIndex == 0
-                ? "the log is missing, but this node had one"
-                : "the log is missing, but this node had one, up to entry \(minimumIndex) at least",
-            hint: "put it back as it was; without it this node must not continue under its identity"
+                ? "the Raft log of this node is missing"
+                : "the Raft log of this node is missing; it had entries up to at least \(minimumIndex)",
+            hint: "put the original log back; without it, this node must not continue under its current identity"
         )
     }
 
@@ -422,9 +424,9 @@ extension LogError {
         Self(
             .stateBehind,
             minimumIndex == 0
-                ? "the state is missing, and the log begins after entry \(base): it cannot be made anew from it"
-                : "the state ends at entry \(minimumIndex), but the log begins after entry \(base)",
-            hint: "put the state back as it was, or restore a snapshot of the same node"
+                ? "the cluster state is missing and cannot be rebuilt: the Raft log starts after entry \(base)"
+                : "the cluster state ends at entry \(minimumIndex), but the Raft log starts after entry \(base)",
+            hint: "put the original state file back, or restore a snapshot of the same node"
         )
     }
 
@@ -433,8 +435,8 @@ extension LogError {
     static func damaged(_ message: String) -> Self {
         Self(
             .damaged,
-            "the log is damaged: \(message)",
-            hint: "this node must not continue under its identity; replace it or restore a backup"
+            "the Raft log is damaged: \(message)",
+            hint: "replace this node or restore a backup; it must not continue under its current identity"
         )
     }
 }
@@ -444,8 +446,8 @@ extension DiskError {
     var final: LogError {
         LogError(
             .failed,
-            "the log cannot go on: \(self)",
-            hint: "check the disk; the daemon must be restarted",
+            "cannot use the Raft log: \(self)",
+            hint: "check the disk, then restart the daemon",
             status: status
         )
     }

@@ -83,7 +83,7 @@ public enum LogInspector {
         let sequences = try disk { () throws(DiskError) in try directory.list() }
             .compactMap { SegmentName.sequence($0) }.sorted()
         guard !sequences.isEmpty else {
-            throw LogError(.notAvailable, "there is no log: no file is named like \(SegmentName.of(1))")
+            throw LogError(.notAvailable, "no Raft log found: there are no segment files such as \(SegmentName.of(1))")
         }
         var found = LogInspection()
         for sequence in sequences {

@@ -86,7 +86,7 @@ struct LogMap {
             return "entry \(firstIndex) does not follow \(previous)"
         }
         for entry in batch.entries {
-            guard entry.term >= previous.term else { return "term falls from \(previous) to \(entry.position)" }
+            guard entry.term >= previous.term else { return "term decreases from \(previous) to \(entry.position)" }
             previous = entry.position
         }
         return nil

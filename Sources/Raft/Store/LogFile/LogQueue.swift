@@ -56,19 +56,20 @@ final class LogQueue: @unchecked Sendable {
         }
         guard status == 0 else {
             isRunning = false
-            throw LogError(.failed, "cannot start the log thread", hint: "raise the limit on threads", status: status)
+            throw LogError(.failed, "cannot start the Raft log thread", hint: "raise the thread limit", status: status)
         }
     }
 
     func put(_ job: Job) throws(LogError) {
         try locked { () throws(LogError) in
             if let refusal { throw refusal }
-            if isClosed { throw LogError(.closed, "the log is shut down") }
+            if isClosed { throw LogError(.closed, "the Raft log is shut down") }
             var size = 0
             if case .write(_, let bytes) = job { size = bytes }
             // One write is always let in, whatever its size.
             guard jobs.count < Self.jobsMax, bytes == 0 || bytes + size <= bytesMax else {
-                throw LogError(.queueFull, "\(bytes) bytes in \(jobs.count) jobs wait for the log")
+                throw LogError(
+                    .queueFull, "the write queue of the Raft log is full (\(bytes) bytes in \(jobs.count) operations)")
             }
             bytes += size
             jobs.append(job)

@@ -85,7 +85,7 @@ struct LogRecovery {
         } else {
             damage = scan.check(minimumIndex: minimumIndex)
             if let installing, map.base.index == installing.index, map.base.term != installing.term {
-                damage = LogDamage("it begins after \(map.base), but the snapshot ends at \(installing)")
+                damage = LogDamage("it starts after \(map.base), but the snapshot ends at \(installing)")
             }
         }
         if let damage { throw .damaged(damage) }

@@ -72,7 +72,7 @@ struct LogScan {
             voided = sequences.filter { $0 < sequence }
             break
         }
-        guard let first = live.first else { throw .damaged(LogDamage("it has no segment")) }
+        guard let first = live.first else { throw .damaged(LogDamage("it has no segments")) }
         for (offset, sequence) in live.enumerated() where sequence != first + UInt64(offset) {
             throw .damaged(LogDamage("is missing", segment: first + UInt64(offset)))
         }
@@ -94,9 +94,9 @@ struct LogScan {
     /// What the log must hold besides being whole.
     /// - Parameter minimumIndex: as in `LogFile.init`.
     func check(minimumIndex: UInt64) -> LogDamage? {
-        guard let map else { return LogDamage("it has no segment") }
+        guard let map else { return LogDamage("it has no segments") }
         if map.base.index > minimumIndex {
-            return LogDamage("it begins after entry \(map.base.index), but the state ends at \(minimumIndex)")
+            return LogDamage("it starts after entry \(map.base.index), but the state ends at \(minimumIndex)")
         }
         if map.last.index < minimumIndex, !Planted.isActive(.tornTailCutAnyway) {
             return LogDamage("it ends at entry \(map.last.index), but entry \(minimumIndex) was committed")
@@ -105,7 +105,7 @@ struct LogScan {
     }
 
     func checkHardState() -> LogDamage? {
-        guard let map else { return LogDamage("it has no segment") }
+        guard let map else { return LogDamage("it has no segments") }
         if map.last.index < map.hardState.commit, !Planted.isActive(.tornTailCutAnyway) {
             return LogDamage("it ends at entry \(map.last.index), but entry \(map.hardState.commit) was committed")
         }
@@ -138,7 +138,7 @@ struct LogScan {
             return
         }
         guard let header = SegmentHeader(start), header.sequence == sequence else {
-            throw .damaged(LogDamage("begins with something else", segment: sequence))
+            throw .damaged(LogDamage("does not start with a segment header", segment: sequence))
         }
         guard header.capacity == bytes.count else {
             throw .damaged(LogDamage("has \(bytes.count) bytes instead of \(header.capacity)", segment: sequence))
@@ -163,7 +163,7 @@ struct LogScan {
             }
             switch Record.parse(bytes, at: offset) {
             case .record(let record):
-                guard record.previousSum == sum else { throw damaged("broken chain") }
+                guard record.previousSum == sum else { throw damaged("broken checksum chain") }
                 sum = record.sum
                 if let seal = SegmentSeal(record) {
                     guard seal.last == map?.last, bytes[(offset + record.totalBytes)...].isZero else {
@@ -211,7 +211,7 @@ struct LogScan {
             return (storage, try storage.size())
         }
         guard size <= Self.segmentBytesMax else {
-            throw .damaged(LogDamage("has \(size) bytes, more than any segment", segment: sequence))
+            throw .damaged(LogDamage("has \(size) bytes, which exceeds the maximum segment size", segment: sequence))
         }
         return try disk { () throws(DiskError) in try storage.read(at: 0, count: size) }
     }

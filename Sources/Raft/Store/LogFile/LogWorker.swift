@@ -81,7 +81,7 @@ final class LogWorker: @unchecked Sendable {
         retry()
         if stalled == nil { serve() }
         guard stalled != nil else { return }
-        fail(LogError(.noSpace, "the log was shut down while writes waited for room on the disk"))
+        fail(LogError(.noSpace, "the Raft log was shut down while writes were waiting for disk space"))
         retry()
         serve()
     }
@@ -225,7 +225,10 @@ final class LogWorker: @unchecked Sendable {
                     continue
                 }
                 if rest.count >= LogQueue.jobsMax {
-                    completion(.failure(LogError(.queueFull, "\(rest.count) jobs wait for room on the disk")))
+                    completion(
+                        .failure(
+                            LogError(
+                                .queueFull, "too many Raft log operations are waiting for disk space (\(rest.count))")))
                     continue
                 }
             case .compact(let index):

@@ -124,7 +124,8 @@ public final class LogWriter: Sendable {
         for entry in write.entries {
             let alone = LogFile.payloadBytes(of: Write(entries: [entry]))
             guard alone <= batchBytesMax else {
-                throw LogError(.tooLarge, "entry \(entry.position) of \(entry.payload.count) bytes fits no record")
+                throw LogError(
+                    .tooLarge, "entry \(entry.position) of \(entry.payload.count) bytes is too large for a record")
             }
             let added = alone - LogFile.payloadBytes(of: Write())
             if bytes + added > batchBytesMax, !piece.entries.isEmpty {

@@ -102,7 +102,7 @@ struct Record {
         else { return .bad("short header", extent: headerBytes) }
         guard magic == Self.magic, CRC32C.of(header.dropLast(4)) == headerSum else {
             if header.isZero, segment[offset...].isZero { return .end }
-            return .bad("header checksum differs", extent: headerBytes)
+            return .bad("header checksum mismatch", extent: headerBytes)
         }
         guard version == Self.version, let kind = Kind(rawValue: kind) else {
             return .bad("record kind \(kind) version \(version) is unknown", extent: headerBytes)
@@ -115,7 +115,7 @@ struct Record {
         body.update(header.prefix(32))
         body.update(payload)
         guard body.value == sum, segment[payload.endIndex..<offset + extent].isZero else {
-            return .bad("checksum differs", extent: extent)
+            return .bad("checksum mismatch", extent: extent)
         }
         return .record(
             Record(

@@ -45,14 +45,14 @@ extension SnapshotError {
     init(_ error: DiskError) {
         self.init(
             error.isNoSpace ? .noSpace : .failed, "\(error)",
-            hint: error.isNoSpace ? "free space on that disk" : "check the disk", status: error.status)
+            hint: error.isNoSpace ? "free up space on that disk" : "check the disk", status: error.status)
     }
 
     /// What SQLite says about a file.
     init(_ error: DatabaseError, file: String) {
         let message = "snapshot `\(file)`: \(error.message ?? "SQLite error") (\(error.resultCode.rawValue))"
         switch error.resultCode {
-        case .SQLITE_FULL: self.init(.noSpace, message, hint: "free space on that disk", status: 13)
+        case .SQLITE_FULL: self.init(.noSpace, message, hint: "free up space on that disk", status: 13)
         case .SQLITE_CORRUPT, .SQLITE_NOTADB: self.init(.damaged, message, status: error.resultCode.rawValue)
         default: self.init(.failed, message, status: error.resultCode.rawValue)
         }

@@ -27,7 +27,7 @@ enum SnapshotFile {
             if checked {
                 let verdict = try String.fetchOne(db, sql: "PRAGMA quick_check(1)") ?? "no answer"
                 guard verdict == "ok" else {
-                    throw SnapshotError(.damaged, "snapshot `\(path)` is damaged inside: \(verdict)")
+                    throw SnapshotError(.damaged, "snapshot `\(path)` failed its integrity check: \(verdict)")
                 }
             }
             do { _ = try StateMachine.level(db) } catch let error as StateMachine.UnknownLevel {
@@ -56,7 +56,8 @@ enum SnapshotFile {
             }
             let meta = try meta(path: path, checked: true)
             guard meta.snapshotMeta == manifest.meta, meta.clusterID == manifest.clusterID else {
-                throw SnapshotError(.damaged, "snapshot `\(path)` is not of the entry or cluster its manifest names")
+                throw SnapshotError(
+                    .damaged, "snapshot `\(path)` does not match the log entry or cluster in its manifest")
             }
         }
     }

@@ -60,7 +60,7 @@ extension StateMachine {
                 try target.execute(sql: "VACUUM")
                 var count: sqlite3_int64 = 0
                 guard let start = sqlite3_serialize(target.sqliteConnection, "main", &count, 0) else {
-                    throw DatabaseError(resultCode: .SQLITE_NOMEM, message: "no memory for the state")
+                    throw DatabaseError(resultCode: .SQLITE_NOMEM, message: "not enough memory for the cluster state")
                 }
                 defer { sqlite3_free(start) }
                 return Array(UnsafeBufferPointer(start: start, count: Int(count)))
@@ -76,7 +76,7 @@ extension StateMachine {
             let count = sqlite3_int64(bytes.count)
             // SQLite frees it, also when it refuses it.
             guard let start = sqlite3_malloc64(sqlite3_uint64(bytes.count))?.assumingMemoryBound(to: UInt8.self) else {
-                throw DatabaseError(resultCode: .SQLITE_NOMEM, message: "no memory for the state")
+                throw DatabaseError(resultCode: .SQLITE_NOMEM, message: "not enough memory for the cluster state")
             }
             bytes.withUnsafeBufferPointer { buffer in
                 if let first = buffer.baseAddress { start.update(from: first, count: buffer.count) }

@@ -85,7 +85,7 @@ extension SnapshotManifest {
     public init(decoding bytes: [UInt8]) throws(SnapshotError) {
         guard bytes.count <= Self.encodedBytesMax, let end = bytes.firstIndex(of: UInt8(ascii: "\n")),
             Array(bytes[(end + 1)...]) == Self.checksum(bytes[...end]) + [UInt8(ascii: "\n")]
-        else { throw SnapshotError(.damaged, "the manifest of a snapshot is damaged") }
+        else { throw SnapshotError(.damaged, "the snapshot manifest is damaged") }
         // Only the format is sure to be there in one that is newer.
         struct Head: Codable { var format: Int }
         do {
@@ -93,14 +93,16 @@ extension SnapshotManifest {
             let head = try JSON.decodeExact(Head.self, from: data)
             guard head.format == Self.format else {
                 throw SnapshotError(
-                    .newer, "the manifest of a snapshot has format \(head.format), this build reads \(Self.format)",
+                    .newer,
+                    "the snapshot manifest has format \(head.format), but this version reads format "
+                        + "\(Self.format)",
                     hint: "install the version that wrote it")
             }
             let fields = try JSON.decodeExact(Fields.self, from: data)
             guard let sha256 = Hexadecimal.bytes(fields.sha256), sha256.count == 32,
                 let membership = Hexadecimal.bytes(fields.membership).flatMap(Membership.init(decoding:)),
                 fields.configurationIndex <= fields.index
-            else { throw SnapshotError(.damaged, "the manifest of a snapshot contradicts itself") }
+            else { throw SnapshotError(.damaged, "the snapshot manifest is inconsistent") }
             self.init(
                 position: LogPosition(index: fields.index, term: fields.term),
                 configuration: ConfigurationPoint(index: fields.configurationIndex, membership: membership),
@@ -109,7 +111,7 @@ extension SnapshotManifest {
         } catch let error as SnapshotError {
             throw error
         } catch {
-            throw SnapshotError(.damaged, "the manifest of a snapshot cannot be read: \(error)")
+            throw SnapshotError(.damaged, "cannot read the snapshot manifest: \(error)")
         }
     }
 }

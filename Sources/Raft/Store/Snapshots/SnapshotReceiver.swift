@@ -28,16 +28,19 @@ public final class SnapshotReceiver {
     ) throws(SnapshotError) {
         if let clusterID, !clusterID.isEmpty, manifest.clusterID != clusterID {
             throw SnapshotError(
-                .foreign, "the snapshot is of cluster `\(manifest.clusterID)`, this node belongs to `\(clusterID)`")
+                .foreign,
+                "the snapshot is from cluster `\(manifest.clusterID)`, but this node belongs to "
+                    + "`\(clusterID)`")
         }
         guard SnapshotManifest.reads(schema: manifest.schemaVersion) else {
             throw SnapshotError(
                 .newer,
-                "the snapshot has schema \(manifest.schemaVersion), this build reads \(SnapshotManifest.schemas)",
+                "the snapshot has schema \(manifest.schemaVersion), but this version reads "
+                    + "\(SnapshotManifest.schemas)",
                 hint: "install the version that wrote it")
         }
         guard manifest.bytes > 0, manifest.bytes <= bytesMax else {
-            throw SnapshotError(.tooLarge, "the snapshot has \(manifest.bytes) bytes, \(bytesMax) may be received")
+            throw SnapshotError(.tooLarge, "the snapshot of \(manifest.bytes) bytes exceeds the limit of \(bytesMax)")
         }
         self.manifest = manifest
         self.store = store
@@ -60,8 +63,8 @@ public final class SnapshotReceiver {
             let free = try freeBytes ?? store.freeBytes()
             guard free >= needed else {
                 throw SnapshotError(
-                    .noSpace, "the snapshot needs \(needed) bytes in `\(store.path)`, \(free) are free",
-                    hint: "free space on that disk")
+                    .noSpace, "the snapshot needs \(needed) bytes in `\(store.path)`, but only \(free) are free",
+                    hint: "free up space on that disk")
             }
             if received > 0 { return (try store.directory.open(Name.part), UInt64(received)) }
             try store.removeIfThere(Name.part)
@@ -78,11 +81,11 @@ public final class SnapshotReceiver {
         else {
             throw SnapshotError(
                 .outOfOrder,
-                "a chunk of \(chunk.bytes.count) bytes at \(chunk.offset) does not fit at \(offset) of "
-                    + "\(manifest.bytes)")
+                "unexpected snapshot chunk of \(chunk.bytes.count) bytes at offset \(chunk.offset): the transfer is "
+                    + "at byte \(offset) of \(manifest.bytes)")
         }
         guard chunk.isIntact else {
-            throw SnapshotError(.damaged, "the chunk at \(offset) is not what was sent")
+            throw SnapshotError(.damaged, "the snapshot chunk at offset \(offset) is corrupt")
         }
         try snapshotCall(manifest.name) { try storage?.write(chunk.bytes, at: Int(offset)) }
         offset += UInt64(chunk.bytes.count)
@@ -92,7 +95,8 @@ public final class SnapshotReceiver {
     /// - Throws: `damaged`, with everything received removed, so that the next transfer begins anew; `newer`.
     public func finish() throws(SnapshotError) -> SnapshotManifest {
         guard isComplete else {
-            throw SnapshotError(.outOfOrder, "\(offset) of \(manifest.bytes) bytes were received")
+            throw SnapshotError(
+                .outOfOrder, "the snapshot is incomplete: \(offset) of \(manifest.bytes) bytes were received")
         }
         guard storage != nil else { return manifest }
         let part = try snapshotCall(manifest.name) {
@@ -101,7 +105,7 @@ public final class SnapshotReceiver {
             let names = try store.directory.list()
             guard names.contains(Name.incoming), names.contains(Name.part),
                 try store.directory.open(Name.incoming).read(at: 0, count: encoded.count + 1) == encoded
-            else { throw SnapshotError(.outOfOrder, "another snapshot is being received in the place of this one") }
+            else { throw SnapshotError(.outOfOrder, "this snapshot transfer was replaced by another one") }
             return try store.directory.open(Name.part)
         }
         do {

@@ -105,8 +105,8 @@ public final class SnapshotStore: Sendable {
             let free = try freeBytes()
             guard free > needed else {
                 throw SnapshotError(
-                    .noSpace, "a snapshot needs up to \(needed) bytes in `\(path)`, \(free) are free",
-                    hint: "free space on that disk")
+                    .noSpace, "a snapshot needs up to \(needed) bytes in `\(path)`, but only \(free) are free",
+                    hint: "free up space on that disk")
             }
             do {
                 try removeIfThere(Name.taking)
@@ -267,7 +267,7 @@ public final class SnapshotStore: Sendable {
             guard let name = try markedName() else { return nil }
             guard let found = snapshots.first(where: { $0.name == name }) else {
                 throw SnapshotError(
-                    .damaged, "snapshot `\(name)` was being put in force and is gone from `\(path)`",
+                    .damaged, "snapshot `\(name)` was being installed and is missing from `\(path)`",
                     hint: "empty the data directory and join the cluster again")
             }
             return found
