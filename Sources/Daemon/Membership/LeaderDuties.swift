@@ -243,7 +243,7 @@ package final class LeaderDuties: Service {
         }
         guard let row = nodes.first(where: { $0.id == claim.node }) else {
             let name = removed.first { $0.id == claim.node }?.name
-            log.warning("a removed node requested a certificate", metadata: ["node": "\(claim.node)"])
+            log.warning("a removed node requested a certificate", metadata: ["node": "\(name ?? claim.node.raw)"])
             throw Problem(
                 .forbidden, "node \(name.map { "`\($0)`" } ?? claim.node.raw) was removed from the cluster",
                 hint: "reset the node so that it can join: hivemind cluster leave --yes")

@@ -194,9 +194,10 @@ package final class NodeFollower: Service {
                 }
                 let refusedNow = try await networking.connect(remotes)
                 for node in refusedNow where !refused.contains(node) {
+                    let name = nodes.first { $0.id == node.node }?.name ?? node.node.raw
                     log.error(
                         "containers on a node are unreachable",
-                        metadata: ["node": "\(node.node)", "reason": "\(node.reason.message)"])
+                        metadata: ["node": "\(name)", "reason": "\(node.reason.message)"])
                 }
                 refused = refusedNow
                 if membership.isVoter(cluster.own.id) { keysInput.yield() }

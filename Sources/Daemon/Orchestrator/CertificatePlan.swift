@@ -156,7 +156,7 @@ public struct CertificatePlan: Hashable, Sendable {
             return Reason(
                 .waiting, "public certificate authorities do not issue certificates for names that end in `\(last)`",
                 hint: "add the output of `hivemind route authority --pem` to your browser's trusted certificates, "
-                    + "or use your own ACME server: hivemind route authority --directory URL --ca FILE")
+                    + "or use your own ACME server: `hivemind route authority --directory URL --ca FILE`")
         }
         // Its proof is an entry of its name server.
         guard isWildcard, acme.dnsHook == nil else { return nil }

@@ -24,6 +24,7 @@ package struct CertificateAuthority: Sendable {
         let name = try DistinguishedName {
             OrganizationName(clusterID)
             // Of each its own: whoever looks for the issuer of a certificate finds one.
+            // Released wording: it is the subject of existing CA certificates.
             CommonName("hivemind authority \(Hexadecimal.text(Array(digest(of: key.publicKey).prefix(4))))")
         }
         return CertificateAuthority(certificate: try selfSigned(name, key, now: now), key: key)
