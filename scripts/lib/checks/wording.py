@@ -46,7 +46,7 @@ CODE_SPAN = re.compile(r"`[^`\n]*`|\]\([^)\s]*\)")
 JAVASCRIPT_TOKEN = re.compile(r"""//.*|/\*[\s\S]*?\*/|(['"])(?:\\.|(?!\1).)*\1|`(?:\\.|[^`\\])*`""")
 # Their text appears only in crash reports.
 ASSERTION = re.compile(r"\b(?:precondition|preconditionFailure|assert|assertionFailure)\(")
-SQL = re.compile(r"\b(?:SELECT|INSERT|UPDATE|DELETE|FROM|TABLE|INDEX|INTO|WHERE)\b")
+SQL = re.compile(r"\b(?:SELECT|INSERT|UPDATE|DELETE|FROM|TABLE|INDEX|INTO|WHERE|NOT NULL)\b")
 
 
 def without_released_wording(source: SwiftSource) -> SwiftSource:
