@@ -279,10 +279,10 @@ import Testing
         let daemon = FakeDaemon().on(path, APIReply(status: 200, body: Array(events.utf8)))
         let result = await model("call", "chat", "Hi", daemon: daemon)
         #expect(result.status == 0 && result.out == "Hello\n", "\(result)")
-        let refusal = #"{"error":{"message":"there is no model `chatt`","type":"invalid_request_error"}}"#
+        let refusal = #"{"error":{"message":"no model `chatt`","type":"invalid_request_error"}}"#
         let unknown = FakeDaemon().on(path, APIReply(status: 404, body: Array(refusal.utf8)))
         let refused = await model("call", "chatt", "Hi", daemon: unknown)
-        #expect(refused.status == 6 && refused.err.contains("there is no model `chatt`"), "\(refused)")
+        #expect(refused.status == 6 && refused.err.contains("no model `chatt`"), "\(refused)")
     }
 
     @Test func `call suggests a vector only where the runtime does not talk`() {
@@ -290,7 +290,7 @@ import Testing
             (404, "Not Found", true),
             (400, #"{"error":{"message":"The model does not support Chat Completions API","code":400}}"#, true),
             (400, #"{"error":{"message":"the request exceeds the context","code":400}}"#, false),
-            (404, #"{"error":{"message":"there is no model `a`","code":"model_not_found"}}"#, false),
+            (404, #"{"error":{"message":"no model `a`","code":"model_not_found"}}"#, false),
             (503, #"{"error":{"message":"model `a` is not active","code":"model_not_ready"}}"#, false),
             (401, #"{"error":{"message":"no token"}}"#, false),
         ]

@@ -158,6 +158,6 @@ struct ModelVerbTests {
     @Test func `an address that is none is refused before anything is asked`() async {
         let daemon = FakeDaemon()
         let result = await hivemind("model", "search", "qwen", "--endpoint", "hub.example", daemon: daemon)
-        #expect(result.status == 2 && result.err.contains("not the address of a hub") && daemon.log.isEmpty)
+        #expect(result.status == 2 && result.err.contains("invalid hub URL") && daemon.log.isEmpty)
     }
 }

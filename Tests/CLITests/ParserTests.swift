@@ -142,7 +142,7 @@ struct ParserTests {
     }
 
     @Test(arguments: [
-        ("", "empty"), ("10", "no unit"), ("s", "not a duration"), ("10x", "`x` is not a unit"),
+        ("", "empty"), ("10", "no unit"), ("s", "not a duration"), ("10x", "unknown unit `x`"),
         ("-5s", "not a duration"),
         ("1s5", "no unit"), ("99999999d", "ten years"),
     ])
@@ -204,7 +204,7 @@ struct ParserTests {
         (":/data", "no source"), ("data:data", "not an absolute path"), ("data:/d:rx", "neither ro nor rw"),
         ("a:/b:ro:z", "more than three"), ("a:/b:nocopy", "always gets what the image has"),
         ("Data:/d", "not a volume name"), ("~/x:/d", "did not expand"),
-        ("data-{node}:/d", "only `{replica}` stands for something"), ("data-{replica:/d", "has braces"),
+        ("data-{node}:/d", "only one `{replica}` is allowed"), ("data-{replica:/d", "has invalid braces"),
     ])
     func `bad mounts are refused with the cause`(text: String, cause: String) {
         expectRefusal(cause) { try MountParser.volume(text, directory: "/") }

@@ -104,9 +104,9 @@ import Testing
             ("x-hivemind: {routes: [{domain: a.example, timeout: 5}]}", "timeout"),
             ("x-hivemind: {routes: [{domain: a.example, redirect: there}]}", "redirect"),
             ("x-hivemind: {routes: [a.example, A.example]}", "twice"),
-            ("x-hivemind: {routes: [{domain: a.example, weights: {b: 1}}]}", "how much"),
+            ("x-hivemind: {routes: [{domain: a.example, weights: {b: 1}}]}", "specify the weight"),
             ("x-hivemind: {routes: [{domain: a.example, weights: 5}]}", "no map"),
-            ("x-hivemind: {routes: [{domain: a.example, match_headers: {X Y: a}}]}", "no name of a header"),
+            ("x-hivemind: {routes: [{domain: a.example, match_headers: {X Y: a}}]}", "invalid header name"),
             ("x-hivemind: {domains: [a.example]}", "no such key"), ("x-hivemind: [a.example]", "routes:"),
         ] as [(String, String)])
     func `an entry that cannot be is refused with the reason`(line: String, words: String) throws {

@@ -10,7 +10,7 @@ import Testing
     private static let refusals:
         [(method: String, target: String, body: String, status: Int, code: Problem.Code, words: String)] = [
             ("GET", "/nothing", "", 404, Problem.Code.notFound, "`/nothing`"),
-            ("GET", "/nowhere", "", 404, .notFound, "nothing at"),
+            ("GET", "/nowhere", "", 404, .notFound, "no API endpoint at"),
             ("GET", "/v1/apps/gone", "", 404, .notFound, "`gone`"),
             ("POST", "/v1/apps", "", 405, .methodNotAllowed, "POST"),
             ("PATCH", "/v1/apps/web", "{}", 405, .methodNotAllowed, "PATCH"),
@@ -25,7 +25,7 @@ import Testing
             ("GET", "/v1/logs?grep=(", "", 400, .badRequest, "grep"),
             ("GET", "/v1/logs?task=", "", 400, .badRequest, "task"),
             ("GET", "/v1/logs?target=", "", 400, .invalidName, "app name"),
-            ("GET", "/v1/logs?follow=true&previous=true", "", 400, .badRequest, "followed"),
+            ("GET", "/v1/logs?follow=true&previous=true", "", 400, .badRequest, "`follow` cannot be combined"),
             ("GET", "/v1/apps/web/logs?tail=-1", "", 400, .badRequest, "tail"),
             ("GET", "/v1/apps/web/logs?since=yesterday", "", 400, .badRequest, "RFC 3339"),
             ("GET", "/v1/apps/gone/logs?follow=true", "", 404, .notFound, "gone"),
@@ -41,11 +41,11 @@ import Testing
                 400,
                 .badRequest, "`services[0].stop_timeout_milliseconds`"
             ),
-            ("PUT", "/v1/apps/web", #"{"services":[]}"#, 422, .invalidSpec, "1...100"),
+            ("PUT", "/v1/apps/web", #"{"services":[]}"#, 422, .invalidSpec, "must have 1 to 100"),
             ("PUT", "/v1/apps/web", #"{"services":[{"name":"web","image":"a b"}]}"#, 422, .invalidSpec, "image"),
             ("POST", "/v1/apps/web/scale", #"{"replicas":1001}"#, 422, .invalidSpec, "1001"),
             ("POST", "/v1/images/pull", #"{"image":""}"#, 400, .invalidName, "empty"),
-            ("DELETE", "/v1/images", "", 400, .badRequest, "which image"),
+            ("DELETE", "/v1/images", "", 400, .badRequest, "no image is specified"),
             ("POST", "/v1/images/import?name=x", "", 400, .badRequest, "no body"),
             ("DELETE", "/v1/volumes/used", "", 409, .volumeInUse, "web"),
             ("GET", "/v1/configs/a%20b", "", 400, .invalidName, "config"),
@@ -65,6 +65,15 @@ import Testing
                 #expect(problem.requestId == "abc-1", "\(row)")
                 #expect(problem.detail.contains(row.words), "\(row): \(problem.detail)")
             }
+        }
+    }
+
+    @Test func `an unknown path has a cause that a missing object does not have`() async throws {
+        try await withServer { server async throws in
+            let path = try await server.request("GET", "/v1/nothing")
+            #expect(path.status == 404 && path.text.contains(#""cause":"unknown_path""#), "\(path.text)")
+            let app = try await server.request("GET", "/v1/apps/gone")
+            #expect(app.status == 404 && app.problem?.cause == nil, "\(app.text)")
         }
     }
 

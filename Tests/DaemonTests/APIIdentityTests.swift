@@ -170,7 +170,7 @@ import Testing
         let cases = [
             ("nonsense", "malformed"), (String(viewer.text.dropLast(3)), "malformed"), ("", "malformed"),
             ("hmj_0123", "malformed"), (String(repeating: "x", count: 4_000), "malformed"),
-            (stranger.text, "not known"), (mixed, "not known"), (expired.text, "expired at"),
+            (stranger.text, "unknown token"), (mixed, "unknown token"), (expired.text, "expired at"),
         ]
         try await withListener { listener in
             for (token, says) in cases {
@@ -180,9 +180,9 @@ import Testing
                 #expect(answer.problem?.hint?.isEmpty == false)
             }
             let log = listener.recorder.log
-            #expect(log.contains { $0.contains("a request was refused") && $0.contains("from=127.0.0.1") })
+            #expect(log.contains { $0.contains("request denied") && $0.contains("from=127.0.0.1") })
             // The same from the same once a minute, however often it comes.
-            #expect(log.filter { $0.contains("a request was refused") }.count == 1)
+            #expect(log.filter { $0.contains("request denied") }.count == 1)
             for secret in [viewer.secret, expired.secret, stranger.secret] {
                 #expect(!log.contains { $0.contains(Base32.text(secret)) })
             }
@@ -232,7 +232,7 @@ import Testing
             }
             #expect(try await with("n1").status == 200)
             let gone = try await with("gone")
-            #expect(gone.status == 401 && gone.problem?.detail.contains("names no node") == true, "\(gone)")
+            #expect(gone.status == 401 && gone.problem?.detail.contains("does not identify a node") == true, "\(gone)")
             let identity = listener.node.backend.identity
             let foreign = try CertificateAuthority.make(clusterID: identity.clusterID, now: Date())
             let request = try CertificateRequest(name: "n1")
@@ -407,7 +407,7 @@ import Testing
         #expect(open.count == 14, "\(open)")
     }
 
-    @Test func `a token does without the rights it was made without, and gives them to no container`() async throws {
+    @Test func `a token does lacks the permissions it was made without, and gives them to no container`() async throws {
         var caller = Caller(kind: .token, name: "ci", token: "t", role: .operator)
         caller.without = [.secret, .forward]
         let service = ServiceSpec(name: "web", image: "web:1")
@@ -419,7 +419,7 @@ import Testing
             let refusal = #expect(throws: Problem.self) {
                 try Authorization.judge(caller, .read, kind, namespace: nil)
             }
-            #expect(refusal?.detail.contains("without the right `\(kind.rawValue)`") == true)
+            #expect(refusal?.detail.contains("lacks the permission `\(kind.rawValue)`") == true)
         }
         var (curious, strong) = (service, service)
         curious.secrets = [FileSpec(name: "db", target: "/run/secrets/db")]

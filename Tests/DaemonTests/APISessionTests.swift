@@ -124,13 +124,13 @@ import Testing
 
     @Test func `what cannot be opened is refused with the reason`() async throws {
         let rows: [(purpose: String, says: String)] = [
-            (#"{"run":{"command":[]}}"#, "no command"), (#"{"run":{"command":[""]}}"#, "no command"),
+            (#"{"run":{"command":[]}}"#, "command is empty"), (#"{"run":{"command":[""]}}"#, "command is empty"),
             (#"{"run":{"command":["a\u0000b"]}}"#, "character"),
             (#"{"run":{"command":["a"],"environment":{"A=B":"c"}}}"#, "character"),
-            (#"{"run":{"command":["a"],"working_directory":"srv"}}"#, "container's root"),
-            (#"{"port":0}"#, "no port 0"), (#"{"port":70000}"#, "not valid"),
-            (#"{"read_files":"etc"}"#, "container's root"),
-            (#"{"write_files":{"path":"../etc"}}"#, "container's root"), ("{}", "one of run"),
+            (#"{"run":{"command":["a"],"working_directory":"srv"}}"#, "not an absolute path"),
+            (#"{"port":0}"#, "0 is not a valid port"), (#"{"port":70000}"#, "not valid"),
+            (#"{"read_files":"etc"}"#, "not an absolute path"),
+            (#"{"write_files":{"path":"../etc"}}"#, "not an absolute path"), ("{}", "one of run"),
             (#"{"port":80,"attach":true}"#, "one of run"),
         ]
         try await withServer { server async throws in
@@ -148,7 +148,7 @@ import Testing
             let task = try await server.node.deployWeb()
             let answer = try await server.request(
                 "POST", "/v1/sessions?remove=true", body: #"{"task":"\#(task.raw)","purpose":{"port":80}}"#)
-            #expect(answer.status == 400 && answer.text.contains("`attach` alone"), "\(answer.text)")
+            #expect(answer.status == 400 && answer.text.contains("only with `attach`"), "\(answer.text)")
         }
     }
 

@@ -68,16 +68,16 @@ import Testing
                 bytes[place] ^= bit
                 let why = try Self.refusal(bytes)
                 #expect(
-                    why.contains("damaged") || why.contains("not a backup") || why.contains("cut off"),
+                    why.contains("damaged") || why.contains("not a cluster backup") || why.contains("truncated"),
                     "\(place): \(why)")
             }
         }
         for length in good.indices.dropFirst() {
-            #expect(try Self.refusal(good.prefix(length)).contains("cut off"), "\(length)")
+            #expect(try Self.refusal(good.prefix(length)).contains("truncated"), "\(length)")
         }
-        #expect(try Self.refusal([]).contains("cut off"))
+        #expect(try Self.refusal([]).contains("truncated"))
         #expect(try Self.refusal(good + [0]).contains("damaged"), "something behind it")
-        #expect(try Self.refusal(Array("SQLite format 3".utf8) + good).contains("not a backup"))
+        #expect(try Self.refusal(Array("SQLite format 3".utf8) + good).contains("not a cluster backup"))
     }
 
     @Test func `a newer format and a newer state are refused by name`() throws {

@@ -159,7 +159,8 @@ import Testing
                 return String(decoding: last, as: UTF8.self)
             }
             #expect(event.hasPrefix("\n\ndata: {") && event.hasSuffix("}\n\n"), "\(event)")
-            #expect(event.contains("the model broke off its answer") && event.contains("server_error"), "\(event)")
+            #expect(
+                event.contains("the model's response was interrupted") && event.contains("server_error"), "\(event)")
         }
     }
 }

@@ -69,7 +69,7 @@ import Testing
             #expect(try await a.send("GET", "/v1/registries").json(ItemList<RegistryLoginView>.self).items.isEmpty)
             #expect(try await a.send("DELETE", "/v1/registries/r.example").status == 404)
             let push = try await a.send("POST", "/v1/images/push", #"{"image":"r.example/private/api:1"}"#)
-            #expect(push.text.contains("a login of its own"), "\(push.text)")
+            #expect(push.text.contains("needs its own login"), "\(push.text)")
         }
     }
 

@@ -37,10 +37,11 @@ extension BlackBox.Sessions {
         }
         try await daemon.cli("quota", "set", "team", "--tasks", "2", "--memory", "256Mi").checked()
         let vague = try await app("deploy", "own", "--image", image)
-        #expect(vague.status == 7 && vague.stderr.contains("does not say how much"), "\(vague)")
+        #expect(vague.status == 7 && vague.stderr.contains("reservation or limit"), "\(vague)")
         try await app("deploy", "own", "--image", image, "--replicas", "2", "--reserve-memory", "64m").checked()
         let more = try await app("scale", "own", "3")
-        #expect(more.status == 7 && more.stderr.contains("is 2 tasks: 2 are taken, and this takes 1 more"), "\(more)")
+        #expect(
+            more.status == 7 && more.stderr.contains("is 2 tasks: it uses 2, and this change needs 1 more"), "\(more)")
         try await daemon.cli("quota", "set", "team", "--tasks", "1").checked()
         let quota = try await daemon.json("quota", "info", "team")
         #expect(quota["used"]["tasks"].int == 2 && quota["limits"]["tasks"].int == 1, "\(quota)")

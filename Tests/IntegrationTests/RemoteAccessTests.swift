@@ -85,7 +85,7 @@ extension BlackBox {
                 refused(
                     try await user.cli("app", "delete", "web", "--yes", "--context", "shop", "--namespace", "default"),
                     5,
-                    "bound to namespace `shop`")
+                    "limited to namespace `shop`")
                 try await user.cli("app", "deploy", "web", "--image", "nginx", "--context", "shop").checked()
                 #expect(try await first.json("app", "ls", "--namespace", "shop")["items"].array.count == 1)
 
@@ -98,7 +98,7 @@ extension BlackBox {
                 try await eventually("the other node knows that it is revoked") {
                     try await !user.cli("ps").succeeded
                 }
-                refused(try await user.cli("ps"), 4, "not known here")
+                refused(try await user.cli("ps"), 4, "unknown token")
 
                 // Nothing secret where it does not belong.
                 for node in cluster.nodes {

@@ -19,11 +19,13 @@ import Testing
     }
 
     @Test(arguments: [
-        ("https://api.example.org/v1", "is a URL"), ("127.0.0.1:80", "the container itself"),
-        ("[::1]:80", "the container itself"), ("0.0.0.0", "the container itself"),
-        ("localhost:80", "not outside"), ("web.default.hive.internal", "not outside"), ("10.0.0.256", "is no address"),
-        ("fd00::1::", "is no address"), ("*.example.org", "stands for many"), ("db_.example.org:x", "is none"),
-        ("db..example.org", "has the part"), ("", ""), (":80", ""),
+        ("https://api.example.org/v1", "is a URL"), ("127.0.0.1:80", "the calling container itself"),
+        ("[::1]:80", "the calling container itself"), ("0.0.0.0", "the calling container itself"),
+        ("localhost:80", "inside the cluster"), ("web.default.hive.internal", "inside the cluster"),
+        ("10.0.0.256", "is not a valid IP address"),
+        ("fd00::1::", "is not a valid IP address"), ("*.example.org", "must not be a wildcard"),
+        ("db_.example.org:x", "invalid port"),
+        ("db..example.org", "has the invalid label"), ("", ""), (":80", ""),
     ])
     func `what containers do not reach there is refused in words`(text: String, words: String) {
         let problem = #expect(throws: Problem.self) { try ExternalPlace(text) }

@@ -35,21 +35,22 @@ import Testing
         arguments: [
             ([FileSpec(name: "a/b")], [], "contains `/`"), ([FileSpec(name: "..")], [], "starts with `.`"),
             ([FileSpec(name: "a", target: "../x")], [], "contains `//`, `.` or `..`"),
-            ([FileSpec(name: "a", target: "/data")], [], "two things have the target `/data`"),
+            ([FileSpec(name: "a", target: "/data")], [], "two files or mounts have the target `/data`"),
             (
                 [FileSpec(name: "a"), FileSpec(name: "b", target: "a")], [],
-                "two things have the target `/run/secrets/a`"
+                "two files or mounts have the target `/run/secrets/a`"
             ),
             ([FileSpec(name: "a"), FileSpec(name: "b", target: "a/b")], [], "below `/run/secrets/a`, which is a file"),
-            ([FileSpec(name: "a", target: "/proc/x")], [], "no file can be put at"),
-            ([FileSpec(name: "a", variable: "SET")], [], "is set in the environment as well"),
-            ([FileSpec(name: "a", variable: "A=B")], [], "is not a variable name"),
+            ([FileSpec(name: "a", target: "/proc/x")], [], "cannot put a file at"),
+            ([FileSpec(name: "a", variable: "SET")], [], "is also set in `environment`"),
+            ([FileSpec(name: "a", variable: "A=B")], [], "is not a valid environment variable name"),
             (
                 [FileSpec(name: "a", variable: "X"), FileSpec(name: "b", variable: "X")], [],
-                "two secrets have the variable"
+                "two secrets set the environment variable"
             ),
-            ([FileSpec(name: "a", target: "b", variable: "X")], [], "a target and a variable"),
-            ([], [FileSpec(name: "a")], "has no target"), ([], [FileSpec(name: "a", variable: "X")], "not a variable"),
+            ([FileSpec(name: "a", target: "b", variable: "X")], [], "a target and an environment variable"),
+            ([], [FileSpec(name: "a")], "has no target"),
+            ([], [FileSpec(name: "a", variable: "X")], "not an environment variable"),
         ] as [([FileSpec], [FileSpec], String)])
     func `what cannot be is refused with why`(secrets: [FileSpec], configs: [FileSpec], why: String) {
         let problem = #expect(throws: Problem.self) { try checked(secrets, configs) }

@@ -36,7 +36,7 @@ import Testing
 
     @Test(arguments: [
         ("", "not a join token"), ("hm_abc", "an API token"), ("SWMTKN-1-abc", "not a join token"),
-        ("hmj_", "mistyped or cut off"), ("hmj_u", "mistyped or cut off"),
+        ("hmj_", "mistyped or truncated"), ("hmj_u", "mistyped or truncated"),
     ])
     func `another thing is told by name`(_ given: String, _ what: String) {
         let problem = #expect(throws: Problem.self) { try JoinToken(given) }

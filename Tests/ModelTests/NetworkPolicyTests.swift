@@ -40,8 +40,8 @@ import Testing
     }
 
     @Test(arguments: [
-        ("10.0.0.0/33", "from 0 to 32"), ("10.0.0.0/", "from 0 to 32"), ("10.0.0/8", "four numbers"),
-        ("10.0.0.256", "four numbers"), ("fd00::/129", "from 0 to 128"), ("fd00::1::", "eight groups"),
+        ("10.0.0.0/33", "between 0 and 32"), ("10.0.0.0/", "between 0 and 32"), ("10.0.0/8", "four numbers"),
+        ("10.0.0.256", "four numbers"), ("fd00::/129", "between 0 and 128"), ("fd00::1::", "eight groups"),
     ])
     func `what was meant to be a range of addresses is refused as one`(text: String, words: String) {
         let problem = #expect(throws: Problem.self) { try PolicyCaller(text) }

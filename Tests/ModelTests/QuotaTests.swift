@@ -15,25 +15,27 @@ import Testing
         typealias Case = (NamespaceQuota, NamespaceUse, NamespaceUse, words: String, flag: String)
         let cases: [Case] = [
             (
-                NamespaceQuota(tasks: 5), Self.use(4), Self.use(6), "is 5 tasks: 4 are taken, and this takes 2 more",
+                NamespaceQuota(tasks: 5), Self.use(4), Self.use(6),
+                "is 5 tasks: it uses 4, and this change needs 2 more",
                 "--tasks 6"
             ),
             (
-                NamespaceQuota(tasks: 1), Self.use(1), Self.use(2), "is 1 task: 1 is taken, and this takes 1 more",
+                NamespaceQuota(tasks: 1), Self.use(1), Self.use(2),
+                "is 1 task: it uses 1, and this change needs 1 more",
                 "--tasks 2"
             ),
-            (NamespaceQuota(apps: 1), Self.use(1), Self.use(1, apps: 2), "is 1 app: 1 is taken", "--apps 2"),
+            (NamespaceQuota(apps: 1), Self.use(1), Self.use(1, apps: 2), "is 1 app: it uses 1,", "--apps 2"),
             (
-                NamespaceQuota(volumes: 0), Self.use(1), Self.use(1, volumes: ["a"]), "is 0 volumes: nothing is taken",
+                NamespaceQuota(volumes: 0), Self.use(1), Self.use(1, volumes: ["a"]), "is 0 volumes: it uses 0,",
                 "--volumes 1"
             ),
             (
                 NamespaceQuota(cpuMillis: 1250), Self.use(2), Self.use(3),
-                "is 1.25 cores: 1 is taken, and this takes 0.5 more", "--cpus 1.5"
+                "is 1.25 cores: it uses 1, and this change needs 0.5 more", "--cpus 1.5"
             ),
             (
                 NamespaceQuota(memoryBytes: 2 << 30), Self.use(1, memory: 512 << 20), Self.use(3),
-                "is 2 GiB of memory: 512 MiB are taken, and this takes 2560 MiB more", "--memory 3Gi"
+                "is 2 GiB of memory: it uses 512 MiB, and this change needs 2560 MiB more", "--memory 3Gi"
             ),
         ]
         for (quota, before, after, words, flag) in cases {
@@ -56,7 +58,7 @@ import Testing
     @Test func `a service that does not say what it needs gets no more tasks where that counts`() throws {
         let open = Self.use(2, memory: nil), more = Self.use(3, memory: nil)
         let problem = try #require(NamespaceQuota(memoryBytes: 1 << 40).refusal(in: "team", before: open, after: more))
-        #expect(problem.detail.contains("service `web` of `shop` does not say"), "\(problem)")
+        #expect(problem.detail.contains("service `web` of app `shop` has no memory reservation or limit"), "\(problem)")
         #expect(problem.hint?.contains("--reserve-memory 256m") == true)
         #expect(NamespaceQuota(cpuMillis: 9_000).refusal(in: "team", before: open, after: more) == nil)
         #expect(NamespaceQuota(memoryBytes: 9 << 40).refusal(in: "team", before: Self.use(2), after: open) != nil)

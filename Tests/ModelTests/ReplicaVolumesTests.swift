@@ -43,14 +43,14 @@ import Testing
 
     @Test func `a refusal says what may stand in braces`() {
         let problem = #expect(throws: Problem.self) { try Validation.service(service("data-{node}")) }
-        #expect(problem?.detail.contains("only `{replica}` stands for something") == true)
-        #expect(problem?.hint == "of data-{replica} replica 2 has the volume data-2")
+        #expect(problem?.detail.contains("only one `{replica}` is allowed") == true)
+        #expect(problem?.hint == "use a name such as data-{replica}, which gives replica 2 the volume data-2")
     }
 
     @Test func `two replicas never have one volume by two names`() throws {
         for names in [("data-{replica}", "data-2"), ("a-{replica}-2", "a-1-{replica}")] {
             let problem = #expect(throws: Problem.self) { try Validation.service(service(names.0, names.1)) }
-            #expect(problem?.detail.contains("two replicas would have the volume") == true)
+            #expect(problem?.detail.contains("two replicas would share the volume") == true)
         }
         _ = try Validation.service(service("data-{replica}", "log-{replica}", "data", "data-{replica}-log"))
         _ = try Validation.service(service("disk1-{replica}", "disk2-{replica}", "disk-{replica}", "disk-2026"))

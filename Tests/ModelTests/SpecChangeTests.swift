@@ -31,7 +31,7 @@ import Testing
         #expect(try SpecChange.words(from: [new], to: [new]).isEmpty)
         var moved = old
         moved.imageDigest = "sha256:9"
-        #expect(try SpecChange.words(from: [old], to: [moved]) == ["image web:1 again, which is another one by now"])
+        #expect(try SpecChange.words(from: [old], to: [moved]) == ["image web:1 (new digest)"])
     }
 
     @Test func `services that come and go are named`() throws {

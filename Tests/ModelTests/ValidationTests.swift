@@ -206,7 +206,7 @@ import Testing
         #expect(throws: Problem.self) { try Validation.app(AppSpec(key: key, services: many)) }
         let same = [ServiceSpec(name: "a", image: "x"), ServiceSpec(name: "a", image: "y")]
         let problem = #expect(throws: Problem.self) { try Validation.app(AppSpec(key: key, services: same)) }
-        #expect(problem?.detail.contains("two named `a`") == true)
+        #expect(problem?.detail.contains("two services are named `a`") == true)
     }
 
     @Test func `services that wait for one another are refused`() throws {
@@ -219,7 +219,7 @@ import Testing
         }
         _ = try app(nil)
         let problem = #expect(throws: Problem.self) { try app([ServiceDependency(service: "a")]) }
-        #expect(problem?.detail.contains("wait for one another") == true)
+        #expect(problem?.detail.contains("have a dependency cycle") == true)
         #expect(throws: Problem.self) { try app([ServiceDependency(service: "c")]) }
     }
 
@@ -274,11 +274,11 @@ import Testing
         }
         let longest = String(repeating: "x", count: 131_072 - "BIG=".utf8.count - 1)
         #expect(refusal(["BIG": longest]) == nil)
-        #expect(refusal(["BIG": longest + "x"])?.contains("`BIG` has 131072 bytes with its name") == true)
+        #expect(refusal(["BIG": longest + "x"])?.contains("`BIG` has 131072 bytes including its name") == true)
         let many = Dictionary(uniqueKeysWithValues: (10..<26).map { ("B\($0)", longest) })
-        #expect(refusal(many)?.contains("all variables and the command take") == true)
+        #expect(refusal(many)?.contains("the environment variables and the command total") == true)
         #expect(refusal(many, stack: -1) == nil, "a program with more room for its stack takes more")
-        #expect(refusal(["BIG": longest], stack: 65_536)?.contains("more than the 131072 of Linux") == true)
+        #expect(refusal(["BIG": longest], stack: 65_536)?.contains("more than the Linux limit of 131072") == true)
     }
 
     @Test(arguments: [

@@ -223,9 +223,9 @@ import Testing
             ("no other service", { $0[1].options?.networkOf = "other" }),
             ("no other service", { $0[1].options?.networkOf = "client" }),
             ("no network of its own", { $0[0].options = ContainerOptions(network: .host) }),
-            ("ports are published", { $0[1].ports = [PortSpec(hostPort: 80, containerPort: 80)] }),
+            ("cannot publish ports", { $0[1].ports = [PortSpec(hostPort: 80, containerPort: 80)] }),
             ("every node", { $0[1].mode = .global }),
-            ("no address of its own", { $0[1].networks = ["a"] }),
+            ("no IP address of its own", { $0[1].networks = ["a"] }),
         ]
         _ = try Validation.app(AppSpec(key: key, services: services()))
         for (word, change) in cases {

@@ -16,6 +16,18 @@ import Testing
         #expect(try await fixture.dump().contains { $0.contains("\"b\"") } == false)
     }
 
+    @Test func `a port conflict has its owner as a field from feature level 6 on`() throws {
+        let fixture = try F()
+        try fixture.apply(F.put("a", [F.service("a", ports: [F.port(8080)])]))
+        let second = F.put("b", [F.service("b", ports: [F.port(8080)])])
+        let released = try #require(try fixture.refusal(second))
+        #expect(released.subject == nil && released.owner == nil)
+        try fixture.rise()
+        let problem = try #require(try fixture.refusal(second))
+        #expect(problem.subject == Problem.Subject(kind: "port", name: "8080/tcp"))
+        #expect(problem.owner == Problem.Subject(kind: "app", ObjectKey(name: "a")))
+    }
+
     @Test func `two services of one app may swap their ports`() throws {
         let fixture = try F()
         try fixture.apply(

@@ -48,7 +48,7 @@ import Testing
         #expect(try fixture.refusal(F.put("a", [Self.service("a", replicas: 2)])) == nil)
         let before = try await fixture.state.query("SELECT * FROM services").rows.count
         let problem = try #require(try fixture.refusal(F.put("b", [Self.service("b", replicas: 2)])))
-        #expect(problem.detail.contains("is 3 tasks: 2 are taken, and this takes 2 more"), "\(problem)")
+        #expect(problem.detail.contains("is 3 tasks: it uses 2, and this change needs 2 more"), "\(problem)")
         #expect(try fixture.services("b").isEmpty)
         #expect(try await fixture.state.query("SELECT * FROM services").rows.count == before)
         // Also in one transaction.
@@ -101,7 +101,7 @@ import Testing
         try fixture.apply(F.put("a", [Self.service("a", replicas: 2, memory: 1 << 30)]))
         try fixture.endRollout("a", .succeeded)
         let back = Change.rollBackApp(RollBackApp(app: ObjectKey(name: "a"), release: 1))
-        #expect(try fixture.refusal(back)?.detail.contains("2 GiB are taken, and this takes 2 GiB more") == true)
+        #expect(try fixture.refusal(back)?.detail.contains("it uses 2 GiB, and this change needs 2 GiB more") == true)
     }
 
     @Test func `memory counts as it is reserved, else by its limit, and somebody has to say it`() throws {

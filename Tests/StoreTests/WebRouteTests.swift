@@ -178,6 +178,8 @@ import Testing
         #expect(try !isRefused("*.a.example", in: "default"))
         #expect(try isRefused("login.a.example", in: "team"))
         #expect(try isRefused("login.a.example/api", in: "team"))
+        let conflict = try fixture.refusal(Self.route("login.a.example", "web", in: "team"))
+        #expect(conflict?.owner == Problem.Subject.namespace("default"))
         #expect(try !isRefused("login.a.example", in: "default"), "its own it may lead elsewhere")
         #expect(try !isRefused("a.example", in: "team"), "a wildcard is for names below")
         #expect(try !isRefused("x.y.a.example", in: "team"), "and only for those right below")
