@@ -28,8 +28,7 @@ enum OpenAPIDocument {
             "info": .object([
                 "title": "Hivemind", "version": .text(version.version),
                 "description":
-                    "Times are RFC 3339 in UTC, and sizes are in bytes. Errors are application/problem+json, except "
-                    + "under /openai, which uses OpenAI's format.",
+                    "Times are RFC 3339 in UTC, and sizes are in bytes. Errors are application/problem+json, except under /openai, which uses OpenAI's format.",
                 "license": .object(["name": "Apache-2.0", "identifier": "Apache-2.0"]),
             ]),
             "servers": .array([.object(["url": "/"])]),
@@ -42,8 +41,7 @@ enum OpenAPIDocument {
                     "token": .object([
                         "type": "http", "scheme": "bearer",
                         "description":
-                            "Create a token with `hivemind auth token create`. Requests on the local socket need "
-                            + "no token.",
+                            "Create a token with `hivemind auth token create`. Requests on the local socket need no token.",
                     ])
                 ]),
             ]),
