@@ -148,7 +148,7 @@ struct EventsTests {
         let daemon = FakeDaemon().on("GET /v1/events", APIReply(status: 200, body: Array(text.utf8)))
         let result = await hivemind("events", "-o", "name", daemon: daemon)
         #expect(result.status == 1 && result.out == "config/a\n")
-        #expect(result.err.contains("hint: list what there is now"))
+        #expect(result.err.contains("hint: list the objects again"))
     }
 
     @Test func `Ctrl-C ends it with 0`() async {

@@ -71,17 +71,20 @@ struct ContextTests {
             }
             let wrong = String(repeating: "0", count: 64)
             let (foreign, seen) = await add("x", ["--address", "a", "--ca-digest", wrong, "--token", token])
-            #expect(foreign.status == 4 && foreign.err.contains("not the cluster that is meant"), "\(foreign)")
+            #expect(foreign.status == 4 && foreign.err.contains("not the expected cluster"), "\(foreign)")
             #expect(seen.allSatisfy { $0.token == nil })
             let cases: [(String, [String], String)] = [
                 ("x", ["--address", "a", "--ca-digest", digest, "--token", "hmj_0"], "to join with"),
                 ("x", ["--address", "a", "--ca-digest", digest, "--token", String(token.dropLast())], "mistyped"),
                 ("x", ["--address", "a", "--ca-digest", digest], "no terminal to ask on"),
                 ("x", ["--address", "a", "--ca-digest", "abc", "--token", token], "not a digest"),
-                ("x", ["--address", "a:b:c", "--ca-digest", digest, "--token", token], "not an address"),
+                ("x", ["--address", "a:b:c", "--ca-digest", digest, "--token", token], "invalid address"),
                 ("x", ["--ca-digest", digest, "--token", token], "address is missing"),
-                ("local", ["--address", "a", "--ca-digest", digest, "--token", token], "always this machine's"),
-                ("a b", ["--address", "a", "--ca-digest", digest, "--token", token], "not a name for a context"),
+                (
+                    "local", ["--address", "a", "--ca-digest", digest, "--token", token],
+                    "reserved for the daemon on this machine"
+                ),
+                ("a b", ["--address", "a", "--ca-digest", digest, "--token", token], "invalid context name"),
                 ("x", ["--address", "a", "--token", token], "no terminal to ask on"),
             ]
             for (name, arguments, says) in cases {
@@ -166,7 +169,7 @@ struct ContextTests {
             #expect(await target([:], "--context", "two", "--socket", "/t") == "/t")
             let unknown = await hivemind(
                 "ps", "--context", "none", daemon: daemon, options: .init(environment: environment))
-            #expect(unknown.status == 6 && unknown.err.contains("there are one, two"), "\(unknown)")
+            #expect(unknown.status == 6 && unknown.err.contains("use one of: one, two"), "\(unknown)")
             // What changes the machine itself is never sent elsewhere.
             let join = await hivemind(
                 "cluster", "join", "hmj_0", "--context", "two", daemon: daemon, options: .init(environment: environment)
@@ -180,7 +183,7 @@ struct ContextTests {
             try FileManager.default.createDirectory(
                 atPath: directory.file("a/b"), withIntermediateDirectories: true)
             let path = directory.file("a/b/contexts.json")
-            for (text, mode, says) in [("{}", 0o644, "can be read by others"), ("{", 0o600, "cannot be understood")] {
+            for (text, mode, says) in [("{}", 0o644, "accessible to other users"), ("{", 0o600, "cannot parse")] {
                 try Data(text.utf8).write(to: URL(filePath: path))
                 try FileManager.default.setAttributes([.posixPermissions: mode], ofItemAtPath: path)
                 let result = await hivemind("ps", daemon: daemon, options: .init(environment: environment))

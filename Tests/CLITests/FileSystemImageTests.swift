@@ -87,8 +87,8 @@ struct FileSystemImageTests {
                 printf '\\3757zXZ\\0 and so on' >data.tar.xz; : >empty
                 """, in: directory)
             for (file, says) in [
-                ("saved.tar", "archive of an image"), ("text", "not a tar file"), ("short.tar", "truncated"),
-                ("short.tar.gz", "corrupt or truncated"), ("data.tar.xz", "packed with xz"), ("empty", "is empty"),
+                ("saved.tar", "an image archive"), ("text", "not a tar file"), ("short.tar", "truncated"),
+                ("short.tar.gz", "corrupt or truncated"), ("data.tar.xz", "compressed with xz"), ("empty", "is empty"),
                 ("tree", "is a directory"), ("none", "cannot open"),
             ] {
                 let daemon = FakeDaemon()

@@ -74,7 +74,7 @@ struct ImageUploadTests {
             let digest = try await makeArchive(in: directory)
             let node = Node(blob: digest, replies: [Self.sent])
             let notes = try await send(directory.file("all.tar"), to: node)
-            #expect(notes == ["292.9 KiB of it are there already"])
+            #expect(notes == ["skipping 292.9 KiB that the node already has"])
             #expect(node.asked.count == 1 && node.asked[0].contains(percentEncoded(digest)), "\(node.asked)")
             let part = try #require(node.bodies.first)
             #expect(node.bodies.count == 1)
@@ -94,7 +94,7 @@ struct ImageUploadTests {
             let gone = APIReply.problem(Problem(.imageNotFound, "layer \(digest) was left out"))
             let node = Node(blob: digest, replies: [gone, Self.sent])
             let notes = try await send(directory.file("all.tar"), to: node)
-            #expect(notes.last == "the node needs all of it")
+            #expect(notes.last == "the node needs the complete image; uploading all layers")
             #expect(node.bodies.last == FileManager.default.contents(atPath: directory.file("all.tar")))
         }
     }

@@ -37,7 +37,7 @@ import Testing
             .on("GET /v1/jobs/work-5?", Self.job(.completed))
         let result = await hivemind("job", "wait", "work-5", daemon: daemon)
         #expect(result.status == 0 && result.out == "one\n", "\(result)")
-        #expect(result.err.contains("the daemon is away"))
+        #expect(result.err.contains("the daemon is unreachable"))
         // Once it is back, it is asked for what is current.
         let last = daemon.requests.map(\.path).last { $0.hasPrefix("/v1/jobs/") }
         #expect(last == "/v1/jobs/work-5")
@@ -138,7 +138,7 @@ import Testing
         let part = await printed(copies: 2, first, #"{"copy":2,"task":"t2","exit_code":3,"truncated":false}"#)
         #expect(part.status == 1 && part.out == "1\ta b\n" && part.err.contains("1 of its 2 copies"), "\(part)")
         let cut = await printed(copies: 1, #"{"copy":1,"task":"t1","result":"a","truncated":true}"#)
-        #expect(cut.status == 1 && cut.err.contains("was cut"), "\(cut)")
+        #expect(cut.status == 1 && cut.err.contains("was truncated"), "\(cut)")
     }
 
     @Test func `logs that are followed have their tail, their times and their JSON`() async {

@@ -40,7 +40,7 @@ import Testing
             let daemon = Self.daemon()
             let result = await hivemind(arguments, daemon: daemon, options: Self.options(Self.web))
             #expect(result.status == 0 && result.out.contains("app `web` runs"), "\(result)")
-            #expect(result.err.contains("containers[web].stdin: it has no input"), "\(result)")
+            #expect(result.err.contains("containers[web].stdin: the container has no standard input"), "\(result)")
             #expect(daemon.log.filter { $0.hasPrefix("PUT") } == ["PUT /v1/configs/site.motd", "PUT /v1/apps/web"])
             #expect(try daemon.written.first?.services.first?.labels[OriginLabel.kubernetes] == "kube")
         }

@@ -25,7 +25,7 @@ import Testing
         let text = try JSONText.yaml(try #require(export.objects.last))
         for word in ["Ingress", "shop.example", "/admin", "web-routed", "shop-tls"] { #expect(text.contains(word)) }
         #expect(!text.contains("vague.example"))
-        for word in ["passwords", "vague.example", "shop-tls"] {
+        for word in ["password protection", "vague.example", "shop-tls"] {
             #expect(export.losses.contains { $0.contains(word) }, "\(export.losses)")
         }
     }
@@ -102,6 +102,6 @@ import Testing
         // What only the nodes reach is not opened to the world.
         #expect(!text.contains("LoadBalancer"))
         #expect(export.losses.contains { $0.hasPrefix("store: port 127.0.0.1:5432") })
-        #expect(export.losses.contains("agent: ulimits"))
+        #expect(export.losses.contains("agent: ulimits are not exported"))
     }
 }

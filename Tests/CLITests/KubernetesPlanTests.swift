@@ -233,7 +233,7 @@ import Testing
         let ports = Dictionary(
             uniqueKeysWithValues: plan.apps.map { ($0.name, $0.services[0].ports.map(\.description)) })
         #expect(ports == ["a": ["443:8443/tcp"], "b": ["8443/tcp"], "c": ["30053:53/udp", "53/tcp"]])
-        #expect(plan.refused.isEmpty && plan.findings.contains { $0.message.contains("another app's") })
+        #expect(plan.refused.isEmpty && plan.findings.contains { $0.message.contains("used by another app") })
     }
 
     @Test(arguments: [
@@ -276,7 +276,7 @@ import Testing
             ])
         let made = plan.files.first { $0.file.name == "a.S" }
         #expect(made?.file.content.bytes == Array("http://u:open@a-api:3000".utf8))
-        #expect(plan.findings.contains { $0.message.hasPrefix("`a-api:80` is written as `a-api:3000`") })
+        #expect(plan.findings.contains { $0.message.hasPrefix("`a-api:80` is rewritten to `a-api:3000`") })
     }
 
     // MARK: - Work that ends
@@ -311,7 +311,7 @@ import Testing
         let cron = try #require(plan.crons.first)
         #expect(plan.crons.count == 1 && cron.isPaused && cron.name.count <= Validation.jobNameMax)
         // Side by side is what Kubernetes does where nothing is said.
-        #expect(cron.request.overlap == .wait && plan.findings.contains { $0.message.contains("the next one waits") })
+        #expect(cron.request.overlap == .wait && plan.findings.contains { $0.message.contains("the next job waits") })
         #expect(plan.refused.map(\.key) == ["spec.schedule"])
     }
 
@@ -344,14 +344,16 @@ import Testing
 
     @Test(
         arguments: [
-            ("just words", "not an object"), ("- a\n- b\n", "not an object"), ("name: x\n", "no `kind`"),
-            ("kind: Deployment\n", "no name"), ("kind: Deployment\nmetadata: {name: a}\n", "no containers"),
-            ("kind: Deployment\nmetadata: {name: a}\nspec: {replicas: many}\n", "whole number"),
-            ("kind: Deployment\nmetadata: {name: a}\nspec: [a]\n", "a map is wanted"),
-            ("kind: Deploymint\nmetadata: {name: a}\n", "nothing like it"),
-            ("kind: Secret\nmetadata: {name: a}\ndata: {k: '???'}\n", "not Base64"),
+            ("just words", "not a Kubernetes object"), ("- a\n- b\n", "not a Kubernetes object"),
+            ("name: x\n", "`kind` is missing"),
+            ("kind: Deployment\n", "`metadata.name` is required"),
+            ("kind: Deployment\nmetadata: {name: a}\n", "no containers"),
+            ("kind: Deployment\nmetadata: {name: a}\nspec: {replicas: many}\n", "expected an integer"),
+            ("kind: Deployment\nmetadata: {name: a}\nspec: [a]\n", "expected a map"),
+            ("kind: Deploymint\nmetadata: {name: a}\n", "kind of object is not supported"),
+            ("kind: Secret\nmetadata: {name: a}\ndata: {k: '???'}\n", "invalid Base64"),
             ("kind: ConfigMap\nmetadata: {name: a}\ndata: {k: 1}\n", "put it in quotes"),
-            ("kind: Service\nmetadata: {name: a}\nspec: {selector: {app: a}}\n", "import them together"),
+            ("kind: Service\nmetadata: {name: a}\nspec: {selector: {app: a}}\n", "include the app in the import"),
             ("kind: Pod\nmetadata: {name: a}\nspec: {containers: [{name: a}]}\n", "image: is empty"),
         ] as [(String, String)])
     func `what is not a manifest is refused with the reason`(text: String, word: String) throws {

@@ -19,7 +19,7 @@ struct LeadingOptionsTests {
         try await withTemporaryDirectory("contexts") { directory in
             let options = FakeTerminal.Options(environment: ["HIVEMIND_CONFIG_DIR": directory.path])
             let result = await hivemind("--context", "none", "ps", options: options)
-            #expect(result.status == 6 && result.err.contains("there is no context `none`"), "\(result)")
+            #expect(result.status == 6 && result.err.contains("context `none` does not exist"), "\(result)")
         }
     }
 

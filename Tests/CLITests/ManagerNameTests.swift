@@ -131,7 +131,7 @@ import Testing
         let info = await mllm("jobs get m.install", daemon)
         #expect(info.out.contains("42 % fetching on alpha") && info.out.contains("weights install a/M"), "\(info)")
         let watched = await mllm("jobs get m.install --watch", daemon)
-        #expect(watched.status == 0 && watched.err.contains("`m.install` has completed"), "\(watched)")
+        #expect(watched.status == 0 && watched.err.contains("`m.install` completed"), "\(watched)")
         #expect(await mllm("jobs cancel m.install", daemon).status == 0)
         daemon.on("GET /v1/weights/m", .ok(Self.model(.fetching)))
         let logs = await mllm("jobs logs m.install", daemon)

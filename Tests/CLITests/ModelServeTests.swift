@@ -87,7 +87,8 @@ import Testing
         // What is commented out can be taken in.
         let all = text.split(separator: "\n").dropFirst().map { $0.hasPrefix("# ") ? $0.dropFirst(2) : $0 }
         let whole = try ModelServeFile(Array(all.joined(separator: "\n").utf8), file: "a.yaml")
-        #expect(!whole.faults.contains { $0.what.message.contains("does not exist") }, "\(whole.faults.map(\.text))")
+        #expect(
+            !whole.faults.contains { $0.what.message.contains("is not a valid key") }, "\(whole.faults.map(\.text))")
         #expect(await model("init", "--runtime", "vlm").status == 2)
     }
 
@@ -153,7 +154,8 @@ import Testing
         let text = "name: web\nruntime: vllm\nweigths: qwen\nresources: {cpu: 2}\nreplicas: two\nenv: {A: 1.10}\n"
         let faults = try ModelServeFile(Array(text.utf8), file: "a.yaml").faults
         let unknown = try #require(faults.first)
-        #expect(unknown.text == "a.yaml:3: `weigths` does not exist" && unknown.what.hint == "did you mean `weights`?")
+        #expect(
+            unknown.text == "a.yaml:3: `weigths` is not a valid key" && unknown.what.hint == "did you mean `weights`?")
         #expect(faults.contains { $0.what.key == "cpu" && $0.what.hint == "did you mean `cpus`?" })
         #expect(faults.contains { $0.place.line == 5 } && faults.contains { $0.place.line == 6 }, "\(faults)")
         #expect(try !ModelServeFile([], file: "a").faults.isEmpty)

@@ -50,7 +50,7 @@ struct ProjectBuildTests {
         let none = try await run("app", "build", "db")
         #expect(none.result.status == 0 && none.result.err.contains("nothing to build") && none.sent.isEmpty, "\(none)")
         let unknown = try await run("app", "build", "wroker")
-        #expect(unknown.result.status == 2 && unknown.result.err.contains("there are "), "\(unknown)")
+        #expect(unknown.result.status == 2 && unknown.result.err.contains("use one of: "), "\(unknown)")
     }
 
     @Test func `an image gets all its names, or that of its directory`() async throws {

@@ -160,9 +160,10 @@ import Testing
         let services = "  a: {image: a, ports: ['81:80']}\n  b: {image: b, ports: ['81:80']}\n"
         try directory.write("name: a\nservices:\n\(services)", to: "compose.yaml")
         let shown = await hivemind(["app", "config", directory.path, "--services"], daemon: FakeDaemon())
-        #expect(shown.status == 0 && shown.out == "a\nb\n" && shown.err.contains("taken by `a`"), "\(shown)")
+        #expect(
+            shown.status == 0 && shown.out == "a\nb\n" && shown.err.contains("already published by `a`"), "\(shown)")
         let judged = await hivemind(["app", "config", directory.path, "--quiet"], daemon: FakeDaemon())
-        #expect(judged.status == 2 && judged.err.contains("taken by `a`"), "\(judged)")
+        #expect(judged.status == 2 && judged.err.contains("already published by `a`"), "\(judged)")
     }
 
     @Test func `labels of a deploy are read as those that Traefik has in a swarm`() throws {

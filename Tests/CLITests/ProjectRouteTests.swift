@@ -97,17 +97,17 @@ import Testing
     @Test(
         arguments: [
             ("x-hivemind: {routes: [shop_.example..com]}", "domain"),
-            ("x-hivemind: {routes: [{port: 80}]}", "no domain"),
-            ("x-hivemind: {routes: [{domain: a.example, prot: 80}]}", "no `prot`"),
+            ("x-hivemind: {routes: [{port: 80}]}", "needs a domain"),
+            ("x-hivemind: {routes: [{domain: a.example, prot: 80}]}", "unknown route key `prot`"),
             ("x-hivemind: {routes: [{domain: a.example, port: http}]}", "port"),
             ("x-hivemind: {routes: [{domain: a.example, https: maybe}]}", "auto, only or off"),
             ("x-hivemind: {routes: [{domain: a.example, timeout: 5}]}", "timeout"),
             ("x-hivemind: {routes: [{domain: a.example, redirect: there}]}", "redirect"),
-            ("x-hivemind: {routes: [a.example, A.example]}", "twice"),
-            ("x-hivemind: {routes: [{domain: a.example, weights: {b: 1}}]}", "specify the weight"),
-            ("x-hivemind: {routes: [{domain: a.example, weights: 5}]}", "no map"),
+            ("x-hivemind: {routes: [a.example, A.example]}", "duplicate route"),
+            ("x-hivemind: {routes: [{domain: a.example, weights: {b: 1}}]}", "own app `a` is missing"),
+            ("x-hivemind: {routes: [{domain: a.example, weights: 5}]}", "must be a map"),
             ("x-hivemind: {routes: [{domain: a.example, match_headers: {X Y: a}}]}", "invalid header name"),
-            ("x-hivemind: {domains: [a.example]}", "no such key"), ("x-hivemind: [a.example]", "routes:"),
+            ("x-hivemind: {domains: [a.example]}", "unknown key"), ("x-hivemind: [a.example]", "routes:"),
         ] as [(String, String)])
     func `an entry that cannot be is refused with the reason`(line: String, words: String) throws {
         let plan = try Self.plan("name: a\nservices:\n  a:\n    image: a\n    \(line)\n")
@@ -184,8 +184,8 @@ import Testing
     }
 
     @Test(arguments: [
-        ("{before_release: a && b}", "no shell reads"), ("{before_release: {a: b}}", "no command"),
-        ("{before_release_timeout: 1m}", "of no command"), ("{update_mode: green}", "blue-green"),
+        ("{before_release: a && b}", "no shell reads"), ("{before_release: {a: b}}", "expected a command"),
+        ("{before_release_timeout: 1m}", "requires before_release"), ("{update_mode: green}", "blue-green"),
         ("{keep_old: long}", "keep_old"), ("{balance: least}", "round-robin"),
     ])
     func `what says nothing of a release is refused`(value: String, words: String) throws {

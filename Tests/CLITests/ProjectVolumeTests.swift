@@ -127,7 +127,7 @@ import Testing
         let text = "name: a\nservices: {a: {image: a, volumes: ['./data:/data', './conf:/conf']}}\n"
         let plan = try Self.plan(text, files: ["data/in/.gitkeep": "", "conf/.gitkeep": "", "conf/a.conf": "1"])
         #expect(Self.sources(plan) == [.volume("a-data"), .volume("a-conf")], "\(plan.findings)")
-        #expect(plan.findings.first { $0.key == "volumes[/data]" }?.message.contains("nothing in it") == true)
+        #expect(plan.findings.first { $0.key == "volumes[/data]" }?.message.contains("the directory is empty") == true)
         #expect(plan.services.first?.configs?.compactMap(\.target).contains("/conf/a.conf") == true)
     }
 
@@ -158,7 +158,8 @@ import Testing
     }
 
     @Test(arguments: [
-        ("'/proc:/x:rslave'", "volumes[/x]", "later"), ("'data:/x:nocopy'", "volumes[/x]", "what the image has"),
+        ("'/proc:/x:rslave'", "volumes[/x]", "later"),
+        ("'data:/x:nocopy'", "volumes[/x]", "filled with the image's files"),
     ])
     func `an option of a mount that has no effect is named`(mount: String, key: String, words: String) throws {
         let text = "name: a\nservices: {a: {image: a, volumes: [\(mount)]}}\nvolumes: {data: {}}\n"

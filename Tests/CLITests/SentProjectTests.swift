@@ -39,7 +39,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("env_file: web.env", "./web.env"), ("volumes: ['./site:/srv']", "./site"), ("build: .", "name an image"),
+        ("env_file: web.env", "./web.env"), ("volumes: ['./site:/srv']", "./site"), ("build: .", "specify an image"),
         ("secrets: [key]", "./key.txt"), ("volumes: ['${PWD}/site:/srv']", "./site"),
     ])
     func `what needs other files is refused by name, and nothing is left to deploy`(key: String, says: String) {
@@ -112,7 +112,10 @@ import Testing
     @Test func `volumes from elsewhere have to be there`() {
         let text =
             "name: a\nservices: {web: {image: nginx, volumes: ['x:/x']}}\nvolumes: {x: {external: true, name: old}}"
-        #expect(check(text).findings.contains { $0.verdict == .refused && $0.message.contains("no volume `old`") })
+        #expect(
+            check(text).findings.contains {
+                $0.verdict == .refused && $0.message.contains("volume `old` does not exist")
+            })
         #expect(check(text, volumes: ["old"]).services.count == 1)
     }
 }

@@ -60,7 +60,7 @@ struct ServiceWordTests {
                 #expect(try daemon.written.first?.services.map(\.name).sorted() == names)
             }
             let strange = await hivemind(["up", "frnt"], daemon: daemon(nil), options: options)
-            #expect(strange.status == 2 && strange.err.contains("there is no service `frnt`"), "\(strange)")
+            #expect(strange.status == 2 && strange.err.contains("`frnt` is neither a service"), "\(strange)")
             // Its image may be built there.
             _ = try directory.subdirectory("db")
             let built = daemon(nil)

@@ -102,17 +102,20 @@ import Testing
 
     @Test func `a session that breaks off is no success`() async {
         let result = await hivemind("exec", "web", "ls", daemon: daemon(.output([65])))
-        #expect(result.status == 3 && result.err.contains("broke off"), "\(result)")
+        #expect(result.status == 3 && result.err.contains("lost the connection"), "\(result)")
     }
 
     @Test(arguments: [
-        (["exec"], "no"), (["exec", "web"], "which program"), (["exec", "web.", "ls"], "names no replica"),
+        (["exec"], "no app specified"), (["exec", "web"], "no command specified"),
+        (["exec", "web.", "ls"], "names no replica"),
         (["exec", "--privileged", "web", "ls"], "unknown option `--privileged`"),
-        (["cp", "a", "b"], "neither side"), (["cp", "web:/a", "db:/b"], "both sides"),
-        (["port-forward", "web", "80:x"], "not a pair of ports"),
-        (["port-forward", "web", "0"], "not a pair of ports"),
-        (["port-forward", "web", "80", "--address", "here"], "not an IPv4 address"), (["run"], "which image"),
-        (["run", "--rm", "--restart", "always", "busybox:1"], "it never does"),
+        (["cp", "a", "b"], "neither the source nor the destination"),
+        (["cp", "web:/a", "db:/b"], "between two containers"),
+        (["port-forward", "web", "80:x"], "invalid port mapping"),
+        (["port-forward", "web", "0"], "invalid port mapping"),
+        (["port-forward", "web", "80", "--address", "here"], "expected an IPv4 address"),
+        (["run"], "no image specified"),
+        (["run", "--rm", "--restart", "always", "busybox:1"], "would never be removed"),
     ])
     func `what is no order is refused before anything happens`(words: [String], says: String) async {
         let daemon = FakeDaemon()

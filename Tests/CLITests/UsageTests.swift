@@ -110,7 +110,7 @@ struct UsageTests {
         let daemon = FakeDaemon().on("GET /v1/apps", APIReply(status: 200, body: Array("[]".utf8)))
         let result = await hivemind("app", "ls", daemon: daemon)
         #expect(result.status == 1)
-        #expect(result.err.contains("cannot be understood"))
+        #expect(result.err.contains("cannot parse the daemon's response"))
     }
 
     @Test func `control characters of a message do not reach the terminal`() async {

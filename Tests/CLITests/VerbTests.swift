@@ -131,7 +131,7 @@ struct VerbTests {
         var reply = APIReply.ok(ItemList<TaskView>(items: [], index: 1))
         reply.headers["hivemind-leaderless-milliseconds"] = "12345"
         let result = await hivemind("ps", "-o", "json", daemon: FakeDaemon().on("GET /v1/tasks", reply))
-        #expect(result.status == 0 && result.err.contains("has known no leader for 12 s"), "\(result)")
+        #expect(result.status == 0 && result.err.contains("has had no leader for 12 s"), "\(result)")
         #expect(!result.out.contains("leader"))
     }
 

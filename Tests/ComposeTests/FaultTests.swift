@@ -7,26 +7,26 @@ import Testing
 @Suite struct FaultTests {
     @Test(
         arguments: [
-            ("prots: ['80']", "services.web.prots: no such key\nhint: did you mean `ports`?"),
-            ("enviroment: {}", "services.web.enviroment: no such key\nhint: did you mean `environment`?"),
-            ("depends-on: [a]", "services.web.depends-on: no such key\nhint: did you mean `depends_on`?"),
-            ("replicas: 2", "services.web.replicas: no such key\nhint: it stands under `deploy`"),
-            ("interval: 2s", "services.web.interval: no such key\nhint: it stands under `healthcheck`"),
+            ("prots: ['80']", "services.web.prots: unknown key\nhint: did you mean `ports`?"),
+            ("enviroment: {}", "services.web.enviroment: unknown key\nhint: did you mean `environment`?"),
+            ("depends-on: [a]", "services.web.depends-on: unknown key\nhint: did you mean `depends_on`?"),
+            ("replicas: 2", "services.web.replicas: unknown key\nhint: move the key under `deploy`"),
+            ("interval: 2s", "services.web.interval: unknown key\nhint: move the key under `healthcheck`"),
             (
                 "healthcheck:\n  image: 2s",
-                "services.web.healthcheck.image: no such key\nhint: it is a key of a service"
+                "services.web.healthcheck.image: unknown key\nhint: move the key directly under the service"
             ),
-            ("whatever: 1", "services.web.whatever: no such key\nhint: remove it, or begin it with `x-`"),
-            ("ports: 80:80", "services.web.ports: wants a list, not `80:80`"),
+            ("whatever: 1", "services.web.whatever: unknown key\nhint: remove the key, or prefix it with `x-`"),
+            ("ports: 80:80", "services.web.ports: expected a list, got `80:80`"),
             ("ports:", "services.web.ports: the key has no value"),
-            ("image2: a", "services.web.image2: no such key\nhint: did you mean `image`?"),
-            ("user: [a]", "services.web.user: wants a text, not a list"),
-            ("environment: a", "services.web.environment: wants a map, not `a`"),
-            ("environment: {A: [b]}", "services.web.environment.A: wants a text, not a list"),
-            ("deploy: {replicas: two}", "services.web.deploy.replicas: wants a whole number, not `two`"),
+            ("image2: a", "services.web.image2: unknown key\nhint: did you mean `image`?"),
+            ("user: [a]", "services.web.user: expected a string, got a list"),
+            ("environment: a", "services.web.environment: expected a map, got `a`"),
+            ("environment: {A: [b]}", "services.web.environment.A: expected a string, got a list"),
+            ("deploy: {replicas: two}", "services.web.deploy.replicas: expected an integer, got `two`"),
             (
                 "healthcheck: yes",
-                "services.web.healthcheck: wants a map, not `yes`\nhint: write `key: value`, indented, with one of: test"
+                "services.web.healthcheck: expected a map, got `yes`\nhint: add indented `key: value` entries; valid keys include test"
             ),
             ("command: [a, ]\nports: [, ]", "did not find expected node content"),
         ] as [(String, String)])
@@ -37,17 +37,17 @@ import Testing
 
     @Test(
         arguments: [
-            ("ports: [{published: 80}]", "ports[0]: the `target` is missing"),
-            ("secrets: [{target: a}]", "secrets[0]: the `source` is missing"),
-            ("configs: [{target: /a}]", "configs[0]: the `source` is missing"),
-            ("build: {context: ., secrets: [{target: a}]}", "build.secrets[0]: the `source` is missing"),
-            ("devices: [{source: /dev/a}]", "devices[0]: the `target` is missing"),
-            ("ulimits: {nofile: {soft: 100}}", "ulimits.nofile: the `hard` is missing"),
-            ("env_file: [{required: false}]", "env_file[0]: the `path` is missing"),
-            ("gpus: [{count: 1, device_ids: ['0']}]", "gpus[0]: `count` and `device_ids` exclude each other"),
+            ("ports: [{published: 80}]", "ports[0]: `target` is required"),
+            ("secrets: [{target: a}]", "secrets[0]: `source` is required"),
+            ("configs: [{target: /a}]", "configs[0]: `source` is required"),
+            ("build: {context: ., secrets: [{target: a}]}", "build.secrets[0]: `source` is required"),
+            ("devices: [{source: /dev/a}]", "devices[0]: `target` is required"),
+            ("ulimits: {nofile: {soft: 100}}", "ulimits.nofile: `hard` is required"),
+            ("env_file: [{required: false}]", "env_file[0]: `path` is required"),
+            ("gpus: [{count: 1, device_ids: ['0']}]", "gpus[0]: `count` and `device_ids` cannot be used together"),
             (
                 "deploy: {resources: {reservations: {devices: [{count: all, device_ids: ['0'], capabilities: [gpu]}]}}}",
-                "deploy.resources.reservations.devices[0]: `count` and `device_ids` exclude each other"
+                "deploy.resources.reservations.devices[0]: `count` and `device_ids` cannot be used together"
             ),
         ] as [(String, String)])
     func `an entry without what it is about is an error, not nothing`(lines: String, message: String) {
@@ -56,14 +56,14 @@ import Testing
     }
 
     @Test func `keys at the left are looked at, too`() {
-        #expect(fault("service: {a: {image: b}}").contains("service: no such key\nhint: did you mean `services`?"))
+        #expect(fault("service: {a: {image: b}}").contains("service: unknown key\nhint: did you mean `services`?"))
         #expect(
             fault("web:\n  image: a\n").contains(
-                "/app/compose.yaml:1: web: no such key\nhint: a service stands under `services`"))
-        #expect(fault("services:\n  a:\n  image: b\n").contains("services.image: wants a map, not `b`"))
-        #expect(fault("services:\n  a:\n").contains("/app/compose.yaml:2: services.a: the service says nothing"))
-        #expect(fault("services: {}\n").contains("there are no services"))
-        #expect(fault("").contains("there are no services"))
+                "/app/compose.yaml:1: web: unknown key\nhint: indent the service under `services`"))
+        #expect(fault("services:\n  a:\n  image: b\n").contains("services.image: expected a map, got `b`"))
+        #expect(fault("services:\n  a:\n").contains("/app/compose.yaml:2: services.a: the service definition is empty"))
+        #expect(fault("services: {}\n").contains("no services are defined"))
+        #expect(fault("").contains("no services are defined"))
         #expect(
             fault("services: {a: {user: b}}").contains("services.a: the service has neither an `image` nor a `build`"))
     }
@@ -71,7 +71,7 @@ import Testing
     @Test func `independent faults come together, ten at most`() {
         let lines = (0..<30).map { "no\($0)thing: 1" }.joined(separator: "\n")
         let text = fault(web(lines))
-        #expect(text.split(separator: "\n").filter { $0.contains("no such key") }.count == 10)
+        #expect(text.split(separator: "\n").filter { $0.contains("unknown key") }.count == 10)
         #expect(text.contains("compose.yaml:4: ") && text.contains("compose.yaml:13: "))
         var samples = Samples(["a.yaml": web("prts: 1"), "b.yaml": web("usr: 1")])
         samples.request.files = ["a.yaml", "b.yaml"]
@@ -82,8 +82,9 @@ import Testing
     @Test func `services that wait for each other never start`() {
         let text =
             "services:\n  a: {image: a, depends_on: [b]}\n  b: {image: b, links: ['c:x']}\n  c: {image: c, network_mode: 'service:a'}\n"
-        #expect(fault(text) == "/app/compose.yaml:2: services.a.depends_on: services wait for each other: a, b, c, a")
-        #expect(fault("services: {a: {image: a, depends_on: [a]}}").contains("wait for each other: a, a"))
+        #expect(
+            fault(text) == "/app/compose.yaml:2: services.a.depends_on: dependency cycle between services: a, b, c, a")
+        #expect(fault("services: {a: {image: a, depends_on: [a]}}").contains("cycle between services: a, a"))
     }
 
     @Test func `links, shared namespaces and volumes_from are dependencies`() throws {
@@ -103,21 +104,21 @@ import Testing
     @Test func `what a service depends on must exist`() {
         #expect(
             fault(web("depends_on: [bd]") + "  db: {image: a}\n").contains(
-                "services.web.depends_on: there is no service `bd`\nhint: did you mean `db`?"))
+                "services.web.depends_on: service `bd` is not defined\nhint: did you mean `db`?"))
         #expect(
             fault(web("depends_on: {db: {condition: healthy}}") + "  db: {image: a}\n").contains(
-                "services.web.depends_on.db: `healthy` is not a condition"))
+                "services.web.depends_on.db: invalid condition `healthy`"))
     }
 
     @Test func `two services cannot have one port`() throws {
         let other = "  two:\n    image: a\n    ports:\n      - "
         #expect(
             fault(web("ports: ['8080:80']") + other + "8080:81\n") == """
-                /app/compose.yaml:8: services.two.ports[0]: the port 8080 of the host is taken by `web`
-                hint: publish it on another port, as "8081:81"
+                /app/compose.yaml:8: services.two.ports[0]: host port 8080 is already published by `web`
+                hint: publish another host port, such as "8081:81"
                 """)
-        #expect(fault(web("ports: ['127.0.0.1:80:80']") + other + "80:80\n").contains("taken by `web`"))
-        #expect(fault(web("ports: ['80:80', '80:81']")).contains("taken by the same service"))
+        #expect(fault(web("ports: ['127.0.0.1:80:80']") + other + "80:80\n").contains("already published by `web`"))
+        #expect(fault(web("ports: ['80:80', '80:81']")).contains("already published by the same service"))
         for free in ["8080:80/udp", "127.0.0.2:8080:80", "8080-8090:80", "8080"] {
             _ = try project(web("ports: ['127.0.0.1:8080:80']") + other + free + "\n")
         }
@@ -126,26 +127,26 @@ import Testing
     @Test func `two services cannot have one container name, nor two replicas`() {
         #expect(
             fault(web("container_name: c") + "  b: {image: a, container_name: c}\n").contains(
-                "services.b.container_name: `web` is called `c`, too"))
+                "services.b.container_name: container name `c` is already used by service `web`"))
         #expect(
             fault(web("container_name: c\nscale: 2")).contains(
-                "services.web.scale: 2 replicas cannot all be called `c`"))
+                "services.web.scale: 2 replicas cannot share the container name `c`"))
     }
 
     @Test(
         arguments: [
-            ("scale: 2\ndeploy: {replicas: 3}", "`scale` and `deploy.replicas` say different things"),
+            ("scale: 2\ndeploy: {replicas: 3}", "`scale` and `deploy.replicas` have different values"),
             (
                 "mem_limit: 1g\ndeploy: {resources: {limits: {memory: 2g}}}",
-                "`mem_limit` and `deploy.resources.limits.memory` say"
+                "`mem_limit` and `deploy.resources.limits.memory` have different values"
             ),
-            ("network_mode: host\nnetworks: [default]", "`network_mode` and `networks` exclude each other"),
+            ("network_mode: host\nnetworks: [default]", "`network_mode` and `networks` cannot be used together"),
             ("networks: [no]", "`no` is not declared under `networks`"),
             ("secrets: [no]", "`no` is not declared under `secrets`"),
-            ("scale: -1", "there cannot be -1 replicas"),
-            ("volumes: ['./a:/x', {type: bind, target: /y}]", "the `source` is missing"),
-            ("volumes: [{source: a, target: /x}]", "the `type` is missing"),
-            ("tmpfs: /x\nvolumes: ['./a:/x/']", "two things are mounted at `/x`"),
+            ("scale: -1", "invalid number of replicas: -1"),
+            ("volumes: ['./a:/x', {type: bind, target: /y}]", "`source` is required"),
+            ("volumes: [{source: a, target: /x}]", "`type` is required"),
+            ("tmpfs: /x\nvolumes: ['./a:/x/']", "duplicate mount point `/x`"),
         ] as [(String, String)])
     func `what contradicts itself is refused`(lines: String, message: String) {
         #expect(fault(web(lines)).contains(message))
@@ -161,10 +162,10 @@ import Testing
     @Test func `secrets and configs need bytes`() {
         #expect(
             fault(web("secrets: [s]") + "secrets: {s: {name: a}}").contains(
-                "secrets.s: nothing says where the bytes are"))
+                "secrets.s: no source is specified for the content"))
         #expect(
             fault(web("configs: [c]") + "configs: {c: {file: a, content: b}}").contains(
-                "configs.c: file and content exclude each other"))
+                "configs.c: file and content cannot be used together"))
     }
 
     @Test func `a thousand services are no trouble, and a chain of them ends somewhere`() throws {
@@ -173,7 +174,7 @@ import Testing
         #expect(try project(text).services.count == 1001)
         let chain = (1...200).reversed().map { "  s\($0): {extends: s\($0 - 1)}\n" }.joined()
         #expect(
-            fault("services:\n" + chain + "  s0: {image: a}\n").contains("more than 100 services extend one another"))
+            fault("services:\n" + chain + "  s0: {image: a}\n").contains("chain is longer than 100 services"))
     }
 
     @Test func `host network and ports together are taken: many files have both`() throws {
@@ -184,10 +185,10 @@ import Testing
 
     @Test func `two wrong keys in one line are two faults, and a wrong anchor is one`() {
         #expect(
-            fault(web("deploy: {a1: 1, b2: 2}")).split(separator: "\n").filter { $0.contains("no such key") }.count == 2
+            fault(web("deploy: {a1: 1, b2: 2}")).split(separator: "\n").filter { $0.contains("unknown key") }.count == 2
         )
         let text = "x-a: &a {image: a, prots: []}\nservices:\n  one: {<<: *a}\n  two: {<<: *a}\n"
-        #expect(fault(text).split(separator: "\n").filter { $0.contains("no such key") }.count == 1)
+        #expect(fault(text).split(separator: "\n").filter { $0.contains("unknown key") }.count == 1)
     }
 
     /// Files as they are while somebody types: they are read, or refused, and nothing else.

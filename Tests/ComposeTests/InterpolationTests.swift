@@ -65,7 +65,9 @@ import Testing
     @Test func `a variable that is nowhere set is empty, with one remark`() throws {
         let project = try project(web("user: \"${UID}:${GID}\"\nhostname: a$UID"))
         #expect(project.services[0].user == ":")
-        #expect(project.remarks.map(\.message) == ["UID", "GID"].map { "`\($0)` is not set and was taken as empty" })
+        #expect(
+            project.remarks.map(\.message)
+                == ["UID", "GID"].map { "environment variable `\($0)` is not set and defaults to an empty string" })
         #expect(project.remarks[0].service == "web")
         #expect(project.remarks[0].key == "services.web.user")
         #expect(project.remarks[0].place?.line == 4)
@@ -75,8 +77,8 @@ import Testing
         let text = web("tty: true") + "  off:\n    image: ${MUST:?tell me}\n    profiles: [x]\n"
         #expect(
             fault(text) == """
-                /app/compose.yaml:6: services.off.image: `MUST` is not set: tell me
-                hint: set MUST, in the shell or in `.env`
+                /app/compose.yaml:6: services.off.image: environment variable `MUST` is not set: tell me
+                hint: set MUST in the shell or in `.env`
                 """)
     }
 

@@ -129,7 +129,7 @@ import Testing
 
     @Test func `a mistyped tag says nothing, with a remark`() throws {
         let project = try project(web("ports: !rest []"))
-        #expect(project.remarks.map(\.message) == ["the tag `!rest` says nothing; `!reset` exists"])
+        #expect(project.remarks.map(\.message) == ["unknown tag `!rest` is ignored; did you mean `!reset`?"])
     }
 
     @Test func `paths of all files are relative to the directory of the first`() throws {

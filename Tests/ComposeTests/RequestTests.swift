@@ -24,7 +24,7 @@ import Testing
         #expect(project.name == "app")
         #expect(
             project.remarks.map(\.message) == [
-                "`/app/docker-compose.yml` is not read: `/app/compose.yml` is there, too"
+                "`/app/docker-compose.yml` is ignored because `/app/compose.yml` also exists"
             ])
     }
 
@@ -36,12 +36,14 @@ import Testing
     }
 
     @Test func `no file at all says what to do`() {
-        #expect(Samples([:]).fault() == "there is no compose.yaml in `/app` or above\nhint: name the file with -f")
+        #expect(
+            Samples([:]).fault()
+                == "no compose.yaml found in `/app` or its parent directories\nhint: specify the file with -f")
         var samples = Samples([:])
         samples.request.files = ["no.yaml"]
-        #expect(samples.fault() == "the file `/app/no.yaml` does not exist")
+        #expect(samples.fault() == "file `/app/no.yaml` does not exist")
         samples.directories = ["/app/no.yaml"]
-        #expect(samples.fault() == "`/app/no.yaml` is a directory, and a file is wanted")
+        #expect(samples.fault() == "`/app/no.yaml` is a directory, not a file")
     }
 
     @Test func `standard input is a file, too`() throws {
@@ -83,29 +85,30 @@ import Testing
         #expect(try samples.load().leftOut.isEmpty)
         samples.request.environment["COMPOSE_DISABLE_ENV_FILE"] = "1"
         samples.request.environment["COMPOSE_FILE"] = nil
-        #expect(samples.fault().contains("there is no compose.yaml"))
+        #expect(samples.fault().contains("no compose.yaml found"))
     }
 
     @Test func `a .env that is a directory is an error, but for an environment of Python`() throws {
         var samples = Samples(["compose.yaml": "services: {a: {image: \"a$X\"}}"])
         samples.directories = ["/app/.env"]
-        #expect(samples.fault() == "`/app/.env` is a directory, and a file is wanted")
+        #expect(samples.fault() == "`/app/.env` is a directory, not a file")
         samples.files["/app/.env/pyvenv.cfg"] = []
         #expect(try samples.load().remarks.map(\.code) == [.ignored, .unsetVariable])
         samples.request.environmentFiles = [".env"]
-        #expect(samples.fault() == "`/app/.env` is a directory, and a file is wanted")
+        #expect(samples.fault() == "`/app/.env` is a directory, not a file")
         samples.request.environmentFiles = []
         samples.files["/app/compose.yaml"] = Array(web("env_file: .env").utf8)
         #expect(
             samples.fault()
-                == "/app/compose.yaml:4: services.web.env_file[0]: `/app/.env` is a directory, and a file is wanted")
+                == "/app/compose.yaml:4: services.web.env_file[0]: `/app/.env` is a directory, not a file")
     }
 
     @Test func `a fault in .env names its line`() {
         let samples = Samples(["compose.yaml": one, ".env": "A=1\nB C"])
         #expect(
             samples.fault()
-                == "/app/.env:2: `C` follows the name `B`\nhint: write NAME=value; a value with blanks is fine")
+                == "/app/.env:2: unexpected `C` after the name `B`\nhint: use the format NAME=value; the value may contain spaces"
+        )
     }
 
     // MARK: Names
@@ -121,7 +124,7 @@ import Testing
         samples.request.projectName = "option"
         #expect(try samples.load().name == "option")
         samples.request.projectName = "No Name"
-        #expect(samples.fault().hasSuffix("hint: write `noname`"))
+        #expect(samples.fault().hasSuffix("hint: use `noname`"))
     }
 
     @Test func `names of services and volumes stay as they are written`() throws {
@@ -129,7 +132,7 @@ import Testing
         let project = try project(text)
         #expect(project.services[0].name == "Web_server.1")
         #expect(project.volumes.map(\.realName) == ["app_My_Data"])
-        #expect(fault("services: {\"a b\": {image: a}}").contains("the name of a service has letters"))
+        #expect(fault("services: {\"a b\": {image: a}}").contains("a service name may contain only letters"))
     }
 
     @Test func `real names have the project in front, unless the file says otherwise`() throws {
@@ -189,7 +192,7 @@ import Testing
             """
         ])
         samples.request.profiles = ["*"]
-        #expect(samples.fault().contains("is called `ai`, too"))
+        #expect(samples.fault().contains("container name `ai` is already used"))
         samples.request.isForNames = true
         #expect(try samples.load().services.map(\.name) == ["cpu", "gpu", "web"])
 
@@ -203,15 +206,15 @@ import Testing
     @Test func `a service that does not exist is not found in silence`() {
         var samples = Samples(["compose.yaml": Self.profiled])
         samples.request.services = ["wbe"]
-        #expect(samples.fault() == "services: there is no service `wbe`\nhint: did you mean `web`?")
+        #expect(samples.fault() == "services: service `wbe` is not defined\nhint: did you mean `web`?")
     }
 
     @Test func `to depend on a service that is off is an error, unless it may be missing`() throws {
         let off = "  db:\n    image: db\n    profiles: [data]\n"
         #expect(
             fault(web("depends_on:\n  - db") + off) == """
-                /app/compose.yaml:5: services.web.depends_on: the service `db` is off
-                hint: turn it on with --profile data, or write `required: false`
+                /app/compose.yaml:5: services.web.depends_on: service `db` is not enabled
+                hint: enable it with --profile data, or set `required: false`
                 """)
         let service = try service("depends_on:\n  db: {condition: service_started, required: false}", below: off)
         #expect(service.dependencies.isEmpty)

@@ -60,15 +60,15 @@ import Testing
     @Test func `one and nothing are no booleans`() {
         #expect(
             fault(web("privileged: 1")).contains(
-                "compose.yaml:4: services.web.privileged: wants true or false, not `1`"))
-        #expect(fault(web("privileged: ${NOTHING}")).contains("wants true or false, not ``"))
+                "compose.yaml:4: services.web.privileged: expected true or false, got `1`"))
+        #expect(fault(web("privileged: ${NOTHING}")).contains("expected true or false, got ``"))
     }
 
     @Test func `what comes out of a variable becomes what the key needs`() throws {
         let service = try service("deploy:\n  replicas: ${N:-2}\nmem_limit: ${M}", environment: ["M": "64m"])
         #expect(service.replicas == 2)
         #expect(service.memoryBytes == 64 << 20)
-        #expect(fault(web("scale: ${N}")).contains("wants a whole number, not ``"))
+        #expect(fault(web("scale: ${N}")).contains("expected an integer, got ``"))
     }
 
     @Test(arguments: [
@@ -82,7 +82,7 @@ import Testing
 
     @Test func `2Gi is not a size`() {
         let message = fault(web("mem_limit: 2Gi"))
-        #expect(message.contains("services.web.mem_limit: wants a size, not `2Gi`\nhint: write `2Gib`, or `2G`"))
+        #expect(message.contains("services.web.mem_limit: expected a size, got `2Gi`\nhint: use `2Gib` or `2G`"))
     }
 
     @Test(arguments: [
@@ -94,7 +94,7 @@ import Testing
     }
 
     @Test func `a number alone is not a duration`() {
-        #expect(fault(web("stop_grace_period: 10")).contains("hint: a unit is missing: write 10s"))
+        #expect(fault(web("stop_grace_period: 10")).contains("hint: add a unit, such as 10s"))
     }
 
     @Test func `CPUs may be text or number`() throws {

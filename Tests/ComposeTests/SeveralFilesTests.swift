@@ -52,27 +52,27 @@ import Testing
             "compose.yaml": "services:\n  web:\n    extends: {file: b.yaml, service: base}",
             "b.yaml": "services:\n  base: {image: a, volumes: ['data:/a']}\nvolumes: {data: }",
         ])
-        #expect(samples.fault().hasPrefix("/app/b.yaml:2: services.web.volumes[0]: the volume `data` is not declared"))
+        #expect(samples.fault().hasPrefix("/app/b.yaml:2: services.web.volumes[0]: volume `data` is not declared"))
     }
 
     @Test func `what cannot be extended names file, line and key`() {
         #expect(
             fault(web("extends: bse") + "  base: {image: a}\n") == """
-                /app/compose.yaml:4: services.web.extends: there is no service `bse` in /app/compose.yaml
+                /app/compose.yaml:4: services.web.extends: service `bse` is not defined in /app/compose.yaml
                 hint: did you mean `base`?
                 """)
         #expect(
             fault("services:\n  a: {extends: b}\n  b: {extends: a}\n")
-                == "/app/compose.yaml:2: services.a.extends: services extend each other: "
-                + "`a` of /app/compose.yaml, `b` of /app/compose.yaml, `a` of /app/compose.yaml")
+                == "/app/compose.yaml:2: services.a.extends: cycle in `extends`: "
+                + "`a` in /app/compose.yaml, `b` in /app/compose.yaml, `a` in /app/compose.yaml")
         #expect(
             fault(web("extends: {file: no.yaml, service: a}")).hasPrefix(
-                "/app/compose.yaml:4: services.web.extends: the file `/app/no.yaml` does not exist"))
+                "/app/compose.yaml:4: services.web.extends: file `/app/no.yaml` does not exist"))
         let samples = Samples([
             "compose.yaml": web("extends: {file: b.yaml, service: b}"),
             "b.yaml": "services:\n  b: {extends: {file: compose.yaml, service: web}}",
         ])
-        #expect(samples.fault().contains("services extend each other"))
+        #expect(samples.fault().contains("cycle in `extends`"))
     }
 
     // MARK: include
@@ -154,17 +154,19 @@ import Testing
     @Test func `what cannot be included names file, line and key`() {
         #expect(
             fault("include:\n  - no.yaml\n").hasPrefix(
-                "/app/compose.yaml:2: include[0]: the file `/app/no.yaml` does not exist"))
-        #expect(fault("include: ['https://x.org/a.yaml']").contains("is not fetched\nhint: download the file"))
+                "/app/compose.yaml:2: include[0]: file `/app/no.yaml` does not exist"))
+        #expect(
+            fault("include: ['https://x.org/a.yaml']").contains(
+                "remote file `https://x.org/a.yaml`\nhint: download the file"))
         let samples = Samples([
             "compose.yaml": "include: [b.yaml]", "b.yaml": "include: [c.yaml]", "c.yaml": "include: [b.yaml]",
         ])
         #expect(
             samples.fault()
-                == "/app/c.yaml:1: include[0]: files include each other: /app/compose.yaml, /app/b.yaml, /app/c.yaml, /app/b.yaml"
+                == "/app/c.yaml:1: include[0]: cycle in `include`: /app/compose.yaml, /app/b.yaml, /app/c.yaml, /app/b.yaml"
         )
         #expect(
             fault("include: [{path: a.yaml, env_file: no.env}]").contains(
-                "include[0].env_file: there is no file `/app/no.env`"))
+                "include[0].env_file: file `/app/no.env` does not exist"))
     }
 }

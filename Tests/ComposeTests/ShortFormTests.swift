@@ -44,9 +44,9 @@ import Testing
     }
 
     @Test(arguments: [
-        ("a:80", "`a` is not a port"), ("\"80:\"", "the port of the container is missing"),
-        ("80:80/icmp", "`icmp` is none of"),
-        ("1-3:1-2", "3 ports of the host do not fit 2"), ("300.0.0.1:80:80", "`300.0.0.1` is not an IP address"),
+        ("a:80", "`a` is not a port"), ("\"80:\"", "the container port is missing"),
+        ("80:80/icmp", "or sctp, not `icmp`"),
+        ("1-3:1-2", "ranges differ in size (3 and 2)"), ("300.0.0.1:80:80", "`300.0.0.1` is not an IP address"),
         ("80:99999", "`99999` is not a port"), ("5-3:80", "`5-3` is not a port"), ("\"\"", "is missing"),
     ])
     func `what is not a port says why`(written: String, why: String) {
@@ -107,11 +107,11 @@ import Testing
     @Test func `a path without a dot asks for a volume that does not exist`() {
         #expect(
             fault(web("volumes:\n  - conf/a.conf:/etc/a.conf")) == """
-                /app/compose.yaml:5: services.web.volumes[0]: the volume `conf/a.conf` is not declared
-                hint: write `./conf/a.conf` if you mean a path
+                /app/compose.yaml:5: services.web.volumes[0]: volume `conf/a.conf` is not declared
+                hint: use `./conf/a.conf` to mount a path
                 """)
         #expect(fault(web("volumes: [dta:/x]") + "volumes:\n  data:").contains("hint: did you mean `data`?"))
-        #expect(fault(web("volumes: ['ab::cd']")).contains("nothing between colons"))
+        #expect(fault(web("volumes: ['ab::cd']")).contains("an empty section between colons"))
         #expect(fault(web("volumes: ['ab:cd:ef:gh']")).contains("too many colons"))
     }
 
@@ -151,13 +151,13 @@ import Testing
         #expect(project.remarks.map(\.code) == [.droppedWords])
         #expect(
             project.remarks[0].description.contains(
-                "services.web.command: no shell reads this, and `&& start` is dropped"))
+                "services.web.command: the command does not run in a shell, so `&& start` is dropped"))
         #expect(project.remarks[0].message.contains("sh -c 'migrate && start'"))
     }
 
     @Test func `brackets and open quotes in a command are errors`() {
-        #expect(fault(web("command: echo (a)")).contains("a bracket outside of quotes"))
-        #expect(fault(web("entrypoint: echo 'a")).contains("a quote that is not closed"))
+        #expect(fault(web("command: echo (a)")).contains("an unquoted parenthesis"))
+        #expect(fault(web("entrypoint: echo 'a")).contains("an unclosed quote"))
     }
 
     @Test func `an empty command is not the same as none`() throws {
@@ -219,7 +219,7 @@ import Testing
         #expect(try service("healthcheck: {disable: false}").healthCheck?.isDisabled == false)
         #expect(
             fault(web("healthcheck: {test: [curl, x]}")).contains(
-                "begins with `CMD`, `CMD-SHELL` or `NONE`, not with `curl`"))
+                "must start with `CMD`, `CMD-SHELL` or `NONE`, not `curl`"))
     }
 
     @Test func `secrets and configs have places and rights`() throws {
@@ -247,8 +247,8 @@ import Testing
         #expect(try service("tty: true").restart == .no)
         #expect(try service("deploy: {restart_policy: {condition: any}}").restart == .always)
         #expect(try service("deploy: {restart_policy: {delay: 1s}}").restart == .no)
-        #expect(fault(web("restart: allways")).contains("hint: write `always`"))
-        #expect(fault(web("restart: false")).contains("hint: write `no`"))
+        #expect(fault(web("restart: allways")).contains("hint: use `always`"))
+        #expect(fault(web("restart: false")).contains("hint: use `no`"))
     }
 
     @Test func `a build is a context or a map`() throws {

@@ -59,9 +59,11 @@ import Testing
     }
 
     @Test(arguments: [
-        ("A=1\nB C=2", 2, "`C=2` follows the name `B`"), ("A=1\n\nB=\"c", 3, "the quote \" of `B` is not closed"),
-        ("=x", 1, "`=x` is not a variable"), ("A=1\nB=${", 2, "`${` cannot be understood as a variable"),
-        ("A=${B:?why}", 1, "`B` is not set: why"), ("A=\"1\n2\"\nB;=1", 3, "`;=1` follows the name `B`"),
+        ("A=1\nB C=2", 2, "unexpected `C=2` after the name `B`"),
+        ("A=1\n\nB=\"c", 3, "unclosed quote \" in the value of `B`"),
+        ("=x", 1, "invalid environment variable definition `=x`"), ("A=1\nB=${", 2, "invalid variable reference `${`"),
+        ("A=${B:?why}", 1, "environment variable `B` is not set: why"),
+        ("A=\"1\n2\"\nB;=1", 3, "unexpected `;=1` after the name `B`"),
     ])
     func `a fault names its line`(text: String, line: Int, message: String) {
         let faults = read(text).findings.faults
@@ -98,7 +100,7 @@ import Testing
         samples.files["/app/b.env"] = nil
         #expect(
             samples.fault().hasPrefix(
-                "/app/compose.yaml:6: services.web.env_file[1]: the file `/app/b.env` does not exist"))
+                "/app/compose.yaml:6: services.web.env_file[1]: file `/app/b.env` does not exist"))
     }
 
     @Test func `a line sees those above it before it sees files before its own`() throws {
@@ -115,7 +117,7 @@ import Testing
 
     @Test func `one text names one file, and the sample beside a missing one is mentioned`() throws {
         var samples = Samples(["compose.yaml": web("env_file: x.env"), "x.env.example": "A=1"])
-        #expect(samples.fault().contains("hint: copy /app/x.env.example, and fill it in"))
+        #expect(samples.fault().contains("hint: copy /app/x.env.example and fill in the values"))
         samples.files["/app/x.env"] = Array("A='$'".utf8)
         #expect(try samples.load().services[0].variable("A") == "$")
     }

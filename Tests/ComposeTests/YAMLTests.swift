@@ -44,12 +44,12 @@ import Testing
     @Test func `a key twice in one map is an error, in the line of the second`() {
         #expect(
             fault("services:\n  web:\n    image: a\n    ports: []\n    image: b\n") == """
-                /app/compose.yaml:5: image: the key stands twice in one map, first in line 3
-                hint: keep one of them, and join what they say
+                /app/compose.yaml:5: image: duplicate key, first defined on line 3
+                hint: merge the two entries into one
                 """)
         #expect(
             fault("x-a: &a {}\nservices:\n  web:\n    <<: *a\n    <<: *a\n").contains(
-                "hint: write `<<: [*one, *other]`"))
+                "hint: use `<<: [*one, *other]`"))
     }
 
     @Test func `several documents are merged in order`() throws {
@@ -87,15 +87,15 @@ import Testing
     @Test func `what is not text says so`() {
         var samples = Samples([:])
         samples.files["/app/compose.yaml"] = Array("services:\n  a: \"".utf8) + [0xE4, 0x22]
-        #expect(samples.fault() == "/app/compose.yaml:2: this is not UTF-8\nhint: save the file as UTF-8")
+        #expect(samples.fault() == "/app/compose.yaml:2: the file is not valid UTF-8\nhint: save the file as UTF-8")
     }
 
     @Test(arguments: [
-        ("services:\n\tweb:\n", 2, "the line begins with a tab"),
+        ("services:\n\tweb:\n", 2, "the line is indented with a tab"),
         ("services:\n  web:\n    image: nginx\n   ports: []\n", 4, "did not find expected"),
         ("services:\n  web:\n    image: a: b\n", 3, "mapping values are not allowed"),
         ("services: *none\n", 1, "found undefined alias"),
-        ("services:\n  web:\n    image: \"nginx\n", 3, "the quote is not closed"),
+        ("services:\n  web:\n    image: \"nginx\n", 3, "unclosed quote"),
         ("- a\n", 1, "this is not a Compose file"), ("just text", 1, "this is not a Compose file"),
     ])
     func `broken YAML names its line`(text: String, line: Int, message: String) {
@@ -109,14 +109,14 @@ import Testing
             text +=
                 "x-\(level): &a\(level) [\(Array(repeating: "*a\(level - 1)", count: 10).joined(separator: ", "))]\n"
         }
-        #expect(fault(text + web("tty: true")).contains("more than 1000000 values after anchors are put in"))
+        #expect(fault(text + web("tty: true")).contains("more than 1000000 values after expanding anchors"))
     }
 
     @Test(arguments: ["? *a40\n: b", "x-b: {*a40 : b}", "x-b: [*a40:b]", "x-b: [*a40 :b]", "? [*a40]\n: b"])
     func `what multiplies itself is no key, and is not compared`(key: String) {
         var text = "x-0: &a0 [x]\n"
         for level in 1...40 { text += "x-\(level): &a\(level) [*a\(level - 1), *a\(level - 1)]\n" }
-        #expect(fault(text + key).contains("a key must be a text"))
+        #expect(fault(text + key).contains("a key must be a string"))
     }
 
     @Test func `a text with an anchor may be a key`() throws {
@@ -138,8 +138,9 @@ import Testing
                 "more than 100000 uses of anchors"))
         #expect(
             fault("x-a: " + String(repeating: "[", count: 150) + String(repeating: "]", count: 150)).contains(
-                "more than 100 deep"))
+                "more than 100 levels deep"))
         #expect(fault("x-a: " + String(repeating: "[", count: 100_000)).contains("nested too deeply"))
-        #expect(fault("#" + String(repeating: " ", count: 5 << 20)).contains("has 5 MiB, and 4 MiB is the limit"))
+        #expect(
+            fault("#" + String(repeating: " ", count: 5 << 20)).contains("too large: 5 MiB, and the limit is 4 MiB"))
     }
 }

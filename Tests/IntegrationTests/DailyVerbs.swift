@@ -22,7 +22,7 @@ extension BlackBox.Sessions {
             [Repository.binary, "attach", "web", "--sig-proxy", "false", "--socket", daemon.socket],
             log: daemon.directory.file("attach.log"))
         try await eventually("it says that there is no input") {
-            try daemon.directory.read("attach.log").contains("has no input")
+            try daemon.directory.read("attach.log").contains("has no standard input")
         }
         looker.signal(SIGINT)
         _ = try await looker.wait(within: .seconds(5))

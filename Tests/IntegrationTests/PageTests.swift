@@ -102,7 +102,7 @@ extension BlackBox {
             try await browser.fill(
                 "compose-text", "{name: shop, services: {api: {image: \"\(image)\", dns: 127.0.0.1}}}")
             try await browser.click("compose-check")
-            try await shows("compose-findings", "is passed over")
+            try await shows("compose-findings", "is skipped")
             try await browser.click("compose-deploy")
             try await shows("sentence", "Its replica answers.")
 

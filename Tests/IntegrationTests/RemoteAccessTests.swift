@@ -122,7 +122,7 @@ extension BlackBox {
                         Repository.binary, "context", "add", "x", "--address", "\(node.address):4483", "--ca-digest",
                         wrong, "--token", token.text,
                     ], environment: ["HIVEMIND_CONFIG_DIR": cluster.directory.file("user")])
-                #expect(output.status == 4 && output.stderr.contains("not the cluster that is meant"), "\(output)")
+                #expect(output.status == 4 && output.stderr.contains("not the expected cluster"), "\(output)")
                 #expect(!Host.hasFile(cluster.directory.file("user/contexts.json")))
                 // Plain HTTP and old TLS get nowhere.
                 let plain = try await Shell.run([

@@ -233,7 +233,7 @@ extension BlackBox {
                 try await cluster.kill9(cluster.nodes[2])
                 try await eventually("it says how old that is") {
                     let list = try await second.cli("volume", "ls").checked()
-                    return list.stdout.contains("data") && list.stderr.contains("has known no leader for")
+                    return list.stdout.contains("data") && list.stderr.contains("has had no leader for")
                 }
             }
         }
