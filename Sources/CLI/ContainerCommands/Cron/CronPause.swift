@@ -9,8 +9,13 @@ internal import Model
 struct CronPause: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "pause", abstract: "Pause a schedule.",
-        discussion: "No new jobs are created until you resume the schedule. Queued and running "
-            + "jobs\ncontinue.\n\nExample:\n  hivemind cron pause backup")
+        discussion: """
+            No new jobs are created until you resume the schedule. Queued and running jobs
+            continue.
+
+            Example:
+              hivemind cron pause backup
+            """)
 
     @OptionGroup var crons: NamesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions

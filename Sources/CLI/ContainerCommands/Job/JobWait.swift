@@ -12,8 +12,8 @@ struct JobWait: AsyncParsableCommand {
         commandName: "wait", abstract: "Wait for a job and exit with its exit code.",
         discussion: """
             Shows the job's output until it finishes. A name instead of an ID selects the
-            newest job with that name. With several jobs, the exit code is that of the first
-            one that failed.
+            newest job with that name. With several jobs, the exit code is that of the
+            first one that failed.
 
             Example:
               hivemind job wait import-512

@@ -18,9 +18,10 @@ package struct CopyCommand: AsyncParsableCommand {
             existing directory, and otherwise gets the destination's name. DIR/. copies the
             contents of DIR. Use `-` instead of a local path to read or write a tar stream.
 
-            Files in volumes are copied like any others. A mounted file is written in place;
-            writing to a read-only file fails. Without -a, files copied from a container
-            lose their setuid and setgid bits and capabilities, and devices are skipped.
+            Files in volumes are copied like any others. A mounted file is written in
+            place; writing to a read-only file fails. Without -a, files copied from a
+            container lose their setuid and setgid bits and capabilities, and devices are
+            skipped.
 
             Examples:
               hivemind cp db:/var/lib/dump.sql .

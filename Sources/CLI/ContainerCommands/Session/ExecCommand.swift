@@ -14,8 +14,8 @@ package struct ExecCommand: AsyncParsableCommand {
         discussion: """
             The target is APP, APP/SERVICE, APP.N (replica N) or a task ID. If it matches
             several containers, the first one that responds is used. Exits with the
-            command's exit code, or 127 if the command is not found. Without -d, the command
-            is terminated when the CLI exits.
+            command's exit code, or 127 if the command is not found. Without -d, the
+            command is terminated when the CLI exits.
 
             Examples:
               hivemind exec web -- ls -l /srv

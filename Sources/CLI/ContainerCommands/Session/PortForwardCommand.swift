@@ -12,8 +12,8 @@ package struct PortForwardCommand: AsyncParsableCommand {
         commandName: "port-forward", abstract: "Forward local ports to a container.",
         discussion: """
             Runs until you press Ctrl-C. The port does not have to be published, and ports
-            that listen only on the container's 127.0.0.1 work too. With -o json, prints the
-            local ports as soon as they are listening.
+            that listen only on the container's 127.0.0.1 work too. With -o json, prints
+            the local ports as soon as they are listening.
 
             Examples:
               hivemind port-forward db 5432

@@ -14,9 +14,9 @@ package struct RunCommand: AsyncParsableCommand {
         discussion: """
             Accepts the flags of `hivemind app deploy` before the image. Shows the
             container's output and exits with its exit code. The container stops when this
-            command exits. With -d, it runs in the background, and `hivemind logs` shows its
-            output. With -dit, it keeps a terminal for `hivemind attach`. Without --rm, it
-            stays in the list of apps after it exits.
+            command exits. With -d, it runs in the background, and `hivemind logs` shows
+            its output. With -dit, it keeps a terminal for `hivemind attach`. Without --rm,
+            it stays in the list of apps after it exits.
 
             Examples:
               hivemind run --rm busybox:1.36 -- echo hello
