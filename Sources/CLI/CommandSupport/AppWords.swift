@@ -59,8 +59,10 @@ package struct AppWords: Sendable {
             let app = try await client.call(AppAPI.get, task.value.app)
             guard app.value.services.count == 1, app.value.namespace == task.value.namespace else {
                 throw CLIError(
-                    .conflict, "`\(word)` is one of the tasks of `\(task.value.app)`, and this is about all of it",
-                    hint: "name the app: \(task.value.app)")
+                    .conflict,
+                    "`\(word)` is one task of app `\(task.value.app)`, but this command applies to the whole "
+                        + "app",
+                    hint: "specify the app instead: \(task.value.app)")
             }
             return app.value.name
         }
@@ -84,14 +86,14 @@ package struct AppWords: Sendable {
             named.removeAll(where: isMine)
             guard first.namespace == namespace else {
                 throw CLIError(
-                    .notFound, "`\(first.id)` is of app `\(first.app)` in namespace `\(first.namespace)`",
+                    .notFound, "task `\(first.id)` belongs to app `\(first.app)` in namespace `\(first.namespace)`",
                     hint: "hivemind \(verb.rawValue) \(first.app) --namespace \(first.namespace)")
             }
             if let app = apps.first(where: { $0.name == first.app && $0.namespace == namespace }) {
                 found.parts += try parts(of: app, mine)
             } else {
                 let end = verb == .rm ? "delete" : "cancel"
-                found.notes.append("`\(first.id)` is of job `\(first.app)`: hivemind job \(end) \(first.app)")
+                found.notes.append("task `\(first.id)` belongs to job `\(first.app)`: hivemind job \(end) \(first.app)")
             }
         }
         let whole = Set(found.parts)
@@ -101,7 +103,7 @@ package struct AppWords: Sendable {
             return app.count < part.count && whole.contains(String(app)) || !seen.insert(part).inserted
         }
         guard !found.parts.isEmpty else {
-            throw CLIError(.notFound, "no app is meant: \(found.notes.joined(separator: "; "))")
+            throw CLIError(.notFound, "no app matches: \(found.notes.joined(separator: "; "))")
         }
         return found
     }
@@ -113,7 +115,7 @@ package struct AppWords: Sendable {
             let target = try TaskTarget("\(services[base] ?? base)\(word.dropFirst(base.count))")
             let all = tasks.filter { $0.namespace == namespace && target.names($0) }
             guard let task = all.first(where: \.isLiving) ?? all.max(by: { $0.createdAt < $1.createdAt }) else {
-                throw CLIError(.notFound, "there is no task `\(word)`", hint: "`hivemind ps --all` lists them")
+                throw CLIError(.notFound, "no task `\(word)`", hint: "run `hivemind ps --all` to list the tasks")
             }
             return task
         }
@@ -121,7 +123,7 @@ package struct AppWords: Sendable {
         guard IdentifierMaker.mayMean(word), services[word] == nil else { return nil }
         let found = tasks.filter { $0.id.raw.hasPrefix(word) }
         guard found.count < 2 else {
-            throw .usage("several tasks begin with `\(word)`", hint: "give more characters")
+            throw .usage("several task IDs start with `\(word)`", hint: "use a longer ID prefix")
         }
         return found.count == 1 ? found.first : nil
     }
@@ -145,8 +147,10 @@ package struct AppWords: Sendable {
         }
         guard !meant.isEmpty else {
             throw CLIError(
-                .notFound, "`\(named[0].id)` was of service `\(named[0].service)`, which `\(app.name)` has no more",
-                hint: "see what it has: hivemind ps \(app.name)")
+                .notFound,
+                "task `\(named[0].id)` belonged to service `\(named[0].service)`, which is no longer part of "
+                    + "app `\(app.name)`",
+                hint: "run `hivemind ps \(app.name)` to list the app's tasks")
         }
         let others = app.services.map(\.name).filter { name in
             !meant.contains(name) && present.contains { $0.service == name }
@@ -154,8 +158,9 @@ package struct AppWords: Sendable {
         guard !others.isEmpty else { return [app.name] }
         guard verb != .rm else {
             throw CLIError(
-                .conflict, "app `\(app.name)` has more than `\(meant.joined(separator: "`, `"))`",
-                hint: "`hivemind stop \(app.name)/\(meant[0])` ends that one, `hivemind rm \(app.name)` removes all")
+                .conflict, "app `\(app.name)` has other services besides `\(meant.joined(separator: "`, `"))`",
+                hint: "run `hivemind stop \(app.name)/\(meant[0])` to stop that service, or `hivemind rm "
+                    + "\(app.name)` to delete the whole app")
         }
         return meant.map { "\(app.name)/\($0)" }
     }
@@ -169,16 +174,17 @@ package struct AppWords: Sendable {
             switch verb {
             case .stop, .rm:
                 (
-                    "without it another would start in its place",
+                    "if it stopped, a new replica would replace it",
                     service.spec.isGlobal
-                        ? "\(whole) is about all of them"
-                        : "`hivemind app scale \(part) \(count - 1)` runs one less, \(whole) is about all of them"
+                        ? "run \(whole) for all replicas"
+                        : "run `hivemind app scale \(part) \(count - 1)` to remove one replica, or \(whole) for all "
+                            + "replicas"
                 )
-            case .start: ("they start together", whole)
+            case .start: ("replicas can only be started together", whole)
             case .restart:
                 (
-                    "they are replaced together, one by one",
-                    "\(whole) does that, `hivemind kill -s TERM \(name)` has this one alone started again"
+                    "a restart replaces all replicas, one by one",
+                    "run \(whole) for all replicas, or `hivemind kill -s TERM \(name)` to restart only this replica"
                 )
             }
         return CLIError(.conflict, "`\(name)` is one of \(count) replicas of `\(part)`: \(why)", hint: hint)

@@ -27,7 +27,9 @@ package enum EachOf {
         for message in failed.map(\.message) where !told.contains(message) { told.append(message) }
         throw CLIError(
             first.exit, told.joined(separator: "; "),
-            hint: first.hint ?? (DryRun.current == nil ? "the others are done" : "leave it out"))
+            hint: first.hint
+                ?? (DryRun.current == nil
+                    ? "the command succeeded for the other names" : "remove that name from the command"))
     }
 
     /// Shows each, for people with an empty line between.

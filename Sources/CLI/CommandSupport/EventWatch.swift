@@ -47,7 +47,7 @@ package struct EventWatch: Sendable {
                     if let id = frame.id { position = id }
                 }
             } catch let error as CLIError where !isFirst && Self.mayPass(error) {
-                if attempt == 0 { terminal.note("the connection broke: \(error.message); trying again") }
+                if attempt == 0 { terminal.note("connection lost: \(error.message); reconnecting") }
             }
             try Task.checkCancellation()
             isFirst = false

@@ -30,6 +30,6 @@ package struct KnownApps: Sendable {
         guard let first = missing.first else { return }
         throw CLIError(
             .notFound, missing.map(\.message).joined(separator: "; "),
-            hint: first.hint ?? "the other apps are done")
+            hint: first.hint ?? "the command succeeded for the other apps")
     }
 }

@@ -8,13 +8,13 @@ package enum ModelText {
     package static func state(_ view: WeightsView) -> Cell {
         if view.isReady { return Cell("ready", .good) }
         if !view.isUnderWay { return Cell("failed", .bad) }
-        return Cell("under way", .busy)
+        return Cell("in progress", .busy)
     }
 
     /// - Parameter time: of an answer that a silent hub gave before.
     package static func note(_ time: Timestamp?, _ output: Output) {
         guard let age = Format.age(time, now: output.terminal.now()) else { return }
-        output.note("note: the hub is silent, this is what it said \(age) ago")
+        output.note("note: the model hub is not responding; showing its response from \(age) ago")
     }
 
     package static func volumes(_ view: WeightsView) -> Table {

@@ -35,7 +35,7 @@ package struct AppNameArgument: ParsableArguments {
 
 /// The apps a verb is about, one or more.
 package struct AppNamesArgument: ParsableArguments {
-    @Argument(help: "Names of apps, or ids of tasks (or --name).", completion: .custom(completeAppNames))
+    @Argument(help: "App names or task IDs (or --name).", completion: .custom(completeAppNames))
     package var names: [String] = []
 
     @Option(name: .customLong("name"), help: .hidden)
@@ -52,7 +52,7 @@ package struct AppNamesArgument: ParsableArguments {
         guard terminal.project == nil else { return try LocalProject.meant(isNamed ? required() : [], terminal) }
         guard !isNamed, let app = LocalProject.app(terminal) else { return try required() }
         // A list that was to be put in here may have been empty.
-        terminal.note("note: no app is named, so it is `\(app)`, that of the Compose file here")
+        terminal.note("note: no app was specified; using `\(app)` from the local Compose file")
         return [app]
     }
 }
@@ -81,7 +81,7 @@ package struct NamesArgument: ParsableArguments {
 private func requireNames(_ names: [String], _ option: String?, _ what: String) throws -> [String] {
     guard names.count > 1 else { return [try requireName(names.first, option, what)] }
     guard option == nil else {
-        throw CLIError.usage("--name stands for one \(what), and there are others", hint: "leave --name out")
+        throw CLIError.usage("--name cannot be combined with several \(what) names", hint: "remove --name")
     }
     var seen: Set<String> = []
     return try names.map { try requireName($0, nil, what) }.filter { seen.insert($0).inserted }
@@ -90,10 +90,10 @@ private func requireNames(_ names: [String], _ option: String?, _ what: String) 
 private func requireName(_ positional: String?, _ option: String?, _ what: String) throws -> String {
     if let positional, let option, positional != option {
         throw CLIError.usage(
-            "two names for one \(what): `\(positional)` and `\(option)`", hint: "give the name once")
+            "the \(what) name is specified twice: `\(positional)` and `\(option)`", hint: "specify the name once")
     }
     guard let name = positional ?? option, !name.isEmpty else {
-        throw CLIError.usage("which \(what)? its name is missing", hint: "give it as the first argument")
+        throw CLIError.usage("missing \(what) name", hint: "pass the name as the first argument")
     }
     return name
 }

@@ -25,7 +25,7 @@ extension ServiceFlags {
                     "--network `\(name.printable)`: namespace `\(namespace)` has no such network",
                     hint: known.isEmpty
                         ? "omit --network: apps reach each other by name. Only Compose files create networks"
-                        : "its networks are \(list)")
+                        : "use one of its networks: \(list)")
             }
             checked.container.network.removeAll { $0 == name }
         }

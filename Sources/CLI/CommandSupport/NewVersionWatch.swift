@@ -50,9 +50,9 @@ package struct NewVersionWatch: Sendable {
         }
         guard let ended else {
             throw CLIError(
-                .interrupted, "stopped waiting; `\(app)` goes on to the new version",
-                hint: "watch it with `hivemind app info \(app)\(output.context)`")
+                .interrupted, "stopped waiting; the update of `\(app)` to the new version continues",
+                hint: "run `hivemind app info \(app)\(output.context)` to see its progress")
         }
-        try await RolloutOutcome(client: client, output: output, app: app, verb: "new \(kind)").check(ended)
+        try await RolloutOutcome(client: client, output: output, app: app, verb: "\(kind) update").check(ended)
     }
 }

@@ -85,13 +85,14 @@ package struct RolloutOutcome: Sendable {
                     ImageVolumes.made(
                         mount, service: service.name, app: app, formerly: view.value.formerNames ?? [])
                 else { continue }
-                output.note("`\(mount.target)` is kept in volume `\(name)`, as its image asks")
+                output.note(
+                    "`\(mount.target)` is stored in volume `\(name)`, because the image declares a volume there")
             }
         }
         show(view.value.warnings ?? [])
         await showKept(view.value)
         if view.value.status == .stopped {
-            output.note("`\(app)` is stopped: it will start with \(view.value.replicas.desired) replicas")
+            output.note("`\(app)` is stopped: it will start with \(plural(view.value.replicas.desired, "replica"))")
             return output.next("app start \(app)")
         }
         if tellRest(view.value) { return }
@@ -138,12 +139,12 @@ package struct RolloutOutcome: Sendable {
                 if route.spec.goals.contains(where: { $0.app == view.name }) { return }
             }
             output.note(
-                "note: no domain leads to `\(app)`: its canary is judged by whether it runs and is healthy, "
+                "note: no domain routes to `\(app)`, so its canary is judged only by whether it runs and is healthy, "
                     + "not by errors and latency")
         } catch {
             // The change itself succeeded: this is only a note.
             let text: String = (error as? CLIError)?.message ?? "\(error)"
-            output.note("whether the canary's answers are judged cannot be told: \(text)")
+            output.note("cannot check whether the canary is judged by errors and latency: \(text)")
         }
     }
 
@@ -155,10 +156,10 @@ package struct RolloutOutcome: Sendable {
             let volumes = try await client.call(VolumeAPI.list)
             let kept = KeptVolumes(of: services, in: view.namespace, among: volumes.value.items)
             guard let text = kept.text else { return }
-            output.note("\(text) \(kept.names.count == 1 ? "stays" : "stay"), for when it is scaled up again")
+            output.note("\(text) \(kept.names.count == 1 ? "is" : "are") kept for when the app is scaled up again")
         } catch {
             // The change itself succeeded: this is only a note.
-            output.note("which volumes stay cannot be told: \((error as? CLIError)?.message ?? "\(error)")")
+            output.note("cannot list the volumes that are kept: \((error as? CLIError)?.message ?? "\(error)")")
         }
     }
 
@@ -191,7 +192,7 @@ package struct RolloutOutcome: Sendable {
 
     /// Nothing when it went well, else the error with its exit code, after the log of the task that failed.
     package func check(_ rollout: RolloutView) async throws {
-        let cause = rollout.reason?.message ?? "no reason was given"
+        let cause = rollout.reason?.message ?? "reason unknown"
         let hint = rollout.reason?.hint
         switch rollout.state {
         case .running where rollout.rest == .paused && rollout.reason != nil:
@@ -206,24 +207,25 @@ package struct RolloutOutcome: Sendable {
             guard now.value.status != .stopped else {
                 throw CLIError(
                     .conflict, "the \(verb) of `\(app)` was interrupted: the app was stopped",
-                    hint: "`hivemind app start \(app)\(output.context)` goes on with it")
+                    hint: "run `hivemind app start \(app)\(output.context)` to continue it")
             }
             throw CLIError(
-                .conflict, "the \(verb) of `\(app)` was overtaken by a newer one",
-                hint: "see what runs now: `hivemind app info \(app)\(output.context)`")
+                .conflict, "the \(verb) of `\(app)` was superseded by a newer change",
+                hint: "run `hivemind app info \(app)\(output.context)` to see the current release")
         case .rolledBack where rollout.isTakenBack:
             throw CLIError(
-                .rolledBack, "the \(verb) of `\(app)` was taken back meanwhile: the release before runs", hint: hint)
+                .rolledBack, "the \(verb) of `\(app)` was aborted: the previous release is running", hint: hint)
         case .rolledBack:
             await showLog(of: rollout.failedTask)
             throw CLIError(
                 .rolledBack, "the \(verb) of `\(app)` failed and was rolled back: \(cause)",
-                hint: hint ?? "the previous release runs; mend the cause and deploy again")
+                hint: hint ?? "the previous release is running; fix the cause and deploy again")
         case .failed:
             await showLog(of: rollout.failedTask)
             throw CLIError(
                 .deployFailed, "the \(verb) of `\(app)` failed: \(cause)",
-                hint: hint ?? "see `hivemind app info \(app)\(output.context)`, mend the cause and deploy again")
+                hint: hint
+                    ?? "run `hivemind app info \(app)\(output.context)` for details, fix the cause and deploy again")
         }
     }
 
@@ -238,10 +240,10 @@ package struct RolloutOutcome: Sendable {
             // A task that never had a container has no log.
         } catch {
             let text = (error as? CLIError)?.message ?? "\(error)"
-            return terminal.note("failed task \(task); its log cannot be read: \(text)")
+            return terminal.note("cannot read the log of failed task \(task) of app `\(app)`: \(text)")
         }
-        if lines.isEmpty { return terminal.note("failed task \(task) wrote no log") }
-        terminal.note("failed task \(task), the end of its log:")
+        if lines.isEmpty { return terminal.note("failed task \(task) of app `\(app)` wrote no log") }
+        terminal.note("last log lines of failed task \(task) of app `\(app)`:")
         for line in lines.suffix(Self.tailLines) { terminal.note(line) }
     }
 }
@@ -257,12 +259,15 @@ package enum ImageProblem {
         do {
             _ = try await client.call(AppAPI.get, app)
             return CLIError(
-                .rolledBack, "the deploy of `\(app)` was refused, the previous release runs on: \(refusal.message)",
+                .rolledBack,
+                "the deploy of `\(app)` was rejected, and the previous release keeps running: "
+                    + "\(refusal.message)",
                 hint: refusal.hint, code: code)
         } catch {
             // Absent, or nobody can tell: no earlier release can be promised.
             return CLIError(
-                .deployFailed, "the deploy of `\(app)` was refused: \(refusal.message)", hint: refusal.hint, code: code)
+                .deployFailed, "the deploy of `\(app)` was rejected: \(refusal.message)", hint: refusal.hint, code: code
+            )
         }
     }
 }

@@ -117,7 +117,7 @@ package struct RolloutWatch: Sendable {
         return try await poll(&progress) { progress in
             let tasks = try await client.call(TaskAPI.list, query: [("app", app)])
             let left = tasks.value.items.filter { $0.service == service && $0.state != "unknown" }.count
-            progress.update([("", "\(app)/\(service): \(left) still ending")])
+            progress.update([("", "\(app)/\(service): \(left) still stopping")])
             return left > 0 ? nil : try await client.call(AppAPI.get, app)
         }
     }
@@ -154,7 +154,7 @@ package struct RolloutWatch: Sendable {
         let time = Format.duration(seconds: Self.toleratedAbsence.components.seconds)
         var lost = error
         lost.message =
-            "how it ends with `\(app)` is not known, as the daemon did not answer for \(time): \(error.message)"
+            "the result for `\(app)` is unknown, because the daemon did not respond for \(time): \(error.message)"
         return lost
     }
 
@@ -178,15 +178,16 @@ package struct RolloutWatch: Sendable {
                     isTold = true
                     // The lines of progress are drawn anew when there is something to show again.
                     progress.clear()
-                    terminal.note("note: \(error.message.printable); this waits until the daemon answers again")
+                    terminal.note("note: \(error.message.printable); waiting for the daemon to respond again")
                 }
             }
             guard terminal.elapsed() < deadline else {
                 throw CLIError(
                     .timeout,
-                    "`\(app)` was not done within \(Format.duration(seconds: timeout.components.seconds))"
+                    "timed out after \(Format.duration(seconds: timeout.components.seconds)) waiting for `\(app)`"
                         + (await reason().map { ": \($0)" } ?? ""),
-                    hint: "the change goes on; watch it with `hivemind app info \(app)` and `hivemind ps \(app)`")
+                    hint: "the change continues; run `hivemind app info \(app)` or `hivemind ps \(app)` to see its "
+                        + "progress")
             }
             try await terminal.sleep(min(pause, max(.milliseconds(1), deadline - terminal.elapsed())))
             pause = min(pause * 3 / 2, .milliseconds(500))

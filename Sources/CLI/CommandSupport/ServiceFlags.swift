@@ -59,8 +59,8 @@ package struct ServiceFlags: Sendable {
         others.envFile = []
         guard try words.isEmpty && ServiceChange(others, command: [], terminal: terminal).isEmpty else {
             throw CLIError.usage(
-                "a Compose file says itself what runs: flags of a service do not go with it",
-                hint: "write them into a second file: -f compose.yaml -f here.yaml")
+                "service flags cannot be combined with a Compose file",
+                hint: "put the settings in a second Compose file: -f compose.yaml -f override.yaml")
         }
     }
 }

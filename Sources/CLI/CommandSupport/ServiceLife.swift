@@ -7,7 +7,7 @@ package import Model
 
 /// On verbs that are about an app as a whole, or one service of it.
 package struct ServiceChoice: ParsableArguments {
-    @Option(help: ArgumentHelp("Only this service of the app; APP/SERVICE says the same.", valueName: "name"))
+    @Option(help: ArgumentHelp("Apply only to this service of the app; same as APP/SERVICE.", valueName: "name"))
     package var service: String?
 
     package init() {}
@@ -24,10 +24,10 @@ package struct ServiceChoice: ParsableArguments {
         for name in names {
             let words = name.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
             guard words.count <= 2, !words.contains("") else {
-                throw .usage("`\(name)` names no service", hint: "write APP/SERVICE, or APP --service SERVICE")
+                throw .usage("invalid service name `\(name)`", hint: "use APP/SERVICE, or APP --service SERVICE")
             }
             if let service, let own = words.dropFirst().first, own != service {
-                throw .usage("two services for one app: `\(own)` and `\(service)`", hint: "leave --service out")
+                throw .usage("the service is specified twice: `\(own)` and `\(service)`", hint: "remove --service")
             }
             let part = ServiceLife.Part(app: words[0], service: words.dropFirst().first ?? service)
             if !parts.contains(part) { parts.append(part) }
@@ -95,8 +95,8 @@ package struct ServiceLife: Sendable {
                 }
                 guard let result else {
                     throw CLIError(
-                        .interrupted, "stopped waiting; the tasks of `\(part.text)` go on ending",
-                        hint: "watch them with `hivemind ps \(part.text)\(output.context)`")
+                        .interrupted, "stopped waiting; the tasks of `\(part.text)` are still stopping",
+                        hint: "run `hivemind ps \(part.text)\(output.context)` to see their progress")
                 }
                 ended = result
             }

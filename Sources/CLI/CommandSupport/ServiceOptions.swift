@@ -7,138 +7,158 @@ package import Parse
 
 /// The flags that make a service, but for those of `HealthOptions` and `DockerOptions`.
 package struct ServiceOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("Image: nginx:1.27, registry:5000/team/app@sha256:…", valueName: "image"))
+    @Option(
+        help: ArgumentHelp("Image to run, such as nginx:1.27 or registry:5000/team/app@sha256:…", valueName: "image"))
     package var image: String?
 
     // Optional, without defaults: an update changes only what was given.
-    @Option(help: ArgumentHelp("Replicas to run, 0 to 1000 (default 1).", valueName: "n"))
+    @Option(help: ArgumentHelp("Number of replicas, 0 to 1000 (default 1).", valueName: "n"))
     package var replicas: Int?
 
-    @Option(help: ArgumentHelp("So many replicas (default), or one on every node that may run it.", valueName: "mode"))
+    @Option(
+        help: ArgumentHelp(
+            "Run a set number of replicas (replicated, the default), or one on every eligible node (global).",
+            valueName: "mode"))
     package var mode: ServiceMode?
 
     @Option(
         name: [.customShort("p"), .long],
         help: ArgumentHelp(
-            "Publish a port on every node, on one address of theirs only, or with target=80,published=8080,mode=host on those of its tasks; repeatable.",
+            "Publish a port on every node, optionally on one address only; target=80,published=8080,mode=host "
+                + "publishes it only on nodes that run a task; repeatable.",
             valueName: "[[address:]host:]container[/udp]"))
     package var port: [String] = []
 
     @Option(
         name: [.customShort("v"), .long],
         help: ArgumentHelp(
-            "Mount a volume, or a path of the node; repeatable. Of data-{replica} each replica has its own.",
+            "Mount a volume or a host path; repeatable. A name like data-{replica} creates one volume per replica.",
             valueName: "source:/path[:ro]"))
     package var volume: [String] = []
 
-    @Option(help: ArgumentHelp("Mount memory; repeatable.", valueName: "/path[:size=64m,mode=1777]"))
+    @Option(help: ArgumentHelp("Mount a tmpfs; repeatable.", valueName: "/path[:size=64m,mode=1777]"))
     var tmpfs: [String] = []
 
     @Option(
         name: [.customShort("e"), .long],
-        help: ArgumentHelp("Set a variable, or pass on yours by its name; repeatable.", valueName: "name[=value]"))
+        help: ArgumentHelp(
+            "Set an environment variable (NAME alone uses your shell's value); repeatable.", valueName: "name[=value]"))
     var env: [String] = []
 
     @Option(
         help: ArgumentHelp(
-            "Read variables from a file: NAME=value, one to a line, quotes as in Compose; repeatable.",
+            "Read environment variables from a file: one NAME=value per line, quoted as in Compose; repeatable.",
             valueName: "file"),
         completion: .file())
     package var envFile: [String] = []
 
     @Option(
         help: ArgumentHelp(
-            "Give it a secret, as a file in memory (default /run/secrets/NAME) or with NAME:env:VARIABLE as a variable; repeatable.",
+            "Mount a secret as an in-memory file (default /run/secrets/NAME), or set an environment variable with "
+                + "NAME:env:VARIABLE; repeatable.",
             valueName: "name[:target]"))
     package var secret: [String] = []
 
-    @Option(help: ArgumentHelp("Give it a config as a file; repeatable.", valueName: "name:/path"))
+    @Option(help: ArgumentHelp("Mount a config as a file; repeatable.", valueName: "name:/path"))
     package var config: [String] = []
 
-    @Option(help: ArgumentHelp("Cores at most, as 0.5, 2 or 250m.", valueName: "cores"))
+    @Option(help: ArgumentHelp("CPU limit in cores, such as 0.5, 2 or 250m.", valueName: "cores"))
     package var cpu: String?
 
-    @Option(name: [.customShort("m"), .long], help: ArgumentHelp("Memory at most, as 256m or 1g.", valueName: "size"))
+    @Option(
+        name: [.customShort("m"), .long], help: ArgumentHelp("Memory limit, such as 256m or 1g.", valueName: "size"))
     var memory: String?
 
-    @Option(help: ArgumentHelp("Cores its node must have left for it.", valueName: "cores"))
+    @Option(help: ArgumentHelp("CPU cores to reserve on the node for each replica.", valueName: "cores"))
     var reserveCpu: String?
 
-    @Option(help: ArgumentHelp("Memory its node must have left for it.", valueName: "size"))
+    @Option(help: ArgumentHelp("Memory to reserve on the node for each replica.", valueName: "size"))
     var reserveMemory: String?
 
     @Option(
         help: ArgumentHelp(
-            "Run only where this holds; repeatable.", valueName: "node.labels.zone == eu"))
+            "Run only on nodes that match this constraint; repeatable.", valueName: "node.labels.zone == eu"))
     var constraint: [String] = []
 
     @Option(
         help: ArgumentHelp(
-            "Spread replicas over the values of this node label, before zones; repeatable.", valueName: "label"))
+            "Spread replicas over the values of this node label, with priority over zones; repeatable.",
+            valueName: "label"))
     var spread: [String] = []
 
-    @Option(help: ArgumentHelp("Run also on nodes with this taint; repeatable.", valueName: "taint"))
+    @Option(help: ArgumentHelp("Allow running on nodes with this taint; repeatable.", valueName: "taint"))
     var toleration: [String] = []
 
-    @Option(help: ArgumentHelp("Replicas on one node at most.", valueName: "n"))
+    @Option(help: ArgumentHelp("Maximum number of replicas per node.", valueName: "n"))
     var maxPerNode: Int?
 
-    @Option(help: ArgumentHelp("Processes and threads at most (default 4096).", valueName: "n"))
+    @Option(help: ArgumentHelp("Maximum number of processes and threads (default 4096).", valueName: "n"))
     var pids: Int64?
 
     @Option(
         help: ArgumentHelp(
-            "When a container ended by itself (default always; of `run` and jobs never).", valueName: "policy"))
+            "Restart policy for a container that exits (default always; no restart for `run` and jobs).",
+            valueName: "policy"))
     package var restart: RestartPolicy?
 
-    @Option(name: [.customShort("u"), .long], help: ArgumentHelp("User in the container.", valueName: "user[:group]"))
+    @Option(
+        name: [.customShort("u"), .long],
+        help: ArgumentHelp("User to run as in the container.", valueName: "user[:group]"))
     package var user: String?
 
-    @Option(name: [.customShort("w"), .long], help: ArgumentHelp("Working directory.", valueName: "path"))
+    @Option(
+        name: [.customShort("w"), .long], help: ArgumentHelp("Working directory in the container.", valueName: "path"))
     var workdir: String?
 
     @Option(help: ArgumentHelp("Host name in the container.", valueName: "name"))
     package var hostname: String?
 
     @Option(
-        help: ArgumentHelp("Program in place of the image's entrypoint; repeat for its arguments.", valueName: "word"))
+        help: ArgumentHelp("Override the image's entrypoint; repeat the flag for each argument.", valueName: "word"))
     package var entrypoint: [String] = []
 
     @Option(
-        name: [.customShort("l"), .long], help: ArgumentHelp("Label; repeatable.", valueName: "name=value"))
+        name: [.customShort("l"), .long], help: ArgumentHelp("Set a label; repeatable.", valueName: "name=value"))
     package var label: [String] = []
 
-    @Flag(help: "Mount the container's root read-only.")
+    @Flag(help: "Mount the container's root file system read-only.")
     package var readOnly = false
 
-    @Option(help: ArgumentHelp("Add a capability; repeatable.", valueName: "capability"))
+    @Option(help: ArgumentHelp("Add a Linux capability; repeatable.", valueName: "capability"))
     var capAdd: [String] = []
 
-    @Option(help: ArgumentHelp("Drop a capability, or all; repeatable.", valueName: "capability"))
+    @Option(help: ArgumentHelp("Drop a Linux capability, or `all`; repeatable.", valueName: "capability"))
     var capDrop: [String] = []
 
-    @Flag(help: "Let sudo and its like give no more rights in the container.")
+    @Flag(help: "Prevent processes in the container from gaining privileges, such as through sudo.")
     var noNewPrivileges = false
 
     @Option(
-        help: ArgumentHelp("Signal that asks to stop, by name or number (default the image's).", valueName: "signal"))
+        help: ArgumentHelp(
+            "Signal that stops the container, by name or number (default the image's).", valueName: "signal"))
     package var stopSignal: String?
 
     @Option(
         help: ArgumentHelp(
-            "Swap new versions of secrets and configs into tasks that run and send this, or none.", valueName: "signal")
+            "Update secrets and configs in running tasks and send this signal (or `none`) instead of replacing the "
+                + "tasks.", valueName: "signal")
     )
     var reloadSignal: String?
 
-    @Option(help: ArgumentHelp("Time to stop before it is killed (default 10s).", valueName: "duration"))
+    @Option(
+        help: ArgumentHelp(
+            "Time to wait for the container to stop before killing it (default 10s).", valueName: "duration"))
     var stopTimeout: String?
 
-    @Option(help: ArgumentHelp("What the name answers with (default vip).", valueName: "mode"))
+    @Option(
+        help: ArgumentHelp(
+            "Whether the service's DNS name resolves to a virtual IP (vip, the default) or to the replicas' "
+                + "addresses (dnsrr).", valueName: "mode"))
     var endpointMode: EndpointMode?
 
     @Option(
         help: ArgumentHelp(
-            "Which replica a connection comes to: the next (default), any, or one for each client's address.",
+            "Load balancing of connections: round robin (default), random, or by client address.",
             valueName: "mode"))
     package var balance: BalanceMode?
 
@@ -150,7 +170,7 @@ package struct ServiceOptions: ParsableArguments {
         name: String, command: [String], _ docker: DockerOptions, _ health: HealthOptions, terminal: Terminal
     ) throws -> ServiceSpec {
         guard let image, !image.isEmpty else {
-            throw CLIError.usage("which image? --image is missing", hint: "add --image, as --image nginx:1.27")
+            throw CLIError.usage("--image is required", hint: "add --image, such as --image nginx:1.27")
         }
         let replicas = try checkedReplicas()
         let directory = terminal.workingDirectory
@@ -192,10 +212,11 @@ package struct ServiceOptions: ParsableArguments {
     private func checkedReplicas() throws(CLIError) -> Int {
         let replicas = replicas ?? 1
         guard (0...1000).contains(replicas) else {
-            throw .usage("--replicas \(replicas) is not within 0 to 1000", hint: "give a number in that range")
+            throw .usage(
+                "invalid --replicas \(replicas): must be between 0 and 1000", hint: "specify a number in that range")
         }
         guard mode != .global || replicas == 1 else {
-            throw .usage("--replicas does not go with --mode global", hint: "leave one of them out")
+            throw .usage("--replicas cannot be used with --mode global", hint: "remove one of the two flags")
         }
         return replicas
     }
@@ -203,7 +224,10 @@ package struct ServiceOptions: ParsableArguments {
     private func resources(_ docker: DockerOptions) throws(CLIError) -> Resources {
         var resources = Resources()
         if let pids = pids ?? docker.pidsLimit {
-            guard pids >= 1 else { throw .usage("--pids \(pids) is less than 1", hint: "leave it out for 4096") }
+            guard pids >= 1 else {
+                throw .usage(
+                    "invalid --pids \(pids): must be at least 1", hint: "omit --pids to use the default of 4096")
+            }
             resources.pidsMax = pids
         }
         if let cpu = cpu ?? docker.cpus { resources.cpuMillis = try SizeParser.cpuMillis(cpu, flag: "--cpu") }
@@ -221,8 +245,9 @@ package struct ServiceOptions: ParsableArguments {
     private func placement() throws(CLIError) -> Placement? {
         for text in constraint where PlacementConstraint(text) == nil {
             throw .usage(
-                "--constraint `\(text)` cannot be understood",
-                hint: "write --constraint 'node.labels.zone == eu'; there are node.id, node.hostname and node.role, too"
+                "invalid --constraint `\(text)`",
+                hint: "use the form --constraint 'node.labels.zone == eu'; other fields are node.id, node.hostname "
+                    + "and node.role"
             )
         }
         let placement = Placement(
@@ -239,7 +264,7 @@ package struct ServiceOptions: ParsableArguments {
         let text = UInt(stopTimeout) == nil ? stopTimeout : "\(stopTimeout)s"
         let time = try DurationParser.milliseconds(text, flag: "--stop-timeout")
         guard time <= 3_600_000 else {
-            throw .usage("--stop-timeout `\(stopTimeout)` is longer than an hour", hint: "give at most 1h")
+            throw .usage("--stop-timeout `\(stopTimeout)` is longer than an hour", hint: "specify at most 1h")
         }
         return Int(time)
     }

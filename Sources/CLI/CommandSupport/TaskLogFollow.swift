@@ -75,7 +75,9 @@ package struct TaskLogFollow {
             {
                 hasBegun = true
                 let since = lostAt ?? terminal.elapsed()
-                if lostAt == nil { terminal.note("note: the daemon is away; its lines follow when it is back") }
+                if lostAt == nil {
+                    terminal.note("note: the daemon is not responding; the logs continue when it is back")
+                }
                 lostAt = since
                 guard terminal.elapsed() - since < Self.patience else { throw error }
             }

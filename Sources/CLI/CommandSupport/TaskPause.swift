@@ -38,15 +38,15 @@ package struct TaskPause: Sendable {
         try output.show(json: Array(try JSON.encode(tasks)), names: tasks.map(\.id.raw)) { _ in
             tasks.map { task in
                 let whom = AppLogLine.name(app: task.app, service: task.service, replica: task.replica, task: task.id)
-                return "\(whom) \(isPausing ? waits ? "is paused" : "is being paused" : "goes on")\n"
+                return "\(whom) \(isPausing ? waits ? "is paused" : "is being paused" : "is resumed")\n"
             }.joined()
         }
     }
 
     private func idle(_ targets: String) -> CLIError {
         CLIError(
-            .conflict, "no container of `\(targets)` \(isPausing ? "runs" : "is paused")",
-            hint: "`hivemind ps --all` shows what there is")
+            .conflict, "no container of `\(targets)` \(isPausing ? "is running" : "is paused")",
+            hint: "run `hivemind ps --all` to list the tasks")
     }
 
     /// Those of a target that the verb is about.
@@ -64,14 +64,16 @@ package struct TaskPause: Sendable {
             if now.value.state == (isPausing ? "paused" : "running") { return now.value }
             guard now.value.state == (isPausing ? "pausing" : "paused") || now.value.state == "running" else {
                 throw CLIError(
-                    .conflict, "task `\(task.id)` is \(now.value.state) by now",
-                    hint: "see why: hivemind why task \(task.id)")
+                    .conflict, "task `\(task.id)` of app `\(task.app)` is now \(now.value.state)",
+                    hint: "run `hivemind why task \(task.id)` to see why")
             }
             guard terminal.elapsed() - begun < Self.limit else {
                 let reason = now.value.reason.map { ": \($0.message.printable)" } ?? ""
                 throw CLIError(
-                    .timeout, "task `\(task.id)` is not \(isPausing ? "paused" : "running") yet\(reason)",
-                    hint: "its node goes on trying; see `hivemind ps`")
+                    .timeout,
+                    "task `\(task.id)` of app `\(task.app)` is not \(isPausing ? "paused" : "running") "
+                        + "yet\(reason)",
+                    hint: "the node keeps trying; run `hivemind ps` to check")
             }
             try await terminal.sleep(Self.interval)
         }

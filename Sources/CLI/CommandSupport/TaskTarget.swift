@@ -19,14 +19,16 @@ package struct TaskTarget: Hashable, Sendable {
         var replica: Int?
         if let dot = rest.lastIndex(of: ".") {
             guard let number = Int(rest[rest.index(after: dot)...]), number > 0 else {
-                throw .usage("`\(text)` names no replica", hint: "write its number last: `web.2` or `web/main.2`")
+                throw .usage(
+                    "invalid replica number in `\(text)`",
+                    hint: "put the replica number last, as in `web.2` or `web/main.2`")
             }
             replica = number
             rest = rest[..<dot]
         }
         let parts = rest.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
         guard parts.count <= 2, !parts.contains("") else {
-            throw .usage("`\(text)` names no task", hint: "write APP, APP/SERVICE, APP.N or the id of a task")
+            throw .usage("invalid task name `\(text)`", hint: "use APP, APP/SERVICE, APP.N or a task ID")
         }
         app = parts[0]
         service = parts.count == 2 ? parts[1] : nil
@@ -68,7 +70,7 @@ package struct TaskTarget: Hashable, Sendable {
             }
             throw CLIError(
                 .notFound, "app `\(app)` has no task `\(text)`",
-                hint: "there is \((known.isEmpty ? services : known.sorted()).joined(separator: ", "))")
+                hint: "use one of: \((known.isEmpty ? services : known.sorted()).joined(separator: ", "))")
         }
         // A service of the Compose file here, as `docker compose` has it. Ids are made by chance: one may begin like it.
         if service == nil, let own = LocalProject.service(app, .current) {
@@ -85,7 +87,7 @@ package struct TaskTarget: Hashable, Sendable {
         let view = try await client.call(AppAPI.get, app)
         throw CLIError(
             .notFound, "app `\(view.value.name)` has no running task",
-            hint: "see why: hivemind why app \(view.value.name)")
+            hint: "run `hivemind why app \(view.value.name)` to see why")
     }
 
     /// The one task that a verb for a single container takes: the first that answers. Several are said on standard error.
@@ -93,13 +95,13 @@ package struct TaskTarget: Hashable, Sendable {
     package func one(_ client: Client, _ terminal: Terminal) async throws -> TaskView {
         let found = try await tasks(client)
         guard let task = found.first, task.state == "running" else {
-            let state = found.first.map { "`\($0.id)` is \($0.state)" } ?? "there is none"
+            let state = found.first.map { "task `\($0.id)` is \($0.state)" } ?? "it has no tasks"
             throw CLIError(
-                .conflict, "no task of `\(text)` runs: \(state)",
-                hint: "see why: hivemind why app \(found.first?.app ?? app)")
+                .conflict, "no task of `\(text)` is running: \(state)",
+                hint: "run `hivemind why app \(found.first?.app ?? app)` to see why")
         }
         if found.count > 1 {
-            terminal.note("note: \(found.count) tasks are meant, this is \(Self.name(of: task)) on `\(task.node)`")
+            terminal.note("note: \(found.count) tasks match; using \(Self.name(of: task)) on node `\(task.node)`")
         }
         return task
     }

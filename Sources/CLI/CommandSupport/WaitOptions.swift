@@ -4,7 +4,7 @@ internal import Parse
 
 /// On verbs that start something and wait for its end.
 package struct WaitOptions: ParsableArguments {
-    @Flag(name: .customLong("no-wait"), help: "Return at once instead of waiting for the end.")
+    @Flag(name: .customLong("no-wait"), help: "Return immediately instead of waiting for completion.")
     package var isNotWaiting = false
 
     @Option(help: ArgumentHelp("Stop waiting after this time (default 5m).", valueName: "duration"))

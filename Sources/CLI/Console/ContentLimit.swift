@@ -10,8 +10,8 @@ extension Terminal {
     package func readFile(_ source: InputSource, for what: String, bytesMax: Int) throws -> [UInt8] {
         do { return try readFile(source) } catch let error as CLIError where error.code == InputSource.tooLong {
             throw CLIError(
-                error.exit, "\(source.name) is longer than \(Format.bytes(Int64(bytesMax))), the most \(what) may have",
-                hint: "keep large data in a volume", code: error.code)
+                error.exit, "\(source.name) is larger than \(Format.bytes(Int64(bytesMax))), the limit for \(what)",
+                hint: "store large data in a volume", code: error.code)
         }
     }
 }

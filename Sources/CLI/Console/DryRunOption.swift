@@ -6,7 +6,7 @@ package import Model
 
 /// All that a verb needs for `--dry-run`, if it has no effect but by its `Client`. The verb itself does not look at it.
 package struct DryRunOption: ParsableArguments {
-    @Flag(help: "Show what would change, and change nothing.") package var dryRun = false
+    @Flag(help: "Show what would change, without changing anything.") package var dryRun = false
 
     package init() {}
 }
@@ -43,7 +43,7 @@ extension DryRun {
         let verbs = ["created": "create", "updated": "update", "deleted": "delete"]
         return changes.map { item -> String in
             let namespace = item.namespace ?? ObjectKey.defaultNamespace
-            let place = namespace == ObjectKey.defaultNamespace ? "" : " in `\(namespace)`"
+            let place = namespace == ObjectKey.defaultNamespace ? "" : " in namespace `\(namespace)`"
             let data = item.kind == "volume" && item.change == "deleted" && !isRenaming(changes) ? " with its data" : ""
             let line = "would \(verbs[item.change] ?? item.change) \(item.kind) `\(item.name)`\(place)\(data)"
             return line.printable + "\n"

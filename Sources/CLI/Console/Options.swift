@@ -6,16 +6,18 @@ package import ArgumentParser
 package struct GlobalOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "Socket of the daemon (HIVEMIND_SOCKET; default /run/hivemind/hivemind.sock).", valueName: "path"),
+            "Path of the daemon's socket (HIVEMIND_SOCKET; default /run/hivemind/hivemind.sock).", valueName: "path"),
         completion: .file())
     package var socket: String?
 
-    @Option(help: ArgumentHelp("Cluster to talk to, see `hivemind context` (HIVEMIND_CONTEXT).", valueName: "name"))
+    @Option(
+        help: ArgumentHelp(
+            "Context of the cluster to connect to; see `hivemind context` (HIVEMIND_CONTEXT).", valueName: "name"))
     package var context: String?
 
     @Option(
         name: [.customShort("o"), .long],
-        help: ArgumentHelp("How data is shown (HIVEMIND_OUTPUT; default table).", valueName: "format"))
+        help: ArgumentHelp("Output format (HIVEMIND_OUTPUT; default table).", valueName: "format"))
     package var output: OutputFormat?
 
     package init() {}
@@ -42,7 +44,8 @@ package struct GlobalOptions: ParsableArguments {
         let terminal = Terminal.current
         guard context == nil else {
             let error = CLIError.usage(
-                "this is about the machine itself: it takes no --context", hint: "run it on that machine")
+                "this command works only on the local machine and does not accept --context",
+                hint: "run the command directly on the target machine")
             return Terminal.client(transport: ClosedTransport(error: error), namespace: nil)
         }
         let path = socket ?? terminal.setting("HIVEMIND_SOCKET") ?? Target.defaultSocket
@@ -64,11 +67,13 @@ package struct GlobalOptions: ParsableArguments {
 package struct ConnectionOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "Socket of the daemon (HIVEMIND_SOCKET; default /run/hivemind/hivemind.sock).", valueName: "path"),
+            "Path of the daemon's socket (HIVEMIND_SOCKET; default /run/hivemind/hivemind.sock).", valueName: "path"),
         completion: .file())
     package var socket: String?
 
-    @Option(help: ArgumentHelp("Cluster to talk to, see `hivemind context` (HIVEMIND_CONTEXT).", valueName: "name"))
+    @Option(
+        help: ArgumentHelp(
+            "Context of the cluster to connect to; see `hivemind context` (HIVEMIND_CONTEXT).", valueName: "name"))
     package var context: String?
 
     package init() {}
@@ -84,7 +89,7 @@ package struct ConnectionOptions: ParsableArguments {
 package struct ShowOptions: ParsableArguments {
     @Option(
         name: [.customShort("o"), .long],
-        help: ArgumentHelp("How data is shown (HIVEMIND_OUTPUT; default table).", valueName: "format"))
+        help: ArgumentHelp("Output format (HIVEMIND_OUTPUT; default table).", valueName: "format"))
     package var output: OutputFormat?
 
     package init() {}
@@ -101,7 +106,7 @@ package struct ReadOption: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "How current what is shown must be (default linearizable for one object, local for lists).",
+            "Read consistency (default linearizable for one object, local for lists).",
             valueName: "level"))
     package var consistency: Consistency?
 
@@ -112,7 +117,10 @@ package struct ReadOption: ParsableArguments {
 
 /// On verbs about apps, services, tasks, volumes and configs.
 package struct NamespaceOption: ParsableArguments {
-    @Option(help: ArgumentHelp("Namespace (HIVEMIND_NAMESPACE; default `default`, lists show all).", valueName: "ns"))
+    @Option(
+        help: ArgumentHelp(
+            "Namespace to use (HIVEMIND_NAMESPACE; default `default`, but lists show all namespaces).", valueName: "ns")
+    )
     package var namespace: String?
 
     package init() {}

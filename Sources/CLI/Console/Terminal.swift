@@ -292,14 +292,15 @@ package enum InputSource: Sendable, Hashable {
             all += buffer[..<count]
             guard all.count <= Self.bytesMax else {
                 throw CLIError(
-                    .general, "\(name) is longer than 4 MiB", hint: "pass a smaller file", code: Self.tooLong)
+                    .general, "\(name) is larger than 4 MiB", hint: "pass a smaller file", code: Self.tooLong)
             }
         }
     }
 
     private func failure(_ number: Int32) -> CLIError {
         CLIError(
-            .general, "cannot read \(name): \(String(cString: strerror(number)))", hint: "check the path and its rights"
+            .general, "cannot read \(name): \(String(cString: strerror(number)))",
+            hint: "check the path and its permissions"
         )
     }
 }
@@ -336,7 +337,7 @@ extension Terminal {
     package func confirm(_ question: String, yes: Bool, instead: String = "add --yes") throws(CLIError) {
         if yes || DryRun.current != nil { return }
         guard canAsk else {
-            throw .usage("to \(question) takes a yes, and there is no terminal to ask on", hint: instead)
+            throw .usage("confirmation is required to \(question), but there is no terminal", hint: instead)
         }
         writeError(Array("\(question)? [y/N] ".utf8))
         let answer = (readLine() ?? "").lowercased()

@@ -5,7 +5,7 @@ internal import Synchronization
 
 /// Shows a list again and again: in the same place of a terminal, for files and programs one after the other.
 package struct WatchOption: ParsableArguments {
-    @Flag(name: [.customShort("w"), .long], help: "Show it anew whenever it changes, until Ctrl-C.")
+    @Flag(name: [.customShort("w"), .long], help: "Watch for changes and refresh the output until Ctrl-C.")
     package var watch = false
 
     package init() {}

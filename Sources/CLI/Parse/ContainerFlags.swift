@@ -5,30 +5,32 @@ package import Model
 
 /// Flags for what few containers need, by the names of `docker run`.
 package struct ContainerFlags: ParsableArguments {
-    @Option(help: ArgumentHelp("Setting of the kernel for this container; repeatable.", valueName: "name=value"))
+    @Option(
+        help: ArgumentHelp("Set a kernel parameter (sysctl) in the container; repeatable.", valueName: "name=value"))
     var sysctl: [String] = []
 
     @Option(
-        help: ArgumentHelp("Limit as of ulimit, -1 for none; repeatable.", valueName: "name=soft[:hard]"))
+        help: ArgumentHelp("Set a ulimit, -1 for unlimited; repeatable.", valueName: "name=soft[:hard]"))
     var ulimit: [String] = []
 
     @Option(
         help: ArgumentHelp(
-            "Line for /etc/hosts; host-gateway is the node. Repeatable.", valueName: "name:address"))
+            "Add an entry to /etc/hosts; the address host-gateway means the node. Repeatable.",
+            valueName: "name:address"))
     var addHost: [String] = []
 
-    @Option(help: ArgumentHelp("Server for names outside of the cluster; repeatable.", valueName: "address"))
+    @Option(help: ArgumentHelp("DNS server for names outside the cluster; repeatable.", valueName: "address"))
     package var dns: [String] = []
 
-    @Option(help: ArgumentHelp("Domain in which short names are looked for; repeatable.", valueName: "domain"))
+    @Option(help: ArgumentHelp("DNS search domain; repeatable.", valueName: "domain"))
     package var dnsSearch: [String] = []
 
     @Option(
         name: [.long, .customLong("dns-opt")],
-        help: ArgumentHelp("Option of its resolver, as ndots:2; repeatable.", valueName: "option"))
+        help: ArgumentHelp("DNS resolver option, such as ndots:2; repeatable.", valueName: "option"))
     package var dnsOption: [String] = []
 
-    @Option(help: ArgumentHelp("Output that is kept of each container (default 30m).", valueName: "size"))
+    @Option(help: ArgumentHelp("Maximum size of each container's log (default 30m).", valueName: "size"))
     package var logSize: String?
 
     /// Docker's way to say the same.
@@ -36,53 +38,55 @@ package struct ContainerFlags: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Device of the node, or one by its name, as nvidia.com/gpu=all; repeatable.",
+            "Add a host device, by path or by CDI name such as nvidia.com/gpu=all; repeatable.",
             valueName: "path[:path[:rwm]]"))
     var device: [String] = []
 
     @Option(
         help: ArgumentHelp(
-            "GPUs of its node that no other task gets meanwhile: 1, all or device=0,2.", valueName: "gpus"))
+            "GPUs to reserve exclusively for each task: 1, all or device=0,2.", valueName: "gpus"))
     package var gpus: String?
 
     @Option(
         help: ArgumentHelp(
-            "The same for other devices, by their CDI kind, as intel.com/npu=1; repeatable.", valueName: "kind=devices")
+            "Reserve devices exclusively for each task, by CDI kind such as intel.com/npu=1; repeatable.",
+            valueName: "kind=devices")
     )
     package var reserveDevice: [String] = []
 
-    @Option(help: ArgumentHelp("Further group of its user; repeatable.", valueName: "group"))
+    @Option(help: ArgumentHelp("Add the container's user to an additional group; repeatable.", valueName: "group"))
     package var groupAdd: [String] = []
 
-    @Flag(help: "Give it every right and device of its node.")
+    @Flag(help: "Give the container all privileges and all devices of its node.")
     package var privileged = false
 
     @Flag(
-        name: .customLong("init"), help: "Make a small program the first process, which clears away what others leave.")
+        name: .customLong("init"), help: "Run an init process that reaps zombie processes.")
     var hasInit = false
 
     @Option(
         name: [.long, .customLong("net")],
         help: ArgumentHelp(
-            "Join a Compose network, such as shop_back (repeatable); or use the network of the node, no network, or "
-                + "that of another service of the app.",
+            "Join a Compose network, such as shop_back (repeatable); or use the node's network, no network, or the "
+                + "network of another service of the app.",
             valueName: "name|host|none|service:name"))
     package var network: [String] = []
 
     @Option(
         name: [.long, .customLong("network-alias")],
-        help: ArgumentHelp("Further name by which others find it; repeatable.", valueName: "name"))
+        help: ArgumentHelp("Add a DNS alias for the service; repeatable.", valueName: "name"))
     package var alias: [String] = []
 
     @Option(
         help: ArgumentHelp(
-            "Begin a release after another service of the app has started, or is healthy or completed; repeatable.",
+            "Start only after another service of the app has started, is healthy or has completed; repeatable.",
             valueName: "service[:condition]"))
     package var dependsOn: [String] = []
 
     @Option(
         help: ArgumentHelp(
-            "Let it use the API of the cluster, in its namespace, as a viewer or an operator.", valueName: "role"))
+            "Give the containers access to the cluster API in their namespace, with the viewer or operator role.",
+            valueName: "role"))
     package var identity: ContainerRole?
 
     package init() {}
@@ -98,7 +102,7 @@ package struct ContainerFlags: ParsableArguments {
             let (name, value) = try Self.pair(text, "=", "--ulimit", form: "nofile=1024:2048")
             let numbers = value.split(separator: ":", maxSplits: 1).map { Int64($0) }
             guard let soft = numbers.first ?? nil, let hard = numbers.last ?? nil else {
-                throw .usage("--ulimit `\(text)`: `\(value)` is not a number", hint: "write nofile=1024:2048")
+                throw .usage("--ulimit `\(text)`: `\(value)` is not a number", hint: "use a form like nofile=1024:2048")
             }
             options.ulimits = (options.ulimits ?? [:]).merging([name: ResourceLimit(soft: soft, hard: hard)]) { $1 }
         }
@@ -114,7 +118,7 @@ package struct ContainerFlags: ParsableArguments {
             }
             let parts = text.split(separator: ":").map(String.init)
             guard let source = parts.first, parts.count <= 3 else {
-                throw .usage("--device `\(text)` names no device", hint: "write /dev/ttyUSB0, or /dev/sda:/dev/disk:r")
+                throw .usage("invalid --device `\(text)`", hint: "use a form like /dev/ttyUSB0 or /dev/sda:/dev/disk:r")
             }
             let isTarget = parts.count > 1 && parts[1].hasPrefix("/")
             options.devices =
@@ -130,7 +134,8 @@ package struct ContainerFlags: ParsableArguments {
         options.logSize = try DockerLogOptions.size(logOpt)
         if let logSize {
             guard logOpt.isEmpty else {
-                throw .usage("--log-size and --log-opt say the same", hint: "leave --log-opt out")
+                throw .usage(
+                    "--log-size cannot be used with --log-opt: both set the log size", hint: "remove --log-opt")
             }
             options.logSize = try SizeParser.bytes(logSize, flag: "--log-size")
         }
@@ -166,7 +171,8 @@ package struct ContainerFlags: ParsableArguments {
         }
         let kinds = all.map(\.kind)
         guard Set(kinds).count == kinds.count else {
-            throw .usage("devices of one kind are reserved twice", hint: "name each kind once: \(kinds.sorted()[0])")
+            throw .usage(
+                "the same kind of device is reserved twice", hint: "specify each kind once: \(kinds.sorted()[0])")
         }
         return all.isEmpty ? nil : all.sorted { $0.kind < $1.kind }
     }
@@ -179,7 +185,7 @@ package struct ContainerFlags: ParsableArguments {
                 let condition = ServiceDependency.Condition(rawValue: parts.count == 2 ? parts[1] : "started")
             else {
                 throw .usage(
-                    "--depends-on `\(text)` cannot be understood", hint: "write db, db:healthy or setup:completed")
+                    "invalid --depends-on `\(text)`", hint: "use a form like db, db:healthy or setup:completed")
             }
             all.append(ServiceDependency(service: service, condition: condition))
         }
@@ -190,7 +196,8 @@ package struct ContainerFlags: ParsableArguments {
         _ text: String, _ separator: Character, _ flag: String, form: String
     ) throws(CLIError) -> (String, String) {
         guard let position = text.firstIndex(of: separator), position != text.startIndex else {
-            throw .usage("\(flag) `\(text)` says only one of two things", hint: "write \(form)")
+            throw .usage(
+                "invalid \(flag) `\(text)`: expected two parts separated by `\(separator)`", hint: "use \(form)")
         }
         return (String(text[..<position]), String(text[text.index(after: position)...]))
     }

@@ -8,7 +8,7 @@ enum DeviceParser {
     static func reservation(
         _ text: String, of kind: String? = nil, flag: String
     ) throws(CLIError) -> DeviceReservation {
-        func fault(_ why: String, _ hint: String = "write 1, all or device=0,2") -> CLIError {
+        func fault(_ why: String, _ hint: String = "use 1, all or device=0,2") -> CLIError {
             .usage("\(flag) `\(text)`: \(why)", hint: hint)
         }
         var reservation = DeviceReservation(kind: kind ?? DeviceReservation.gpuKind, count: 1)
@@ -24,17 +24,17 @@ enum DeviceParser {
                 field = "count"
             }
             isFirst = false
-            guard !value.isEmpty else { throw fault("something is missing") }
+            guard !value.isEmpty else { throw fault("a value is missing") }
             switch field {
             case "count":
-                guard reservation.names == nil else { throw fault("it names devices and counts them") }
+                guard reservation.names == nil else { throw fault("specify either device names or a count, not both") }
                 isCounted = true
                 reservation.count = value == "all" || value == "-1" ? nil : Int(value)
                 guard value == "all" || value == "-1" || reservation.count ?? 0 > 0 else {
-                    throw fault("`\(value)` is not a number from 1 on")
+                    throw fault("`\(value)` is not a positive number")
                 }
             case "device":
-                guard !isCounted else { throw fault("it names devices and counts them") }
+                guard !isCounted else { throw fault("specify either device names or a count, not both") }
                 // All of them by name, as in Compose files.
                 guard value != "all" else {
                     reservation.count = nil
@@ -44,12 +44,12 @@ enum DeviceParser {
                 reservation.names = (reservation.names ?? []) + [value]
             case "driver":
                 guard kind == nil, let named = DeviceReservation.kind(ofDriver: value) else {
-                    throw fault("driver `\(value)` is not known", "write --reserve-device VENDOR/CLASS=1")
+                    throw fault("unknown driver `\(value)`", "use --reserve-device VENDOR/CLASS=1")
                 }
                 reservation.kind = named
             // A CDI specification brings all that a card can do.
             case "capabilities": break
-            default: throw fault("`\(field)` is not known")
+            default: throw fault("unknown field `\(field)`")
             }
         }
         return reservation

@@ -8,7 +8,9 @@ package enum DockerLogOptions {
     package static func size(maxSize: String?, maxFile: String?) throws(CLIError) -> Int64? {
         guard maxSize != nil || maxFile != nil else { return nil }
         guard let files = Int64(maxFile ?? "1"), files > 0 else {
-            throw .usage("max-file `\(maxFile ?? "")`: is not a number of files", hint: "write one as 3")
+            throw .usage(
+                "invalid max-file `\(maxFile ?? "")`: expected a number of files",
+                hint: "use a positive number, such as 3")
         }
         // Docker's word for no limit.
         if maxSize == "-1" { return LogSize.range.upperBound }
@@ -25,8 +27,8 @@ package enum DockerLogOptions {
             let parts = word.split(separator: "=", maxSplits: 1).map(String.init)
             guard parts.count == 2, ["max-size", "max-file"].contains(parts[0]) else {
                 throw .usage(
-                    "--log-opt `\(word)`: only the size of logs can be chosen",
-                    hint: "write --log-size 50m, or max-size=10m and max-file=5")
+                    "--log-opt `\(word)`: only the log size can be configured",
+                    hint: "use --log-size 50m, or max-size=10m and max-file=5")
             }
             said[parts[0]] = parts[1]
         }

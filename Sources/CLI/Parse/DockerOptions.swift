@@ -41,8 +41,9 @@ package struct DockerOptions: ParsableArguments {
             case let option where Confinement.lifted(by: [option]) != nil: break
             default:
                 throw .usage(
-                    "--security-opt `\(text)`: the profiles of containers cannot be changed",
-                    hint: "name what the app needs with --cap-add, or switch one off, as with seccomp=unconfined")
+                    "--security-opt `\(text)`: custom security profiles are not supported",
+                    hint: "add the capabilities that the app needs with --cap-add, or disable a profile, as in "
+                        + "seccomp=unconfined")
             }
         }
         return isForbidding
@@ -51,21 +52,29 @@ package struct DockerOptions: ParsableArguments {
     /// What to say of a flag that has no place here: why, and what to write.
     package static func advice(_ flag: String) -> (why: String, hint: String)? {
         switch flag.drop(while: { $0 == "-" }).prefix(while: { $0 != "=" }) {
-        case "rm": ("an app stays until it is deleted", "leave it out; `hivemind app delete NAME` removes the app")
+        case "rm":
+            ("apps are not removed automatically", "remove the flag; run `hivemind app delete NAME` to delete the app")
         case "i", "t", "it", "ti", "interactive", "tty":
-            ("this deploys without a terminal", "leave it out, or write `hivemind run -dit`, then `hivemind attach`")
+            (
+                "a deploy does not attach a terminal",
+                "remove the flag, or use `hivemind run -dit`, then `hivemind attach`"
+            )
         case "link":
             (
-                "apps need no links",
-                "leave it out: apps reach one another by name; for a port of the node itself write "
-                    + "--port target=80,published=80,mode=host"
+                "links are not needed",
+                "remove the flag: apps reach each other by name; for a port on the node itself, use --port "
+                    + "target=80,published=80,mode=host"
             )
         case "P", "publish-all":
-            ("ports have to be named", "write --port 8080:80 for each, or --port 80 for any free one")
-        case "log-driver": ("logs are kept as they are", "leave it out; `hivemind app logs NAME` shows them")
-        case "pull": ("each deploy asks the registry", "leave it out")
-        case "memory-reservation": ("it has another name here", "write --reserve-memory")
-        case "scale": ("it has another name here", "write --replicas")
+            (
+                "each port must be published explicitly",
+                "use --port 8080:80 for each port, or --port 80 for any free host port"
+            )
+        case "log-driver":
+            ("log drivers are not supported", "remove the flag; run `hivemind app logs NAME` to see the logs")
+        case "pull": ("every deploy already checks the registry", "remove the flag")
+        case "memory-reservation": ("this flag has a different name in Hivemind", "use --reserve-memory")
+        case "scale": ("this flag has a different name in Hivemind", "use --replicas")
         default: nil
         }
     }

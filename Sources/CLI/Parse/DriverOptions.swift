@@ -8,7 +8,7 @@ package struct DriverOptions: Hashable, Sendable {
     package var export: NFSExport
     package var isReadOnly: Bool
 
-    private static let form = "write type=nfs, o=addr=SERVER and device=:/export"
+    private static let form = "use type=nfs, o=addr=SERVER and device=:/export"
 
     package init(export: NFSExport, isReadOnly: Bool) {
         self.export = export
@@ -18,20 +18,24 @@ package struct DriverOptions: Hashable, Sendable {
     /// - Throws: never with the text of another type's `o`, which may hold a password.
     package init(_ options: [String: String]) throws(CLIError) {
         let type = options["type"] ?? ""
-        let instead = "mount it on the nodes, and name that path in the service"
+        let instead = "mount it on the nodes, and bind-mount that path in the service"
         switch type {
         case "nfs", "nfs4": break
         case "cifs", "smb3":
-            throw .usage("`\(type)` is not mounted: all who may see the app would see its password", hint: instead)
+            throw .usage(
+                "`\(type)` volumes are not supported: anyone who can view the app would see the password", hint: instead
+            )
         case "tmpfs":
-            throw .usage("a volume cannot lie in memory", hint: "give the service a tmpfs of its own")
-        case "": throw .usage("the options name no type", hint: Self.form)
-        default: throw .usage("of the type `\(type)` there are no volumes, only of nfs and nfs4", hint: instead)
+            throw .usage("tmpfs volumes are not supported", hint: "use a tmpfs mount in the service instead")
+        case "": throw .usage("the volume options have no `type`", hint: Self.form)
+        default: throw .usage("volume type `\(type)` is not supported: only nfs and nfs4 are", hint: instead)
         }
         if let key = options.keys.sorted().first(where: { !["type", "o", "device"].contains($0) }) {
-            throw .usage("`\(key)` is no option of an NFS volume", hint: Self.form)
+            throw .usage("unknown NFS volume option `\(key)`", hint: Self.form)
         }
-        guard let device = options["device"] else { throw .usage("the options name no device", hint: Self.form) }
+        guard let device = options["device"] else {
+            throw .usage("the volume options have no `device`", hint: Self.form)
+        }
         var export = NFSExport(source: device)
         var isReadOnly = false
         for word in (options["o"] ?? "").split(whereSeparator: { $0 == "," || $0 == " " }) {

@@ -9,7 +9,7 @@ package enum DurationParser {
             return try DurationText.milliseconds(text)
         } catch {
             throw .usage(
-                "\(flag) `\(text)`: \(error.why)", hint: "write a number and a unit, as 500ms, 10s, 1m30s, 2h or 7d")
+                "\(flag) `\(text)`: \(error.why)", hint: "use a number and a unit, such as 500ms, 10s, 1m30s, 2h or 7d")
         }
     }
 
@@ -19,7 +19,7 @@ package enum DurationParser {
         do {
             return now + -(try milliseconds(text, flag: flag))
         } catch {
-            throw .usage(error.message, hint: "write a duration as 10m, or a time as 2026-03-01T12:30:00Z")
+            throw .usage(error.message, hint: "use a duration such as 10m, or a timestamp such as 2026-03-01T12:30:00Z")
         }
     }
 }

@@ -39,7 +39,8 @@ package struct EnvironmentFile {
             let name = try checked(line, at: start)
             guard let value = environment(name) else {
                 throw fault(
-                    start, "`\(name)`: your environment has no such variable", hint: "write NAME=value, one to a line")
+                    start, "`\(name)` has no value and is not set in your environment",
+                    hint: "use one NAME=value per line")
             }
             return variables.append((name, value))
         }
@@ -63,9 +64,10 @@ package struct EnvironmentFile {
             part = rest.drop(while: Self.isBlank)
         }
         let name = Self.string(part)
-        guard !name.isEmpty else { throw fault(start, "a variable without a name", hint: "write NAME=value") }
+        guard !name.isEmpty else { throw fault(start, "missing variable name", hint: "use NAME=value") }
         guard !part.contains(where: { $0.properties.isWhitespace || $0.value < 32 }) else {
-            throw fault(start, "`\(name)`: a name has no white space", hint: "write NAME=value, one to a line")
+            throw fault(
+                start, "`\(name)`: a variable name must not contain white space", hint: "use one NAME=value per line")
         }
         return name
     }
@@ -88,15 +90,15 @@ package struct EnvironmentFile {
         }
         guard index < text.count else {
             throw fault(
-                start, "`\(name)`: the quote \(quote) is not closed",
-                hint: "close it, or quote the quote: \"'\" or '\"'")
+                start, "`\(name)`: unclosed quote \(quote)",
+                hint: "close the quote, or put a literal quote inside the other kind: \"'\" or '\"'")
         }
         let end = text[index...].firstIndex(of: "\n") ?? text.count
         let rest = text[(index + 1)..<end].drop(while: Self.isBlank)
         guard rest.isEmpty || rest.first == "#" else {
             throw fault(
-                start, "`\(name)`: `\(Self.string(rest.prefix(40)))` stands behind the closing quote",
-                hint: "put the whole value in quotes, as '…'")
+                start, "`\(name)`: unexpected `\(Self.string(rest.prefix(40)))` after the closing quote",
+                hint: "put the whole value in quotes, as in '…'")
         }
         position = end + 1
         guard quote == "\"" else { return Self.string(value[...]) }
@@ -141,7 +143,7 @@ package struct EnvironmentFile {
                 result += "$"
             } else if next == "{" {
                 guard let close = Self.closing(rest) else {
-                    throw fault(start, "`\(name)`: `${` is not closed", hint: "write \\$ for a dollar sign")
+                    throw fault(start, "`\(name)`: `${` is not closed", hint: "use \\$ for a literal dollar sign")
                 }
                 result += try substituted(rest[(rest.startIndex + 1)..<close], of: name, at: start)
                 rest = rest[(close + 1)...]
@@ -170,7 +172,7 @@ package struct EnvironmentFile {
             if value?.isEmpty == true { value = nil }
             rest.removeFirst()
         }
-        let hint = "write \\$ for a dollar sign, or put the value in single quotes"
+        let hint = "use \\$ for a literal dollar sign, or put the value in single quotes"
         switch rest.popFirst() {
         case nil where !used.isEmpty:
             guard let value else { throw fault(start, "`\(name)`: the variable `\(used)` is not set", hint: hint) }
@@ -185,7 +187,7 @@ package struct EnvironmentFile {
             }
             return value
         default:
-            throw fault(start, "`\(name)`: `${\(Self.string(expression))}` cannot be understood", hint: hint)
+            throw fault(start, "`\(name)`: invalid substitution `${\(Self.string(expression))}`", hint: hint)
         }
     }
 

@@ -7,12 +7,12 @@ package enum EnvironmentParser {
     package static func variable(
         _ text: some StringProtocol, flag: String, environment: (String) -> String?
     ) throws(CLIError) -> (String, String) {
-        let form = "write \(flag) NAME=value, or \(flag) NAME to take it from your environment"
+        let form = "use \(flag) NAME=value, or \(flag) NAME to use the value from your environment"
         guard let equals = text.firstIndex(of: "=") else {
             let name = String(text)
             try check(name, flag: flag, form: form)
             guard let value = environment(name) else {
-                throw .usage("\(flag) `\(name)`: your environment has no such variable", hint: form)
+                throw .usage("\(flag) `\(name)`: the variable is not set in your environment", hint: form)
             }
             return (name, value)
         }
@@ -22,9 +22,9 @@ package enum EnvironmentParser {
     }
 
     private static func check(_ name: String, flag: String, form: String) throws(CLIError) {
-        guard !name.isEmpty else { throw .usage("\(flag): a variable without a name", hint: form) }
+        guard !name.isEmpty else { throw .usage("\(flag): missing variable name", hint: form) }
         guard !name.unicodeScalars.contains(where: { $0.properties.isWhitespace || $0.value < 32 }) else {
-            throw .usage("\(flag) `\(name)`: a name has no white space", hint: form)
+            throw .usage("\(flag) `\(name)`: a variable name must not contain white space", hint: form)
         }
     }
 
@@ -32,7 +32,7 @@ package enum EnvironmentParser {
     package static func label(_ text: String) throws(CLIError) -> (String, String) {
         let parts = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
         guard let key = parts.first, !key.isEmpty else {
-            throw .usage("--label `\(text)`: a label without a name", hint: "write --label name=value")
+            throw .usage("--label `\(text)`: missing label name", hint: "use --label name=value")
         }
         return (String(key), parts.count == 2 ? String(parts[1]) : "")
     }

@@ -21,8 +21,9 @@ package struct EventChoice: Sendable {
             case "app" where parts.count == 2, "container" where parts.count == 2: apps.insert(parts[1])
             default:
                 throw .usage(
-                    "--filter `\(text)` cannot be understood",
-                    hint: "write type=task or app=web; types are \(EventView.kinds.joined(separator: ", "))")
+                    "invalid --filter `\(text)`",
+                    hint: "use a form like type=task or app=web; types are "
+                        + "\(EventView.kinds.joined(separator: ", "))")
             }
         }
     }

@@ -17,14 +17,15 @@ package enum FileParser {
         default: break
         }
         throw .usage(
-            "--secret `\(text)` cannot be understood",
-            hint: "write --secret NAME, NAME:/path/in/container, or NAME:env:VARIABLE")
+            "invalid --secret `\(text)`",
+            hint: "use --secret NAME, NAME:/path/in/container, or NAME:env:VARIABLE")
     }
 
     package static func config(_ text: String) throws(CLIError) -> FileSpec {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
         guard parts.count == 2, !parts[0].isEmpty, parts[1].hasPrefix("/") else {
-            throw .usage("--config `\(text)` does not say where the file is to be", hint: "write --config NAME:/path")
+            throw .usage(
+                "invalid --config `\(text)`: missing absolute path in the container", hint: "use --config NAME:/path")
         }
         return FileSpec(name: parts[0], target: parts[1])
     }

@@ -5,33 +5,39 @@ package import Model
 
 /// The flags that say how a node finds out whether a task is well; named as Docker's.
 package struct HealthOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("Check by a command in the container: well with exit code 0.", valueName: "line"))
+    @Option(
+        help: ArgumentHelp(
+            "Health check command to run in the container; exit code 0 means healthy.", valueName: "line"))
     var healthCmd: String?
 
     @Option(
         help: ArgumentHelp(
-            "Check by a GET: well with a status from 200 to 399; without a port, the first one published.",
+            "Health check by HTTP GET; status 200 to 399 means healthy. The port defaults to the first published "
+                + "port.",
             valueName: "[:port]/path"))
     var healthHttp: String?
 
-    @Option(help: ArgumentHelp("Check that this port takes connections.", valueName: "port"))
+    @Option(help: ArgumentHelp("Health check by TCP connection to this port.", valueName: "port"))
     var healthTcp: UInt16?
 
-    @Option(help: ArgumentHelp("From one check to the next (default 10s).", valueName: "duration"))
+    @Option(help: ArgumentHelp("Time between health checks (default 10s).", valueName: "duration"))
     var healthInterval: String?
 
-    @Option(help: ArgumentHelp("A check that takes longer has failed (default 5s).", valueName: "duration"))
+    @Option(help: ArgumentHelp("Timeout of one health check (default 5s).", valueName: "duration"))
     var healthTimeout: String?
 
-    @Option(help: ArgumentHelp("Failures in a row that replace the container (default 3).", valueName: "n"))
+    @Option(
+        help: ArgumentHelp(
+            "Consecutive failed health checks before the container is replaced (default 3).", valueName: "n"))
     var healthRetries: Int?
 
     @Option(
         help: ArgumentHelp(
-            "Time to get well after the start (default 1m, or 0s with an interval or retries).", valueName: "duration"))
+            "Time for a new container to become healthy (default 1m, or 0s if an interval or retries are set).",
+            valueName: "duration"))
     var healthStartPeriod: String?
 
-    @Flag(help: "Ask nothing, whatever the image says.")
+    @Flag(help: "Disable the image's health check.")
     var noHealthcheck = false
 
     package init() {}
@@ -85,16 +91,17 @@ package struct HealthOptions: ParsableArguments {
         case (nil, nil, nil, false):
             if times.isEmpty { return nil }
             throw .usage(
-                "--health-interval and its like need a check",
-                hint: "add --health-cmd, --health-http or --health-tcp; those of an image have times of their own")
+                "--health-interval and the other timing flags require a health check",
+                hint: "add --health-cmd, --health-http or --health-tcp; an image's health check keeps its own "
+                    + "timing")
         case (let line?, nil, nil, false): probe = .command(["/bin/sh", "-c", line])
         case (nil, let text?, nil, false): probe = try Self.http(text, flag: "--health-http")
         case (nil, nil, let port?, false): probe = .tcp(port: port)
         case (nil, nil, nil, true): return HealthCheck(.disabled)
         default:
             throw .usage(
-                "there is one check for a service",
-                hint: "give one of --health-cmd, --health-http, --health-tcp and --no-healthcheck")
+                "a service can have only one health check",
+                hint: "use only one of --health-cmd, --health-http, --health-tcp and --no-healthcheck")
         }
         return times.newCheck(probe)
     }
@@ -106,7 +113,7 @@ package struct HealthOptions: ParsableArguments {
         if port.isEmpty { return .http(path: path, port: nil) }
         guard let number = UInt16(port.hasPrefix(":") ? port.dropFirst() : port), number > 0 else {
             throw .usage(
-                "\(flag) `\(text)`: `\(port)` is not a port", hint: "write it as /healthz or :8080/healthz")
+                "\(flag) `\(text)`: `\(port)` is not a port", hint: "use a form like /healthz or :8080/healthz")
         }
         return .http(path: path.isEmpty ? "/" : path, port: number)
     }

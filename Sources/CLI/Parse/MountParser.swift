@@ -5,7 +5,7 @@ package import Model
 
 /// `--volume`, `--tmpfs`, and `--mount` as Docker has it.
 package enum MountParser {
-    static let form = "write NAME:/path, /host/path:/path or ./path:/path, with :ro for read-only"
+    static let form = "use NAME:/path, /host/path:/path or ./path:/path, with :ro for read-only"
 
     /// `name:/path[:ro|:rw]`, or a path of the node in place of the name. Options of Docker without a meaning here are accepted.
     /// - Parameter directory: what a relative path is relative to.
@@ -14,7 +14,8 @@ package enum MountParser {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
         guard parts.count > 1 else {
             throw refuse(
-                "says only one of source and target", hint: text.hasPrefix("/") ? "name it: NAME:\(text)" : form)
+                "both a source and a target are required",
+                hint: text.hasPrefix("/") ? "add a volume name: NAME:\(text)" : form)
         }
         guard parts.count <= 3 else { throw refuse("has more than three parts") }
         var isReadOnly = false
@@ -24,7 +25,9 @@ package enum MountParser {
                 case "ro": isReadOnly = true
                 case "rw", "z", "Z", "private", "rprivate", "cached", "delegated", "consistent": break
                 case "nocopy":
-                    throw refuse("a new volume always gets what the image has there", hint: "leave nocopy out")
+                    throw refuse(
+                        "nocopy is not supported: a new volume is always filled with the image's files at that "
+                            + "path", hint: "remove nocopy")
                 default: throw refuse("`\(option)` is neither ro nor rw")
                 }
             }
@@ -39,11 +42,11 @@ package enum MountParser {
     ) throws(CLIError) -> MountSpec.Source {
         guard !text.isEmpty else { throw refuse("has no source", form) }
         if text.hasPrefix("/") { return .bind(AbsolutePath.normalized(text)) }
-        if text.hasPrefix("~") { throw refuse("the shell did not expand `~`", "write $HOME in its place") }
+        if text.hasPrefix("~") { throw refuse("the shell did not expand `~`", "use $HOME instead") }
         if text.hasPrefix(".") || text.contains("/") { return .bind(AbsolutePath.normalized("\(directory)/\(text)")) }
         if text.contains(where: { $0 == "{" || $0 == "}" }) {
             guard let fault = ReplicaVolumes.fault(text) else { return .volume(text) }
-            throw refuse("`\(text)` \(fault)", "write data-{replica}: replica 2 has the volume data-2 then")
+            throw refuse("`\(text)` \(fault)", "use a name like data-{replica}, which is data-2 for replica 2")
         }
         let isName =
             text.utf8.allSatisfy {
@@ -52,8 +55,8 @@ package enum MountParser {
             }
         guard isName else {
             throw refuse(
-                "`\(text)` is not a volume name",
-                "names have lower-case letters, digits and hyphens; a path starts with / or ./")
+                "`\(text)` is not a valid volume name",
+                "use lower-case letters, digits and hyphens for a name; start a path with / or ./")
         }
         return .volume(text)
     }
@@ -61,7 +64,7 @@ package enum MountParser {
     /// `/path[:size=64m,mode=1777]`; what holds for every one (`rw,noexec,nosuid,nodev`) may be said.
     package static func tmpfs(_ text: String) throws(CLIError) -> MountSpec {
         func refuse(_ why: String) -> CLIError {
-            .usage("--tmpfs `\(text)`: \(why)", hint: "write /path, /path:size=64m or /path:size=64m,mode=700")
+            .usage("--tmpfs `\(text)`: \(why)", hint: "use /path, /path:size=64m or /path:size=64m,mode=700")
         }
         let parts = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
         guard parts[0].hasPrefix("/") else { throw refuse("`\(parts[0])` is not an absolute path in the container") }
@@ -74,8 +77,9 @@ package enum MountParser {
             case ("mode", 2): mount.mode = try mode(halves[1]) { refuse($0) }
             case ("ro", 1): mount.readOnly = true
             case ("rw", 1), ("noexec", 1), ("nosuid", 1), ("nodev", 1): break
-            case ("exec", 1): throw refuse("programs cannot be run from memory")
-            case ("uid", 2), ("gid", 2): throw refuse("it belongs to root, and every user may write to it")
+            case ("exec", 1): throw refuse("exec is not supported: programs cannot run from a tmpfs")
+            case ("uid", 2), ("gid", 2):
+                throw refuse("uid and gid are not supported: a tmpfs is owned by root and writable by every user")
             default: throw refuse("`\(option)` is neither size=… nor mode=…")
             }
         }
@@ -91,7 +95,7 @@ package enum MountParser {
 
     /// `type=volume,source=data,target=/data,readonly`, in any order; the type is volume where it is not said.
     package static func mount(_ text: String, directory: String) throws(CLIError) -> MountSpec {
-        func refuse(_ why: String, hint: String = "write --volume NAME:/path, or --tmpfs /path") -> CLIError {
+        func refuse(_ why: String, hint: String = "use --volume NAME:/path, or --tmpfs /path") -> CLIError {
             .usage("--mount `\(text)`: \(why)", hint: hint)
         }
         var (type, source, target) = ("volume", "", "")
@@ -99,7 +103,7 @@ package enum MountParser {
         var mode: String?
         var isReadOnly = false
         var pairs: [String] = []
-        guard let fields = Self.fields(text) else { throw refuse("a quotation mark is not closed") }
+        guard let fields = Self.fields(text) else { throw refuse("unclosed quote") }
         for field in fields {
             let halves = field.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
             let value = halves.count == 2 ? halves[1] : ""
@@ -123,13 +127,14 @@ package enum MountParser {
                 throw .usage(
                     "--mount: unknown field `\(halves[0])`",
                     hint:
-                        #"options with commas stand in quotes that the shell leaves: '…,"volume-opt=o=addr=nas,soft"'"#)
+                        #"quote options that contain commas, as in '…,"volume-opt=o=addr=nas,soft"'"#
+                )
             default: throw refuse("unknown field `\(halves[0])`")
             }
         }
         guard target.hasPrefix("/") else { throw refuse("target=/path in the container is missing") }
         if !pairs.isEmpty {
-            guard type == "volume" else { throw refuse("volume-opt is for type=volume") }
+            guard type == "volume" else { throw refuse("volume-opt requires type=volume") }
             let options = try DriverOptions(pairs: pairs)
             return MountSpec(source: .nfs(options.export), target: target, readOnly: isReadOnly || options.isReadOnly)
         }
@@ -138,13 +143,15 @@ package enum MountParser {
             return MountSpec(source: .tmpfs(sizeBytes: size), target: target, readOnly: isReadOnly, mode: mode)
         case "volume", "bind":
             guard !source.isEmpty else {
-                throw refuse("the \(type) has no source", hint: "volumes have names here: source=data")
+                throw refuse(
+                    "the \(type) mount has no source",
+                    hint: "add a source, such as source=data; anonymous volumes are not supported here")
             }
             let path = type == "bind" && !source.hasPrefix("/") ? "./\(source)" : source
             return MountSpec(
                 source: try Self.source(path, directory: directory) { refuse($0, hint: $1) }, target: target,
                 readOnly: isReadOnly)
-        default: throw refuse("unknown type `\(type)`", hint: "there are volume, bind and tmpfs")
+        default: throw refuse("unknown type `\(type)`", hint: "use volume, bind or tmpfs")
         }
     }
 

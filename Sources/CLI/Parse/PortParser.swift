@@ -5,7 +5,7 @@ package import Model
 /// `[[ADDRESS:]HOST:]CONTAINER[/tcp|/udp]`, or Compose's long form: `target=80,published=8080,protocol=tcp,mode=host`.
 package enum PortParser {
     static let form =
-        "write [[ADDRESS:]HOST:]CONTAINER[/udp], as 8080:80, 127.0.0.1:8080:80 or 5353:53/udp, or "
+        "use [[ADDRESS:]HOST:]CONTAINER[/udp], such as 8080:80, 127.0.0.1:8080:80 or 5353:53/udp, or "
         + "target=80,published=8080,mode=host"
 
     /// More of one service are refused by the daemon.
@@ -28,13 +28,13 @@ package enum PortParser {
         guard let inside else {
             guard let outside else { return [try port(text)] }
             throw refuse(
-                "\(outside.count) ports of the node do not fit one of the container",
-                "name one of them, as \(outside.lowerBound):\(inner), or none for any that is free")
+                "cannot map \(outside.count) host ports to one container port",
+                "specify one host port, as in \(outside.lowerBound):\(inner), or omit it to use any free port")
         }
         if let outer, !outer.isEmpty, outside?.count != inside.count {
             throw refuse(
-                "`\(outer)` does not fit \(inside.count) ports of the container",
-                "name as many of the node, as \(inner):\(inner)")
+                "host ports `\(outer)` do not match the \(inside.count) container ports",
+                "specify the same number of host ports, as in \(inner):\(inner)")
         }
         let address = parts.map { "\($0):" }.joined()
         let kind = halves.count > 1 ? "/\(halves[1])" : ""
@@ -55,13 +55,13 @@ package enum PortParser {
             end.utf8.allSatisfy { (0x30...0x39).contains($0) } ? UInt16(end) ?? 0 : 0
         }
         guard ends.count == 2, ends[0] > 0, ends[0] <= ends[1] else {
-            throw refuse("`\(part)` is not a range of ports", "write FIRST-LAST within 1 to 65535, as 8000-8010")
+            throw refuse("`\(part)` is not a valid port range", "use FIRST-LAST between 1 and 65535, such as 8000-8010")
         }
         let range = Int(ends[0])...Int(ends[1])
         guard range.count <= rangeMax else {
             throw refuse(
-                "`\(part)` has \(range.count) ports, more than \(rangeMax)",
-                "with --network host a container has all ports of its node")
+                "`\(part)` has \(range.count) ports, more than the limit of \(rangeMax)",
+                "use --network host to let the container use all ports of its node")
         }
         return range
     }
@@ -75,17 +75,17 @@ package enum PortParser {
             let name = String(halves[0])
             let names = ["target", "published", "protocol", "mode", "host_ip"]
             guard names.contains(name) else {
-                throw refuse("unknown field `\(name)`", hint: "there are \(names.joined(separator: ", "))")
+                throw refuse("unknown field `\(name)`", hint: "use one of \(names.joined(separator: ", "))")
             }
             guard fields.updateValue(String(halves[1]), forKey: name) == nil else {
-                throw refuse("`\(name)` is given twice")
+                throw refuse("`\(name)` is specified twice")
             }
         }
-        guard let target = fields["target"] else { throw refuse("the port of the container is missing (target=80)") }
+        guard let target = fields["target"] else { throw refuse("the container port is missing (such as target=80)") }
         let mode = fields["mode"].map(PortMode.init(rawValue:)) ?? .ingress
         guard let mode else { throw refuse("`\(fields["mode"] ?? "")` is neither ingress nor host") }
         if mode == .host, fields["published"] == nil {
-            throw refuse("in mode host the port of the node must be named", hint: "add published=\(target)")
+            throw refuse("mode=host requires a published port", hint: "add published=\(target)")
         }
         let published = fields["published"].map { "\($0):" } ?? ""
         var port = try short("\(published)\(target)/\(fields["protocol"] ?? "tcp")", within: text)
@@ -113,7 +113,7 @@ package enum PortParser {
             own = String(halves[0][...end])
             parts = halves[0][end...].dropFirst().split(separator: ":", omittingEmptySubsequences: false)
             guard (2...3).contains(parts.count), parts[0].isEmpty else {
-                throw refuse("behind the address come a colon, the host port, another colon and the container port")
+                throw refuse("expected :HOST_PORT:CONTAINER_PORT after the address")
             }
         } else if parts.count > 2 || parts.first.map({ IPv4Address($0) != nil }) == true {
             own = parts.dropLast(2).joined(separator: ":")
@@ -121,16 +121,17 @@ package enum PortParser {
         }
         if let own, parts.count < 3 {
             let port = parts.last ?? ""
-            throw refuse("says only one port beside the address", hint: "write \(own):\(port):\(port)")
+            throw refuse(
+                "an address requires both a host port and a container port", hint: "use \(own):\(port):\(port)")
         }
         if own != nil { parts = parts.suffix(2) }
         func number(_ part: Substring, _ what: String) throws(CLIError) -> UInt16 {
-            if part.contains("-") { throw refuse("ranges are not supported", hint: "give --port once for each port") }
+            if part.contains("-") { throw refuse("ranges are not supported", hint: "pass --port once for each port") }
             guard !part.isEmpty, part.allSatisfy({ $0.isASCII && $0.isNumber }) else {
                 throw refuse(part.isEmpty ? "the \(what) port is missing" : "`\(part)` is not a number")
             }
             guard let value = UInt16(part), value > 0 else {
-                throw refuse("the \(what) port must be within 1 to 65535")
+                throw refuse("the \(what) port must be between 1 and 65535")
             }
             return value
         }
@@ -151,7 +152,7 @@ package enum PortParser {
         let address = isBracketed ? IPv6Address(text.dropFirst().dropLast()).map(IPAddress.v6) : IPAddress(text)
         guard let address else {
             throw refuse(
-                "`\(text)` is not an address of a node", text == "localhost" ? "write 127.0.0.1:\(rest)" : form)
+                "`\(text)` is not a valid IP address for a node", text == "localhost" ? "use 127.0.0.1:\(rest)" : form)
         }
         return address.isUnspecified ? nil : address
     }

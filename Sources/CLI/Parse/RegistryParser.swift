@@ -13,8 +13,8 @@ package enum RegistryParser {
         for text in authorities {
             guard let (name, file) = pair(text), !file.isEmpty else {
                 throw .usage(
-                    "--registry-ca `\(text)` is not a registry and a file",
-                    hint: "write --registry-ca registry.example:5000=/etc/ssl/own-ca.pem")
+                    "invalid --registry-ca `\(text)`: expected REGISTRY=FILE",
+                    hint: "use a form like --registry-ca registry.example:5000=/etc/ssl/own-ca.pem")
             }
             settings.authorities[try host(name, "--registry-ca")] = absolute(file)
         }
@@ -34,7 +34,8 @@ package enum RegistryParser {
 
     private static func host(_ text: String, _ flag: String) throws(CLIError) -> String {
         guard RegistryName.isValid(text) else {
-            throw .usage("\(flag) `\(text)` is not a registry", hint: "write its host[:port], as images name it")
+            throw .usage(
+                "\(flag) `\(text)` is not a valid registry name", hint: "use host[:port], as it appears in image names")
         }
         return RegistryName.canonical(text)
     }
@@ -47,8 +48,8 @@ package enum RegistryParser {
         guard host != address, RegistryName.isValid(host), address.lowercased().hasSuffix("://\(host.lowercased())")
         else {
             throw .usage(
-                "--registry-mirror `\(text)` is not the address of a mirror",
-                hint: "write https://mirror.example, or http://10.0.0.5:5000, without a path")
+                "--registry-mirror `\(text)` is not a valid mirror URL",
+                hint: "use a URL without a path, such as https://mirror.example or http://10.0.0.5:5000")
         }
         return address
     }

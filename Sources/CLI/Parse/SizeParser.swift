@@ -8,7 +8,7 @@ package enum SizeParser {
     /// Bytes: `512`, `256m`, `1.5g`, `512KiB`, `1Gi`. Units count by 1024, as memory does; case does not matter.
     package static func bytes(_ text: String, flag: String) throws(CLIError) -> Int64 {
         func refuse(_ why: String) -> CLIError {
-            .usage("\(flag) `\(text)`: \(why)", hint: "write a number and a unit, as 512KiB, 256m or 1.5g")
+            .usage("\(flag) `\(text)`: \(why)", hint: "use a number and a unit, such as 512KiB, 256m or 1.5g")
         }
         let digits = text.prefix { $0.isASCII && ($0.isNumber || $0 == ".") }
         guard let number = Double(digits), digits.first != ".", digits.last != "." else {
@@ -31,7 +31,9 @@ package enum SizeParser {
     /// Thousandths of a core: `0.5`, `2`, `250m`.
     package static func cpuMillis(_ text: String, flag: String) throws(CLIError) -> Int {
         func refuse(_ why: String) -> CLIError {
-            .usage("\(flag) `\(text)`: \(why)", hint: "write cores as 0.5 or 2, or thousandths as 250m")
+            .usage(
+                "\(flag) `\(text)`: \(why)", hint: "use cores, such as 0.5 or 2, or thousandths of a core, such as 250m"
+            )
         }
         let isMillis = text.last == "m"
         let digits = isMillis ? text.dropLast() : text[...]

@@ -21,7 +21,7 @@ package struct TailCount: ExpressibleByArgument {
     /// - Throws: a usage error for a number below zero.
     package func query() throws(CLIError) -> String? {
         guard let lines else { return nil }
-        guard lines >= 0 else { throw .usage("--tail \(lines) is less than 0", hint: "give the number of lines") }
+        guard lines >= 0 else { throw .usage("--tail \(lines) is less than 0", hint: "specify the number of lines") }
         return String(lines)
     }
 }

@@ -20,8 +20,8 @@ package struct TaskFilter: Sendable {
             let parts = text.split(separator: "=", maxSplits: 1).map(String.init)
             guard parts.count == 2, let key = Self.keys[parts[0]] else {
                 throw .usage(
-                    "--filter `\(text)` cannot be understood",
-                    hint: "write name=web; there are name, status, node, image, id and health")
+                    "invalid --filter `\(text)`",
+                    hint: "use a form like name=web; the keys are name, status, node, image, id and health")
             }
             values[key, default: []] += key == "status" ? Self.states[parts[1]] ?? [parts[1]] : [parts[1]]
         }

@@ -13,7 +13,8 @@ package enum TextFile {
         let lines = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
         let line = lines.firstIndex { $0.contains(0) || String(validating: $0, as: UTF8.self) == nil } ?? 0
         throw .usage(
-            "\(name):\(line + 1): \(bytes.contains(0) ? "has zero bytes" : "is not UTF-8")", hint: "save it as UTF-8")
+            "\(name):\(line + 1): \(bytes.contains(0) ? "contains NUL bytes" : "is not UTF-8")",
+            hint: "save the file as UTF-8")
     }
 
     private static func wide(
@@ -23,7 +24,9 @@ package enum TextFile {
             unit(UInt16(bytes[$0]), UInt16(bytes[$0 + 1]))
         }
         guard bytes.count.isMultiple(of: 2), !units.contains(0), let text = String(validating: units, as: UTF16.self)
-        else { throw .usage("\(name) begins like UTF-16 and is not", hint: "save it as UTF-8") }
+        else {
+            throw .usage("\(name) has a UTF-16 byte order mark but is not valid UTF-16", hint: "save the file as UTF-8")
+        }
         return text
     }
 }

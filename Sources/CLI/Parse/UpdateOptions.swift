@@ -8,55 +8,62 @@ package import Model
 package struct UpdateOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "Bring the release to so many replicas and rest there, until `hivemind app promote` or `abort`.",
+            "Deploy to only this many replicas, as a canary, until you run `hivemind app promote` or `abort`.",
             valueName: "10%|n"))
     package var canary: String?
 
-    @Option(help: ArgumentHelp("Replicas to replace at a time, 0 for all (default 1).", valueName: "n"))
+    @Option(help: ArgumentHelp("Number of replicas to replace at a time, 0 for all (default 1).", valueName: "n"))
     var updateParallelism: Int?
 
-    @Option(help: ArgumentHelp("From when some run well to the next ones (default 0s).", valueName: "duration"))
+    @Option(
+        help: ArgumentHelp(
+            "Delay between updating one batch of replicas and the next (default 0s).", valueName: "duration"))
     var updateDelay: String?
 
     @Option(
         help: ArgumentHelp(
-            "start-first or stop-first (default start-first, but for who writes a volume, or has a port or device of its node).",
+            "Update order: start-first or stop-first (default start-first, but stop-first for a service that writes "
+                + "to a volume or uses a host port or device).",
             valueName: "order"))
     var updateOrder: UpdateRules.Order?
 
     @Option(
         help: ArgumentHelp(
-            "When a new task fails: rollback, pause or continue (default rollback).", valueName: "action"))
+            "Action when a new task fails: rollback, pause or continue (default rollback).", valueName: "action"))
     var updateFailureAction: UpdateRules.FailureAction?
 
     @Option(
         help: ArgumentHelp(
-            "So long a new task must have run well before others follow (default 1500ms).", valueName: "duration"))
+            "Time that a new task must run without failing before the rollout continues (default 1500ms).",
+            valueName: "duration"))
     var updateMonitor: String?
 
     @Option(
-        help: ArgumentHelp("Share of the replicas that may fail before that counts (default 0).", valueName: "0.1"))
+        help: ArgumentHelp(
+            "Fraction of replicas that may fail before the rollout counts as failed (default 0).", valueName: "0.1"))
     var updateMaxFailureRatio: Double?
 
     @Option(
         help: ArgumentHelp(
-            "rolling, or blue-green: all new tasks start beside the old ones, then get all traffic at once (default rolling).",
+            "Rollout strategy: rolling (default), or blue-green, which starts all new tasks next to the old ones and "
+                + "then switches all traffic in one step.",
             valueName: "mode"))
     var updateMode: UpdateRules.Mode?
 
     @Option(
         help: ArgumentHelp(
-            "After blue-green, how long the old tasks run on, to go back to at once (default 5m).",
+            "Time to keep the old tasks running after a blue-green switch, for instant rollback (default 5m).",
             valueName: "duration"))
     var keepOld: String?
 
     @Option(
         help: ArgumentHelp(
-            "Run this once in a container of the new image before any of its tasks starts; the release fails with it.",
+            "Run a command, such as a migration, once in a container of the new image before the release starts; if "
+                + "it fails, the release fails.",
             valueName: "command"))
     package var beforeRelease: String?
 
-    @Option(help: ArgumentHelp("Then that command has failed (default 10m).", valueName: "duration"))
+    @Option(help: ArgumentHelp("Timeout of the --before-release command (default 10m).", valueName: "duration"))
     var beforeReleaseTimeout: String?
 
     package init() {}
@@ -76,7 +83,7 @@ package struct UpdateOptions: ParsableArguments {
             guard (0...1).contains(share) else {
                 throw .usage(
                     "--update-max-failure-ratio `\(share)` is not between 0 and 1",
-                    hint: "0.1 is a tenth of the replicas"
+                    hint: "use 0.1 for a tenth of the replicas, for example"
                 )
             }
             rules.maxFailurePermille = Int((share * 1000).rounded())
@@ -88,7 +95,9 @@ package struct UpdateOptions: ParsableArguments {
     package func command() throws(CLIError) -> ReleaseCommand? {
         guard let beforeRelease else {
             guard beforeReleaseTimeout == nil else {
-                throw .usage("--before-release-timeout is of no command", hint: "name it with --before-release")
+                throw .usage(
+                    "--before-release-timeout requires --before-release",
+                    hint: "add --before-release with the command to run")
             }
             return nil
         }
@@ -101,17 +110,18 @@ package struct UpdateOptions: ParsableArguments {
 
     /// Split as in Compose files: what only a shell understands is refused, and not dropped.
     package static func words(_ text: String, _ name: String) throws(CLIError) -> [String] {
-        let hint = "let one read it: \(name) \"sh -c '…'\""
+        let hint = "run it through a shell: \(name) \"sh -c '…'\""
         let split: CommandText.Words
         do throws(CommandText.Failure) { split = try CommandText.split(text) } catch {
-            let what = error == .bracket ? "a bracket outside of quotes" : "a quote that is not closed"
-            throw .usage("\(name) has \(what), and no shell reads it", hint: hint)
+            let what = error == .bracket ? "an unquoted bracket" : "an unclosed quote"
+            throw .usage("\(name) has \(what), and the command is not run by a shell", hint: hint)
         }
         guard split.dropped.isEmpty else {
-            throw .usage("\(name): no shell reads `\(split.dropped.prefix(60))`", hint: hint)
+            throw .usage(
+                "\(name): `\(split.dropped.prefix(60))` needs a shell, but the command is not run by one", hint: hint)
         }
         guard !split.words.isEmpty else {
-            throw .usage("\(name) names no command", hint: "write it as 'python manage.py migrate'")
+            throw .usage("\(name) must not be empty", hint: "specify a command, such as 'python manage.py migrate'")
         }
         return split.words
     }
@@ -119,7 +129,9 @@ package struct UpdateOptions: ParsableArguments {
     /// A plan is of a release for all replicas.
     package func refuseShare() throws(CLIError) {
         guard canary != nil else { return }
-        throw .usage("a plan is of a release for all replicas", hint: "leave out --canary, or --dry-run and --plan")
+        throw .usage(
+            "--canary cannot be used with a plan: a plan covers all replicas",
+            hint: "remove --canary, or remove --dry-run and --plan")
     }
 
     /// In the spelling of the API; nil for all replicas.

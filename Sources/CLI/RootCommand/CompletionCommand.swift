@@ -4,7 +4,7 @@ internal import Console
 
 struct CompletionCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "completion", abstract: "Print a completion script for a shell.",
+        commandName: "completion", abstract: "Print a shell completion script.",
         discussion: """
             Examples:
               source <(hivemind completion bash)
@@ -14,7 +14,7 @@ struct CompletionCommand: ParsableCommand {
 
     enum Shell: String, CaseIterable, ExpressibleByArgument { case bash, zsh, fish }
 
-    @Argument(help: "bash, zsh or fish.")
+    @Argument(help: "Shell to generate the script for: bash, zsh or fish.")
     var shell: Shell
 
     func run() throws {

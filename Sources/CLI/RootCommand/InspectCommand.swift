@@ -11,17 +11,17 @@ internal import StorageCommands
 
 struct InspectCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "inspect", abstract: "Show an app, task, node, volume or image.",
+        commandName: "inspect", abstract: "Show details of an app, task, node, volume or image.",
         discussion: """
-            The first of these that has the name; `hivemind app info` and its like show one
-            kind only.
+            Shows the first object with that name, in the order above. To look up one kind
+            only, use its own command, such as `hivemind app info`.
 
             Examples:
               hivemind inspect web
               hivemind inspect nginx:1.27 -o json
             """)
 
-    @Argument(help: "Names or ids.", completion: .custom(completeAnything)) var names: [String]
+    @Argument(help: "Names or IDs of the objects.", completion: .custom(completeAnything)) var names: [String]
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var read: ReadOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
@@ -37,8 +37,8 @@ struct InspectCommand: AsyncParsableCommand {
             do { return try await show(name) } catch let error as CLIError where Self.isOfAnotherKind(error) {}
         }
         throw CLIError(
-            .notFound, "no app, task, node, volume or image is called `\(name)`",
-            hint: "`hivemind app ls`, `hivemind ps --all` and their like show what there is")
+            .notFound, "no app, task, node, volume or image named `\(name)`",
+            hint: "list objects with `hivemind app ls`, `hivemind ps --all` or a similar command")
     }
 
     /// Absent, or a name that such a thing cannot have. A token may not see every kind.

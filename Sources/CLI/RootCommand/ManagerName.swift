@@ -87,9 +87,9 @@ enum ManagerName {
         if first == "backup", given.count > 1, foreignBackupVerbs.contains(given[1]) {
             return .refused(
                 CLIError.usage(
-                    "there is no `backup \(given[1])` here",
-                    hint: "there are `backup run`, `list`, `create FILE` and `restore FILE`; a file of that name is "
-                        + "./\(given[1])"))
+                    "unknown command `backup \(given[1])`",
+                    hint: "use `backup run`, `list`, `create FILE` or `restore FILE`; for a file with that name, "
+                        + "use ./\(given[1])"))
         }
         let phrase = phrases.filter { given.starts(with: $0.theirs) }.max { $0.theirs.count < $1.theirs.count }
         guard let phrase else { return command(given, options) }
@@ -191,11 +191,11 @@ extension ManagerName {
             return "  \(program) \(theirs)\(padding)  hivemind \(ours)" + (phrase.theirs.count == 1 ? " …" : "")
         }
         return """
-            \(program) is hivemind under another name. What is not in this list is called the same in both.
+            \(program) is an alias of hivemind. Commands that are not listed here have the same name in both.
 
             \(lines.joined(separator: "\n"))
 
-            See '\(program) help models install' for one of them, and 'hivemind help' for all there is.
+            See '\(program) help models install' for help on one command, and 'hivemind help' for all commands.
             """
     }
 }

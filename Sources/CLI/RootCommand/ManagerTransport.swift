@@ -49,7 +49,7 @@ struct ManagerTransport: Transport {
         if reply.status == 202, asked.path.hasPrefix(Self.install),
             let begun = try? JSON.decode(Installation.self, from: Data(reply.body))
         {
-            Terminal.current.note("job `\(begun.job.id)` installs it")
+            Terminal.current.note("installing as job `\(begun.job.id)`")
         }
         return reply
     }

@@ -13,14 +13,15 @@ enum UsageError {
         let (path, unknown) = walk(arguments, root)
         let help = "see `\(path.map { $0._commandName }.joined(separator: " ")) --help`"
         if let name = arguments.first?.split(separator: "=").first, LeadingOptions.names.contains(String(name)) {
-            return .usage("no command follows `\(name)`", hint: "write `hivemind \(name) VALUE ps`; \(help)")
+            return .usage(
+                "missing command after `\(name)`", hint: "use a form like `hivemind \(name) VALUE ps`; \(help)")
         }
         if unknown == "compose",
             let verb = arguments.drop(while: { $0 != "compose" }).dropFirst().first(where: { !$0.hasPrefix("-") })
         {
             return .usage(
-                "there is no `compose \(verb)` here",
-                hint: DockerWords.hint(["compose"]) ?? "see `hivemind --help` for what there is")
+                "`compose \(verb)` is not supported",
+                hint: DockerWords.hint(["compose"]) ?? "run `hivemind --help` to list the commands")
         }
         if let unknown, let last = path.last {
             if let hint = DockerWords.hint(path.dropFirst().map { $0._commandName } + [unknown]) {
@@ -33,14 +34,14 @@ enum UsageError {
             let suggestion = nearest.flatMap { $0.distance <= 2 ? "did you mean `\($0.name)`? " : nil } ?? ""
             return .usage("`\(unknown)` is not a command", hint: suggestion + help)
         }
-        var message = root.message(for: error).split(separator: "\n").first.map(String.init) ?? "wrong usage"
+        var message = root.message(for: error).split(separator: "\n").first.map(String.init) ?? "invalid usage"
         var hint = help
         if let start = message.range(of: " Did you mean ") {
             hint = "d\(message[start.lowerBound...].dropFirst(2)) \(help)".replacingQuotes
             message = String(message[..<start.lowerBound])
         }
         if let start = message.range(of: ". Please provide ") {
-            hint = "give \(message[start.lowerBound...].dropFirst(17))".replacingQuotes
+            hint = "specify \(message[start.lowerBound...].dropFirst(17))".replacingQuotes
             message = String(message[..<start.lowerBound])
         }
         while message.hasSuffix(".") { message.removeLast() }
@@ -51,35 +52,37 @@ enum UsageError {
                 return .usage("\(word): \(advice.why)", hint: advice.hint)
             }
             if message.hasPrefix("Unexpected argument") {
-                hint = "write --image \(word) for an image, -- \(word) for a command; \(help)"
+                hint = "use --image \(word) for an image, or -- \(word) for a command; \(help)"
             }
         }
         let isStranger = ["unknown option", "unexpected argument"].contains { message.lowercased().contains($0) }
         if isStranger, message.contains("'--dry-run'") {
             let verb = path.map { $0._commandName }.joined(separator: " ")
             return .usage(
-                "`\(verb)` has no --dry-run: nothing was done",
-                hint: "it only reads, or does what cannot be tried on the cluster's state; \(help)")
+                "`\(verb)` does not support --dry-run: nothing was done",
+                hint: "the command is read-only, or its effect cannot be simulated; \(help)")
         }
         let ends: [any ParsableCommand.Type] = [
             AppStop.self, ShortForm<AppStop>.self, AppRestart.self, ShortForm<AppRestart>.self, DownCommand.self,
         ]
         let isTime = message.contains("'-t'") || message.contains("'--time'")
         if isStranger, isTime, ends.contains(where: { $0 == path.last }) {
-            hint = "the time to end is the app's: `hivemind app update NAME --stop-timeout 30s`"
+            hint = "set the stop timeout on the app instead: `hivemind app update NAME --stop-timeout 30s`"
         }
         let isFormat = message.contains("--format") || message.contains("'-f'") || message.contains("<format>")
         if isFormat, let flaw = flaw(of: arguments) {
-            return .usage(flaw, hint: "write -o json to see what there is; \(help)")
+            return .usage(flaw, hint: "use -o json to see the available fields; \(help)")
         }
         if isStranger, message.contains("--format") {
-            hint = "write --format json, or --format '{{.Name}}' for a field; \(help)"
+            hint = "use --format json, or --format '{{.Name}}' for a field; \(help)"
         }
         if path.last != RouteAdd.self, message.contains("--balance"), message.contains("'least") {
-            hint = "the web proxy does that: `hivemind route add DOMAIN --app NAME --balance least-connections`"
+            hint =
+                "least-connections balancing is a route option: `hivemind route add DOMAIN --app NAME --balance "
+                + "least-connections`"
         }
         if path.last == LoginCommand.self, isStranger {
-            hint = "for a registry write `hivemind image login REGISTRY -u USER`; \(help)"
+            hint = "to log in to a registry, use `hivemind image login REGISTRY -u USER`; \(help)"
         }
         message = message.prefix(1).lowercased() + message.dropFirst()
         return .usage(message.replacingQuotes, hint: hint)

@@ -7,8 +7,8 @@ internal import Model
 
 struct VersionCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "version", abstract: "Show the versions of this program and of the daemon.",
-        discussion: "With -o json, yaml or name the daemon's version.\n\nExample:\n  hivemind version")
+        commandName: "version", abstract: "Show the CLI and daemon versions.",
+        discussion: "With -o json, yaml or name, prints only the daemon's version.\n\nExample:\n  hivemind version")
 
     @OptionGroup(title: "Common") var global: GlobalOptions
 
@@ -29,7 +29,7 @@ struct VersionCommand: AsyncParsableCommand {
         {
             // This program has a version whether or not a daemon runs.
             output.terminal.write(Array("program:  \(BuildInfo.version)\n".utf8))
-            output.terminal.note("daemon:   not reached: \(error.message)")
+            output.terminal.note("daemon:   unreachable: \(error.message)")
             if let hint = error.hint { output.terminal.note("hint: \(hint)") }
         }
     }

@@ -6,11 +6,11 @@ internal import Model
 
 struct AppAbort: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "abort", abstract: "Take back a release that is coming in.",
+        commandName: "abort", abstract: "Abort a rollout and roll back.",
         discussion: """
-            The release before runs again on all replicas; those that have it still simply
-            go on. So does one that came in blue-green, as long as the old tasks are kept.
-            Later `hivemind app rollback` goes back.
+            Returns all replicas to the previous release. Replicas that still run it are
+            not restarted. This also works after a blue-green switch, as long as the old
+            tasks are kept. After that, use `hivemind app rollback`.
 
             Example:
               hivemind app abort web
@@ -23,6 +23,6 @@ struct AppAbort: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        try await RolloutSteps(apps: apps, global: global, scope: scope).take(.abort, verb: "way back", wait)
+        try await RolloutSteps(apps: apps, global: global, scope: scope).take(.abort, verb: "rollback", wait)
     }
 }

@@ -9,18 +9,22 @@ internal import Parse
 
 struct AppAutoscale: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "autoscale", abstract: "Let the number of replicas follow what they use.",
+        commandName: "autoscale", abstract: "Configure autoscaling for an app.",
         discussion: """
-            More come within half a minute of being needed, fewer after five quiet minutes,
-            and none while a release is on its way. Deploys keep the number there is.
-            Without flags it shows what holds; with some, the rest stays. Of several
-            measures the one that needs most replicas counts. Requests are those that come
-            by domains. What sleeps wakes with the next request of its domain, which waits
-            up to a minute for it; published ports wake nobody.
+            Adds replicas within 30 seconds of higher load and removes them after five
+            minutes of lower load. The replica count does not change during a rollout, and
+            deploys keep the current count. Without flags, shows the current settings. With
+            flags, changes only those settings. If you set several targets, the one that
+            needs the most replicas is used.
 
-            A command runs every ten seconds in a container of the app, and the last line
-            it prints is a number, as that of jobs that wait. While it fails the number of
-            replicas stays. With --command-in it wakes a service that sleeps, too.
+            Only requests that arrive through a domain are counted. An app that is scaled
+            to zero starts on the next request to its domain; that request waits up to a
+            minute. Connections to published ports do not start it.
+
+            With --command, the command runs every ten seconds in a container of the app.
+            Its last line of output must be a number, such as a queue length. While the
+            command fails, the replica count does not change. With --command-in, it can
+            also start a service that is scaled to zero.
 
             Examples:
               hivemind app autoscale web --min 2 --max 10 --cpu 70
@@ -31,31 +35,40 @@ struct AppAutoscale: AsyncParsableCommand {
             """)
 
     @OptionGroup var app: AppNameArgument
-    @Option(help: ArgumentHelp("Replicas at least (default 1); with 0 it sleeps when nobody asks.", valueName: "n"))
+    @Option(help: ArgumentHelp("Minimum number of replicas (default 1); 0 scales to zero when idle.", valueName: "n"))
     var min: Int?
-    @Option(help: ArgumentHelp("Replicas at most.", valueName: "n"))
+    @Option(help: ArgumentHelp("Maximum number of replicas.", valueName: "n"))
     var max: Int?
     @Option(
         help: ArgumentHelp(
-            "So much of the processors a replica may use, or of one where it has no limit.", valueName: "percent"))
+            "Target CPU usage per replica, as a percentage of its CPU limit, or of one core if it has no limit.",
+            valueName: "percent"))
     var cpu: Int?
-    @Option(help: ArgumentHelp("So much of its memory limit.", valueName: "percent"))
+    @Option(
+        help: ArgumentHelp(
+            "Target memory usage per replica, as a percentage of its memory limit.", valueName: "percent"))
     var memory: Int?
-    @Option(help: ArgumentHelp("So many requests of its domains, a second and replica.", valueName: "n"))
+    @Option(help: ArgumentHelp("Target requests per second per replica, counted on the app's domains.", valueName: "n"))
     var requests: Int?
-    @Option(help: ArgumentHelp("Follow the number that this prints, in its last line.", valueName: "line"))
+    @Option(
+        help: ArgumentHelp(
+            "Scale on a custom metric: the number in the last line of this command's output.", valueName: "command"))
     var command: String?
-    @Option(help: ArgumentHelp("So much of that number for each replica.", valueName: "n"))
+    @Option(help: ArgumentHelp("Target value of the --command metric per replica.", valueName: "n"))
     var perReplica: Int?
     @Option(
-        help: ArgumentHelp("Service in whose container it runs (default the one that is scaled).", valueName: "name"))
+        help: ArgumentHelp("Service in whose container --command runs (default the scaled service).", valueName: "name")
+    )
     var commandIn: String?
-    @Option(help: ArgumentHelp("With --min 0: sleep after so long without a request (default 10m).", valueName: "time"))
+    @Option(
+        help: ArgumentHelp(
+            "Scale to zero after this time without a request; needs --min 0 (default 10m).", valueName: "time"))
     var idle: String?
-    @Flag(help: "Leave the number as it is from now on.")
+    @Flag(help: "Turn off autoscaling and keep the current replica count.")
     var off = false
     @Option(
-        help: ArgumentHelp("Service of the app (default its only one, or the one named like it).", valueName: "name"))
+        help: ArgumentHelp(
+            "Service to autoscale (default the only service, or the one with the app's name).", valueName: "name"))
     var service: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -67,7 +80,9 @@ struct AppAutoscale: AsyncParsableCommand {
         let client = global.client(namespace: scope.namespace)
         if off {
             let reply = try await client.send(AppAPI.deleteAutoscale, name, query: [("service", service)])
-            try output.show(json: reply.body, names: [name]) { _ in "`\(name)` keeps its replicas as they are\n" }
+            try output.show(json: reply.body, names: [name]) { _ in
+                "autoscaling of `\(name)` is off; the replica count is unchanged\n"
+            }
             return output.next("app scale \(name) N")
         }
         guard isChange else {
@@ -92,7 +107,8 @@ struct AppAutoscale: AsyncParsableCommand {
         let old =
             rules.first { $0.service == service ?? name } ?? (service == nil && rules.count == 1 ? rules.first : nil)
         guard let max = max ?? old?.max else {
-            throw CLIError.usage("how many replicas at most? --max is missing", hint: "--max 10")
+            throw CLIError.usage(
+                "--max is required: specify the maximum number of replicas", hint: "add --max 10, for example")
         }
         var rule = AutoscaleRequest(
             service: service, min: min ?? old?.min ?? 1, max: max, cpuPercent: cpu ?? old?.cpuPercent,
@@ -106,14 +122,16 @@ struct AppAutoscale: AsyncParsableCommand {
         rule.perReplica = perReplica ?? old?.perReplica
         rule.commandService = commandIn ?? old?.commandService
         if command != nil, rule.perReplica == nil {
-            throw CLIError.usage("how much of what --command says is for one replica?", hint: "--per-replica 10")
+            throw CLIError.usage(
+                "--command requires --per-replica, the target value per replica",
+                hint: "add --per-replica 10, for example")
         }
         if rule.cpuPercent == nil, rule.memoryPercent == nil, rule.requestsPerSecond == nil, rule.command == nil {
             rule.cpuPercent = 70
         }
         let answer = try await client.call(AppAPI.putAutoscale, name, body: rule)
         try output.show(json: answer.body, names: [name]) { _ in
-            "`\(name)` runs \(answer.value.min) to \(answer.value.max) replicas, as they are needed\n"
+            "`\(name)` autoscales between \(answer.value.min) and \(plural(answer.value.max, "replica"))\n"
         }
         Self.tell(answer.value, output)
         output.next("app autoscale \(name)", "stats \(name)")
@@ -128,10 +146,12 @@ struct AppAutoscale: AsyncParsableCommand {
     private static func idleMilliseconds(_ text: String, min: Int) throws(CLIError) -> Int64 {
         let milliseconds: Int64 = try DurationParser.milliseconds(text, flag: "--idle")
         guard milliseconds >= 60_000, milliseconds <= 604_800_000 else {
-            throw CLIError.usage("--idle `\(text)` is not within a minute to a week", hint: "--idle 1m")
+            throw CLIError.usage(
+                "invalid --idle `\(text)`: must be between 1 minute and 1 week", hint: "use --idle 1m, for example")
         }
         guard min <= 0 else {
-            throw CLIError.usage("--idle is of no use while --min is \(min): nothing sleeps", hint: "add --min 0")
+            throw CLIError.usage(
+                "--idle has no effect with --min \(min): the app never scales to zero", hint: "add --min 0")
         }
         return milliseconds
     }
@@ -146,6 +166,6 @@ struct AppAutoscale: AsyncParsableCommand {
     private static func command(of rule: AutoscaleView) -> String? {
         guard let command = rule.command, let part = rule.perReplica else { return nil }
         let words = command.count == 3 && command[1] == "-c" ? [command[2]] : command
-        return "\(part) of \(words.joined(separator: " "))"
+        return "\(part) per replica from \(words.joined(separator: " "))"
     }
 }

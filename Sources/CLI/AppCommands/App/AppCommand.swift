@@ -5,7 +5,7 @@ package struct AppCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "app", abstract: "Deploy and look after apps.",
+        commandName: "app", abstract: "Deploy and manage apps.",
         subcommands: [
             AppDeploy.self, AppPlan.self, AppUpdate.self, AppList.self, AppInfo.self, AppScale.self, AppAutoscale.self,
             AppStop.self,

@@ -8,15 +8,15 @@ internal import Model
 
 package struct AppDelete: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Stop apps and remove them; their volumes stay.",
+        commandName: "delete", abstract: "Stop and delete apps, but keep their volumes.",
         discussion: "Example:\n  hivemind app delete web --yes", aliases: ["rm"])
 
     @OptionGroup package var apps: AppNamesArgument
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask.")
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
     var yes = false
     @Flag(
         name: [.customShort("v"), .customLong("volumes")],
-        help: "Delete the volumes that its images asked for, with all data in them.")
+        help: "Also delete the volumes that the app's images declare, with all their data.")
     var deletesVolumes = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") package var global: GlobalOptions
@@ -50,13 +50,15 @@ package struct AppDelete: AsyncParsableCommand {
         _ = try wait.deadline()
         guard !deletesVolumes || !wait.isNotWaiting else {
             throw CLIError.usage(
-                "--volumes has to wait until nothing uses them", hint: "leave out --no-wait, or --volumes")
+                "--volumes cannot be used with --no-wait: volumes can be deleted only after the app is gone",
+                hint: "remove either --no-wait or --volumes")
         }
         let given = try await AppWords.resolve(words, .rm, client, terminal)
         if let part = given.first(where: { $0.contains("/") }) {
             throw CLIError.usage(
-                "`\(part)` is a service, and apps are deleted whole",
-                hint: "`hivemind stop \(part)` ends it, `hivemind rm \(part.prefix { $0 != "/" })` removes the app")
+                "cannot delete `\(part)`: it is a service, and only whole apps can be deleted",
+                hint: "run `hivemind stop \(part)` to stop the service, or `hivemind rm "
+                    + "\(part.prefix { $0 != "/" })` to delete the app")
         }
         // An app that does not exist is an error before the question.
         let known = given.count > 1 || !yes && terminal.canAsk ? try await KnownApps(given, client) : nil
@@ -83,8 +85,8 @@ package struct AppDelete: AsyncParsableCommand {
             }
             guard isGone == true else {
                 throw CLIError(
-                    .interrupted, "stopped waiting; the removal of `\(name)` goes on",
-                    hint: "watch it with `hivemind app ls\(output.context)`")
+                    .interrupted, "stopped waiting; the deletion of `\(name)` continues",
+                    hint: "run `hivemind app ls\(output.context)` to see its progress")
             }
         }
         let result = wait.isNotWaiting ? "is being deleted" : "is deleted"
@@ -93,10 +95,12 @@ package struct AppDelete: AsyncParsableCommand {
         for volume in going where kept.contains(volume) {
             _ = try await client.send(VolumeAPI.delete, volume)
             kept.removeAll { $0 == volume }
-            output.note("volume `\(volume)` is deleted with all data")
+            output.note("volume `\(volume)` is deleted with all its data")
         }
         if !kept.isEmpty {
-            output.note("its data stays in \(kept.count == 1 ? "volume" : "volumes") \(kept.joined(separator: ", "))")
+            output.note(
+                "the app's data is kept in \(kept.count == 1 ? "volume" : "volumes") "
+                    + "\(kept.joined(separator: ", "))")
         }
     }
 }

@@ -11,16 +11,16 @@ package import Parse
 package struct AppDeploy: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "deploy",
-        abstract: "Create an app or replace it by a new release.",
+        abstract: "Create an app or deploy a new release of it.",
         discussion: """
-            Waits until every replica runs the new release. Replicas are replaced one by
-            one; a deploy that cannot succeed ends with 8 when the previous release runs
-            again, with 9 when there is none. Flags of `docker run` are understood, as in
+            Replaces replicas one by one and waits until all run the new release. A failed
+            deploy exits with code 8 if the previous release runs again, or with code 9 if
+            there is no previous release. Accepts the flags of `docker run`, for example
             --name web -d --cpus 2 --mount type=tmpfs,target=/run nginx.
 
-            The app becomes what the flags say: what it has and they do not name is taken
-            away, after a question on a terminal, else with a warning.
-            `hivemind app update` keeps it.
+            The flags describe the whole app: existing settings that you do not repeat are
+            removed, after a confirmation on a terminal or a warning otherwise. To change
+            some settings and keep the rest, use `hivemind app update`.
 
             Examples:
               hivemind app deploy web --image nginx:1.27 --replicas 3 --port 8080:80 --env TOKEN
@@ -35,33 +35,37 @@ package struct AppDeploy: AsyncParsableCommand {
     @Option(
         name: [.customShort("f"), .long],
         help: ArgumentHelp(
-            "Compose file that says all of it, as for `hivemind up`; later ones change earlier ones.", valueName: "file"
+            "Deploy a Compose file, like `hivemind up`; later files override earlier ones.", valueName: "file"
         ),
         completion: .file(extensions: ["yaml", "yml"]))
     var file: [String] = []
-    @Option(help: ArgumentHelp("Services of this profile of the Compose file, too; repeatable.", valueName: "name"))
+    @Option(help: ArgumentHelp("Enable a profile of the Compose file; repeatable.", valueName: "name"))
     var profile: [String] = []
-    @OptionGroup(title: "What runs") package var service: ServiceOptions
+    @OptionGroup(title: "Service options") package var service: ServiceOptions
     @OptionGroup(visibility: .hidden) var docker: DockerOptions
-    @OptionGroup(title: "What runs") package var health: HealthOptions
-    @OptionGroup(title: "How a release comes in") var update: UpdateOptions
-    @OptionGroup(title: "What few need") var container: ContainerFlags
+    @OptionGroup(title: "Service options") package var health: HealthOptions
+    @OptionGroup(title: "Rollout options") var update: UpdateOptions
+    @OptionGroup(title: "Advanced options") var container: ContainerFlags
     @Option(
         help: ArgumentHelp(
-            "Let a domain lead to it, over http and https; repeatable. A route that is there stays as it is.",
+            "Route a domain to the app over HTTP and HTTPS; repeatable. An existing route is not changed.",
             valueName: "domain[/path]"))
     var domain: [String] = []
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask before something is taken away or at risk.")
+    @Flag(
+        name: [.customShort("y"), .long],
+        help: "Do not ask for confirmation before removing settings or putting data at risk.")
     var yes = false
-    @Flag(help: "Say what would happen, as `hivemind app plan` does, and change nothing.")
+    @Flag(help: "Show the changes without applying them, like `hivemind app plan`.")
     var dryRun = false
-    @Option(help: ArgumentHelp("Do what this plan of `hivemind app plan` says, or nothing.", valueName: "id"))
+    @Option(help: ArgumentHelp("Apply this plan from `hivemind app plan`; fail if it is out of date.", valueName: "id"))
     var plan: String?
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") package var scope: NamespaceOption
 
-    @Argument(parsing: .postTerminator, help: ArgumentHelp("After --: command and arguments in place of the image's."))
+    @Argument(
+        parsing: .postTerminator,
+        help: ArgumentHelp("Command and arguments, after --, that override the image's command."))
     package var command: [String] = []
 
     package init() {}

@@ -8,10 +8,10 @@ internal import Model
 
 struct AppDiff: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "diff", abstract: "Show what changed between two releases, field by field.",
+        commandName: "diff", abstract: "Show the differences between two releases.",
         discussion: """
-            Without numbers, between the present release and the one before. Values of the
-            environment are hidden unless --show-env is given.
+            By default, compares the current release with the previous one. The values of
+            environment variables are hidden unless you pass --show-env.
 
             Examples:
               hivemind app diff web
@@ -19,11 +19,11 @@ struct AppDiff: AsyncParsableCommand {
             """)
 
     @OptionGroup var app: AppNameArgument
-    @Option(help: ArgumentHelp("From this one on (default the one before the other).", valueName: "n"))
+    @Option(help: ArgumentHelp("Release to compare from (default the release before --to).", valueName: "n"))
     var release: Int?
-    @Option(help: ArgumentHelp("Up to this one (default the present one).", valueName: "n"))
+    @Option(help: ArgumentHelp("Release to compare to (default the current release).", valueName: "n"))
     var to: Int?
-    @Flag(help: "Show values of the environment, too.") var showEnv = false
+    @Flag(help: "Show the values of environment variables.") var showEnv = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
@@ -62,8 +62,8 @@ struct AppDiff: AsyncParsableCommand {
             if let found = releases.first(where: { $0.release == number }) { return found }
             let kept = releases.map { String($0.release) }.reversed().joined(separator: ", ")
             throw CLIError(
-                .notFound, "app `\(name)` has no release \(number); kept are \(kept)",
-                hint: "`hivemind app history \(name)` says what each is")
+                .notFound, "app `\(name)` has no release \(number); available releases: \(kept)",
+                hint: "run `hivemind app history \(name)` to list the releases")
         }
         let new: ReleaseView?
         if let to { new = try find(to) } else { new = releases.first }
@@ -71,8 +71,8 @@ struct AppDiff: AsyncParsableCommand {
         if let release { return (try find(release), new) }
         guard let old = releases.first(where: { $0.release < new.release }) else {
             throw CLIError(
-                .notFound, "no release of `\(name)` before \(new.release) is kept",
-                hint: "name the two with --release and --to")
+                .notFound, "the history of app `\(name)` has no release before \(new.release)",
+                hint: "specify both releases with --release and --to")
         }
         return (old, new)
     }

@@ -8,10 +8,10 @@ internal import Model
 
 struct AppHistory: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "history", abstract: "List the last releases of an app, and how each went.",
+        commandName: "history", abstract: "List an app's recent releases and their results.",
         discussion: """
-            Ten are kept. Changes are against the release before; `hivemind app diff` shows
-            them field by field.
+            The last ten releases are kept. Changes are relative to the previous release;
+            `hivemind app diff` shows them field by field.
 
             Example:
               hivemind app history web
@@ -41,7 +41,7 @@ struct AppHistory: AsyncParsableCommand {
     static func logs(_ releases: [ReleaseView]) -> String {
         releases.map { release in
             guard let lines = release.log else { return "" }
-            return "\nrelease \(release.release), the end of the failed task's log:\n"
+            return "\nlast log lines of the failed task of release \(release.release):\n"
                 + lines.map { "  | \($0.printable)\n" }.joined()
         }.joined()
     }
@@ -51,14 +51,14 @@ struct AppHistory: AsyncParsableCommand {
             ["RELEASE", "AGE", "IMAGE", "RESULT", "BY", "CHANGES"],
             releases.map { release in
                 var words = release.changes ?? []
-                if let number = release.rollbackTo { words.insert("back to \(number)", at: 0) }
+                if let number = release.rollbackTo { words.insert("rollback to \(number)", at: 0) }
                 if release.state == .running {
-                    let command = "`app promote` or `app abort` decides"
+                    let command = "waiting for `app promote` or `app abort`"
                     if let canary = release.canary { words.append("canary of \(canary): \(command)") }
-                    if release.rest == .paused { words.append("paused: `rollout resume` goes on") }
+                    if release.rest == .paused { words.append("paused: waiting for `rollout resume`") }
                 }
                 if let reason = release.reason {
-                    words.append(reason.code == .stopped ? "taken back by hand" : "failed: \(reason.message)")
+                    words.append(reason.code == .stopped ? "aborted manually" : "failed: \(reason.message)")
                 }
                 let state = release.state?.rawValue
                 return [

@@ -8,7 +8,7 @@ internal import Model
 
 package struct AppInfo: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "info", abstract: "Show one app, its last rollout and its tasks.",
+        commandName: "info", abstract: "Show an app, its last rollout and its tasks.",
         discussion: "Example:\n  hivemind app info web")
 
     @OptionGroup package var apps: NamesArgument

@@ -10,10 +10,11 @@ internal import Parse
 
 struct AppLogs: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "logs", abstract: "Print what the containers of an app wrote.",
+        commandName: "logs", abstract: "Show the logs of an app's containers.",
         discussion: """
-            Lines of several tasks are prefixed by their task, wherever they run. With -f
-            it goes on until Ctrl-C. With -o json each line is one JSON document.
+            Shows the logs from all nodes. If there are several tasks, each line is
+            prefixed with its task. With -f, follows the logs until Ctrl-C. With -o json,
+            each line is one JSON document.
 
             Examples:
               hivemind app logs web -f
@@ -21,26 +22,29 @@ struct AppLogs: AsyncParsableCommand {
             """)
 
     @OptionGroup var app: AppNameArgument
-    @Flag(name: [.customShort("f"), .long], help: "Go on with new lines as they come.")
+    @Flag(name: [.customShort("f"), .long], help: "Follow the log output.")
     var follow = false
     @Option(
         name: [.customShort("n"), .long],
-        help: ArgumentHelp("Last lines of each task only, or all.", valueName: "lines"))
+        help: ArgumentHelp("Number of lines to show from the end of each task's log, or `all`.", valueName: "lines"))
     var tail: TailCount?
-    @Option(help: ArgumentHelp("Lines from then on: 10m, 2h, or an RFC 3339 time.", valueName: "when"))
+    @Option(help: ArgumentHelp("Show logs since this time: 10m, 2h, or an RFC 3339 timestamp.", valueName: "when"))
     var since: String?
-    @Option(help: ArgumentHelp("Lines up to then.", valueName: "when"))
+    @Option(help: ArgumentHelp("Show logs until this time: 10m, 2h, or an RFC 3339 timestamp.", valueName: "when"))
     var until: String?
-    @Flag(name: [.customShort("p"), .long], help: "What the container before the present one wrote.")
+    @Flag(
+        name: [.customShort("p"), .long], help: "Show the logs of the previous container, from before the last restart."
+    )
     var previous = false
     @Option(
-        help: ArgumentHelp("Lines that contain this regular expression; (?i) before it ignores case.", valueName: "re"))
+        help: ArgumentHelp(
+            "Show only lines that match this regular expression; prefix it with (?i) to ignore case.", valueName: "re"))
     var grep: String?
-    @Option(help: ArgumentHelp("One service only.", valueName: "name"))
+    @Option(help: ArgumentHelp("Show only the logs of this service.", valueName: "name"))
     var service: String?
-    @Option(help: ArgumentHelp("One task only, by id or the start of it.", valueName: "id"))
+    @Option(help: ArgumentHelp("Show only the logs of this task (ID or ID prefix).", valueName: "id"))
     var task: String?
-    @Flag(name: [.customShort("t"), .long], help: "Start lines with their time.")
+    @Flag(name: [.customShort("t"), .long], help: "Show timestamps.")
     var timestamps = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption

@@ -13,17 +13,17 @@ internal import Projects
 struct AppPlan: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "plan",
-        abstract: "Show what a deploy would do, and change nothing.",
+        abstract: "Preview the changes that a deploy would make.",
         discussion: """
-            Takes the flags of `hivemind app deploy`; without a name it is about the
-            Compose file that `hivemind up` would run. Says which services change and how,
-            on which nodes tasks would start, where these get the image, and whether
-            clients notice.
+            Accepts the flags of `hivemind app deploy`. Without an app name, it plans the
+            Compose file that `hivemind up` would use. Shows which services change and how,
+            which nodes would start tasks, where those nodes get the image, and whether
+            clients would see an interruption. Nothing is changed.
 
-            It ends with the id of the plan. A deploy with --plan ID does that, or refuses
-            and says what has changed: the app, what is asked for, an image, a secret or
-            config, the nodes. How busy these are does not count, so a task may start on
-            another one all the same.
+            The output ends with a plan ID. A deploy with --plan ID applies that plan, or
+            fails and reports what has changed since: the app, the request, an image, a
+            secret, a config or the nodes. Node load is not part of the plan, so a task may
+            still start on a different node.
 
             Examples:
               hivemind app plan web --image nginx:1.28 --replicas 3
@@ -34,24 +34,27 @@ struct AppPlan: AsyncParsableCommand {
     @OptionGroup var app: AppNameArgument
     @Option(
         name: [.customShort("f"), .long],
-        help: ArgumentHelp("Compose file, or - for standard input; later ones change earlier ones.", valueName: "file"),
+        help: ArgumentHelp(
+            "Compose file, or - for standard input; later files override earlier ones.", valueName: "file"),
         completion: .file(extensions: ["yaml", "yml"]))
     var file: [String] = []
-    @Option(help: ArgumentHelp("Services of this profile of the Compose file, too; repeatable.", valueName: "name"))
+    @Option(help: ArgumentHelp("Enable a profile of the Compose file; repeatable.", valueName: "name"))
     var profile: [String] = []
-    @Option(help: ArgumentHelp("Name of the app of the Compose file.", valueName: "name"))
+    @Option(help: ArgumentHelp("App name for the Compose project.", valueName: "name"))
     var projectName: String?
-    @OptionGroup(title: "What runs") var service: ServiceOptions
+    @OptionGroup(title: "Service options") var service: ServiceOptions
     @OptionGroup(visibility: .hidden) var docker: DockerOptions
-    @OptionGroup(title: "What runs") var health: HealthOptions
-    @OptionGroup(title: "How a release comes in") var update: UpdateOptions
-    @OptionGroup(title: "What few need") var container: ContainerFlags
-    @Option(help: ArgumentHelp("Let a domain lead to it; repeatable.", valueName: "domain[/path]"))
+    @OptionGroup(title: "Service options") var health: HealthOptions
+    @OptionGroup(title: "Rollout options") var update: UpdateOptions
+    @OptionGroup(title: "Advanced options") var container: ContainerFlags
+    @Option(help: ArgumentHelp("Route a domain to the app; repeatable.", valueName: "domain[/path]"))
     var domain: [String] = []
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    @Argument(parsing: .postTerminator, help: ArgumentHelp("After --: command and arguments in place of the image's."))
+    @Argument(
+        parsing: .postTerminator,
+        help: ArgumentHelp("Command and arguments, after --, that override the image's command."))
     var command: [String] = []
 
     func run() async throws {

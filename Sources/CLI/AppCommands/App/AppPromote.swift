@@ -6,10 +6,11 @@ internal import Model
 
 struct AppPromote: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "promote", abstract: "Bring a canary to all replicas.",
+        commandName: "promote", abstract: "Promote a canary release to all replicas.",
         discussion: """
-            For a release that `--canary` brought to some replicas, or that is paused.
-            Waits and ends like `hivemind app deploy`.
+            Completes a release that was deployed to some replicas with `--canary`, or that
+            is paused. Waits for the rollout and uses the same exit codes as
+            `hivemind app deploy`.
 
             Example:
               hivemind app promote web

@@ -8,11 +8,12 @@ internal import Model
 
 struct AppRebalance: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rebalance", abstract: "Move replicas to where there are fewer, after nodes came.",
+        commandName: "rebalance", abstract: "Spread replicas evenly, such as after adding nodes.",
         discussion: """
-            A task moves only where nodes, zones or the labels of --spread differ by two or
-            more; five move at a time, each when another runs in its place. What writes a
-            volume stays, as do global services.
+            Moves a task only if the replica counts of two nodes, zones or --spread label
+            values differ by two or more. Moves five tasks at a time, and stops each one
+            only after its replacement runs. Tasks that write to a volume and tasks of
+            global services are not moved.
 
             Examples:
               hivemind app rebalance --dry-run
@@ -20,7 +21,7 @@ struct AppRebalance: AsyncParsableCommand {
             """)
 
     @OptionGroup var app: AppNameArgument
-    @Flag(help: "Show what would move and why, and change nothing.") var dryRun = false
+    @Flag(help: "Show which tasks would move and why, without moving them.") var dryRun = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
@@ -44,15 +45,15 @@ struct AppRebalance: AsyncParsableCommand {
             }
             guard ContinuousClock.now < end else {
                 throw CLIError(
-                    .timeout, "\(left) tasks have not moved yet",
-                    hint: "they go on moving; what each waits for: hivemind why app NAME")
+                    .timeout, "\(plural(left, "task has", "tasks have")) not moved yet",
+                    hint: "the moves continue; run `hivemind why app NAME` to see what a task is waiting for")
             }
             try await Task.sleep(for: .milliseconds(300))
             let now = try await client.call(NodeAPI.planRebalance, query: query)
             left = now.value.underWay
         }
         try output.show(json: plan.body, names: moves.map(\.task.raw)) { style in
-            guard !moves.isEmpty else { return "nothing to move: no difference is two or more\n" }
+            guard !moves.isEmpty else { return "nothing to move: no replica counts differ by two or more\n" }
             var table = Table(["TASK", "APP", "SERVICE", "FROM", "TO", "WHY"])
             table.rows = moves.map {
                 [Cell($0.task.raw), Cell($0.app), Cell($0.service), Cell($0.from), Cell($0.to), Cell($0.why)]

@@ -8,19 +8,19 @@ internal import Model
 
 package struct AppRename: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "rename", abstract: "Give an app another name, while it runs.",
+        commandName: "rename", abstract: "Rename an app without stopping it.",
         discussion: """
-            Tasks, addresses, ports, volumes, routes, policies and history stay. Others
-            find it by its new name at once, and by the old one until its next release is
-            in, or another app gets that name.
+            Tasks, addresses, ports, volumes, routes, policies and history are kept. The
+            new name resolves immediately. The old name keeps resolving until the app's
+            next release is rolled out, or until another app uses that name.
 
             Example:
               hivemind app rename web shop
             """)
 
-    @Argument(help: "Name of the app.", completion: .custom(completeAppNames))
+    @Argument(help: "Current name of the app.", completion: .custom(completeAppNames))
     package var name: String
-    @Argument(help: ArgumentHelp("Its new name.", valueName: "new-name"))
+    @Argument(help: ArgumentHelp("New name of the app.", valueName: "new-name"))
     var newName: String
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -33,13 +33,15 @@ package struct AppRename: AsyncParsableCommand {
         let client = global.client(namespace: scope.namespace)
         let name = try await AppWords.app(name, client)
         let answer = try await client.call(AppAPI.rename, name, body: RenameRequest(name: newName))
-        try output.show(json: answer.body, names: [newName]) { _ in "app `\(name)` is called `\(newName)` now\n" }
+        try output.show(json: answer.body, names: [newName]) { _ in "app `\(name)` is renamed to `\(newName)`\n" }
         guard name != newName else { return }
-        output.note("`\(name)` leads to it as well until its next release: let others use `\(newName)` before that")
+        output.note(
+            "the old name `\(name)` resolves only until the app's next release: switch clients to `\(newName)` "
+                + "before then")
         let services = answer.value.services.map(\.name)
         if services.count > 1, !services.contains(newName) {
             output.note(
-                "each of its services has a name: \(services.map { "`\($0).\(newName)`" }.joined(separator: ", "))")
+                "DNS names of its services: \(services.map { "`\($0).\(newName)`" }.joined(separator: ", "))")
         }
         output.next("app info \(newName)")
     }

@@ -8,13 +8,14 @@ internal import Model
 
 package struct AppRollback: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "rollback", abstract: "Go back to an earlier release.",
+        commandName: "rollback", abstract: "Roll back an app to an earlier release.",
         discussion: """
-            Without --to, to the last one before the present that worked and is another
-            one. It comes as a new release, with the images it had, also where their tags
-            have moved. It restores the files, configs and secrets that `up` or `import`
-            deployed with it. Replica counts, volumes and routes stay, and so do other
-            secrets and configs, unless only they differ. Waits and ends like
+            By default, rolls back to the most recent successful release that differs from
+            the current one. The rollback is a new release with the exact images of the old
+            one, even if their tags have moved. It restores the files, configs and secrets
+            that `up` or `import` deployed with that release. Replica counts, volumes and
+            routes are not changed. Neither are other secrets and configs, unless they are
+            the only difference. Waits for the rollout and uses the same exit codes as
             `hivemind app deploy`.
 
             Examples:
@@ -23,7 +24,7 @@ package struct AppRollback: AsyncParsableCommand {
             """)
 
     @OptionGroup package var apps: AppNamesArgument
-    @Option(help: ArgumentHelp("Number of the release, see `hivemind app history`.", valueName: "release"))
+    @Option(help: ArgumentHelp("Release number to roll back to; see `hivemind app history`.", valueName: "release"))
     var to: Int?
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") package var global: GlobalOptions
@@ -37,7 +38,8 @@ package struct AppRollback: AsyncParsableCommand {
         let words = try apps.requiredOrLocal(terminal)
         guard to == nil || words.count == 1 else {
             throw CLIError.usage(
-                "--to names a release of one app, and there are \(words.count)", hint: "leave it out, or name one app")
+                "--to works with one app only, but \(words.count) apps were specified",
+                hint: "remove --to, or specify one app")
         }
         let output = try global.result(namespace: scope.namespace)
         try await EachOf.run(words) { try await goBack($0, output) }
@@ -67,9 +69,9 @@ package struct AppRollback: AsyncParsableCommand {
             let releases = try await client.call(AppAPI.releases, app)
             guard let newest = releases.value.items.first, let number = newest.rollbackTo else { return }
             let changes = newest.changes.map { ": \($0.joined(separator: ", "))" } ?? ""
-            output.note("going back to release \(number)\(changes); the number of replicas stays")
+            output.note("rolling back to release \(number)\(changes); the replica count is unchanged")
         } catch {
-            output.note("what changes cannot be told: \((error as? CLIError)?.message ?? "\(error)")")
+            output.note("cannot show what the rollback changes: \((error as? CLIError)?.message ?? "\(error)")")
         }
     }
 }

@@ -8,7 +8,7 @@ internal import Model
 
 struct AppScale: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "scale", abstract: "Set how many replicas run.",
+        commandName: "scale", abstract: "Set the number of replicas.",
         discussion: """
             Examples:
               hivemind app scale web 5
@@ -18,16 +18,17 @@ struct AppScale: AsyncParsableCommand {
             """)
 
     @OptionGroup var app: AppNameArgument
-    @Argument(help: ArgumentHelp("Replicas, 0 to 1000 (or NAME=N, or --replicas).", valueName: "n"))
+    @Argument(help: ArgumentHelp("Number of replicas, 0 to 1000 (or use NAME=N or --replicas).", valueName: "n"))
     var count: String?
-    @Option(help: ArgumentHelp("Replicas, 0 to 1000.", valueName: "n"))
+    @Option(help: ArgumentHelp("Number of replicas, 0 to 1000.", valueName: "n"))
     var replicas: Int?
     @Option(
         help: ArgumentHelp(
-            "Service of the app, as in APP/SERVICE (default its only one, or the one named like it).", valueName: "name"
+            "Service to scale, same as APP/SERVICE (default the only service, or the one with the app's name).",
+            valueName: "name"
         ))
     var service: String?
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask before data is at risk.")
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation before putting data at risk.")
     var yes = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -61,26 +62,26 @@ struct AppScale: AsyncParsableCommand {
 
     /// One name and one number, however they were written.
     func target() throws -> (name: String, replicas: Int) {
-        let form = "write NAME N, NAME=N or NAME --replicas N"
+        let form = "use NAME N, NAME=N or NAME --replicas N"
         var name = app.name ?? app.nameOption
         var number = count
         if number == nil, app.nameOption != nil, let only = app.name, Int(only) != nil {
             // `--name web 3`: the only word is the number.
             (name, number) = (app.nameOption, only)
         } else if let word = name, let equals = word.firstIndex(of: "=") {
-            guard number == nil else { throw CLIError.usage("two numbers for one app", hint: form) }
+            guard number == nil else { throw CLIError.usage("the replica count is specified twice", hint: form) }
             name = String(word[..<equals])
             number = String(word[word.index(after: equals)...])
         }
-        guard let name, !name.isEmpty else { throw CLIError.usage("which app? its name is missing", hint: form) }
+        guard let name, !name.isEmpty else { throw CLIError.usage("missing app name", hint: form) }
         if let number, let replicas, Int(number) != replicas {
-            throw CLIError.usage("two numbers for one app: \(number) and \(replicas)", hint: form)
+            throw CLIError.usage("the replica count is specified twice: \(number) and \(replicas)", hint: form)
         }
         guard let text = number ?? replicas.map({ String($0) }) else {
-            throw CLIError.usage("how many replicas? the number is missing", hint: form)
+            throw CLIError.usage("missing replica count", hint: form)
         }
         guard let value = Int(text), (0...1000).contains(value) else {
-            throw CLIError.usage("`\(text)` is not a number within 0 to 1000", hint: form)
+            throw CLIError.usage("invalid replica count `\(text)`: expected a number from 0 to 1000", hint: form)
         }
         return (name, value)
     }

@@ -7,10 +7,10 @@ internal import Model
 
 struct AppSchema: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "schema", abstract: "Print the JSON Schema of what an app is made of.",
+        commandName: "schema", abstract: "Print the JSON Schema of an app specification.",
         discussion: """
-            Editors and programs check with it what they send as `PUT /v1/apps/{name}`:
-            every field, with its values and limits.
+            Editors and programs can use the schema to validate the body of
+            `PUT /v1/apps/{name}`. It lists every field with its values and limits.
 
             Example:
               hivemind app schema > app.schema.json

@@ -8,11 +8,11 @@ internal import Model
 
 package struct AppStart: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "start", abstract: "Run stopped apps again.",
+        commandName: "start", abstract: "Start stopped apps.",
         discussion: """
-            They have the replicas, address, ports and volumes they had. Where a release
-            was stopped before it had shown that it works, its rollout goes on: it ends
-            like a deploy.
+            Apps start with the replica count, address, ports and volumes they had before.
+            If an app was stopped during a rollout, the rollout continues, and the command
+            reports its result like a deploy.
 
             Examples:
               hivemind app start web

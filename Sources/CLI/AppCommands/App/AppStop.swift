@@ -8,12 +8,12 @@ internal import Model
 
 package struct AppStop: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "stop", abstract: "End the tasks of apps and keep everything else.",
+        commandName: "stop", abstract: "Stop apps without deleting them.",
         discussion: """
-            Each task gets its stop signal and its time. Number of replicas, address, ports
-            and volumes stay; no other app gets them. `hivemind app start` runs it again,
-            and so do deploy, update, restart and rollback. Scaling changes how many it
-            will start with.
+            Each task receives its stop signal and has its stop timeout to exit. The app
+            keeps its replica count, address, ports and volumes; no other app can use them.
+            `hivemind app start` starts it again, and so do deploy, update, restart and
+            rollback. Scaling a stopped app sets how many replicas it will start with.
 
             Examples:
               hivemind app stop web
@@ -52,15 +52,15 @@ package struct AppStop: AsyncParsableCommand {
             let told = answers[index]
             guard let answer = try await terminal.untilInterrupted({ try await watch.stopped(told) }) else {
                 throw CLIError(
-                    .interrupted, "stopped waiting; the tasks of `\(name)` go on ending",
-                    hint: "watch them with `hivemind ps \(name)\(output.context)`")
+                    .interrupted, "stopped waiting; the tasks of `\(name)` are still stopping",
+                    hint: "run `hivemind ps \(name)\(output.context)` to see their progress")
             }
             answers[index] = answer
         }
         for (name, answer) in zip(names, answers) {
             let result =
                 answer.value.status != .stopped
-                ? "was started again meanwhile" : wait.isNotWaiting ? "is being stopped" : "is stopped"
+                ? "was started again in the meantime" : wait.isNotWaiting ? "is being stopped" : "is stopped"
             try output.show(json: answer.body, names: [name]) { _ in "app `\(name)` \(result)\n" }
             if !wait.isNotWaiting, let reason = answer.value.reason { output.note(reason.message.printable) }
         }

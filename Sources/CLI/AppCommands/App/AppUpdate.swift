@@ -10,12 +10,12 @@ internal import Parse
 struct AppUpdate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "update",
-        abstract: "Change what is named of an app and keep all the rest.",
+        abstract: "Change some settings of an app and keep the rest.",
         discussion: """
-            Takes the flags of `hivemind app deploy`. Those that can be repeated add, or
-            take the place of the same variable, label, path in the container or port;
-            flags in -rm take away. The image stays as it is, also when its tag has moved,
-            unless --image names it.
+            Accepts the flags of `hivemind app deploy`. A repeatable flag adds an entry, or
+            replaces the entry with the same environment variable, label, container path or
+            port. Flags that end in -rm remove entries. The image changes only if you pass
+            --image, even if its tag has moved.
 
             Examples:
               hivemind app update web --image nginx:1.28
@@ -27,23 +27,26 @@ struct AppUpdate: AsyncParsableCommand {
     @OptionGroup var app: AppNameArgument
     @Option(
         name: .customLong("service"),
-        help: ArgumentHelp("Service of the app (default its only one, or the one named like it).", valueName: "name"))
+        help: ArgumentHelp(
+            "Service to update (default the only service, or the one with the app's name).", valueName: "name"))
     var serviceName: String?
-    @OptionGroup(title: "What changes") var service: ServiceOptions
+    @OptionGroup(title: "Service options") var service: ServiceOptions
     @OptionGroup(visibility: .hidden) var docker: DockerOptions
-    @OptionGroup(title: "What changes") var health: HealthOptions
-    @OptionGroup(title: "How a release comes in") var update: UpdateOptions
-    @OptionGroup(title: "What few need") var container: ContainerFlags
-    @OptionGroup(title: "What goes") var removals: RemovalOptions
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask before data is at risk.")
+    @OptionGroup(title: "Service options") var health: HealthOptions
+    @OptionGroup(title: "Rollout options") var update: UpdateOptions
+    @OptionGroup(title: "Advanced options") var container: ContainerFlags
+    @OptionGroup(title: "Removal options") var removals: RemovalOptions
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation before putting data at risk.")
     var yes = false
-    @Flag(help: "Say what would happen, as `hivemind app plan` does, and change nothing.")
+    @Flag(help: "Show the changes without applying them, like `hivemind app plan`.")
     var dryRun = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    @Argument(parsing: .postTerminator, help: ArgumentHelp("After --: command and arguments in place of the image's."))
+    @Argument(
+        parsing: .postTerminator,
+        help: ArgumentHelp("Command and arguments, after --, that override the image's command."))
     var command: [String] = []
 
     /// A write that came after somebody else's is made again on the new version, so many times at most.
@@ -66,8 +69,8 @@ struct AppUpdate: AsyncParsableCommand {
         let canary = try update.share()
         guard !change.isEmpty || !removals.isEmpty || canary != nil else {
             throw CLIError.usage(
-                "what is to change? nothing is named",
-                hint: "name it, as `hivemind app update \(name) --image nginx:1.28`; see --help")
+                "nothing to update: no setting was specified",
+                hint: "specify a change, such as `hivemind app update \(name) --image nginx:1.28`; see --help")
         }
         if dryRun {
             try update.refuseShare()
@@ -91,7 +94,7 @@ struct AppUpdate: AsyncParsableCommand {
             let names = app.services.map(\.name).joined(separator: ", ")
             throw CLIError.usage(
                 serviceName.map { "app `\(name)` has no service `\($0)`" } ?? "app `\(name)` has several services",
-                hint: "name one with --service: \(names)")
+                hint: "select one with --service: \(names)")
         }
         if let fault = change.fault(of: app.services[index]) { throw fault }
         var services = app.services
@@ -109,7 +112,7 @@ struct AppUpdate: AsyncParsableCommand {
             if attempt == 1 {
                 try terminal.warn(
                     of: SharedWrites(from: app.services[index], to: services[index]),
-                    before: "update `\(name)` all the same", yes: yes)
+                    before: "update `\(name)` anyway", yes: yes)
             }
             do {
                 return try await LoginHandover(client: client, terminal: terminal).retrying {

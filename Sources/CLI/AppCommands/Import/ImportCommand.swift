@@ -5,5 +5,5 @@ package struct ImportCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "import", abstract: "Bring apps from elsewhere.", subcommands: [ImportKube.self])
+        commandName: "import", abstract: "Import apps from Kubernetes manifests.", subcommands: [ImportKube.self])
 }

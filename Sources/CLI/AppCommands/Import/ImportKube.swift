@@ -11,13 +11,14 @@ internal import Projects
 
 struct ImportKube: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "kube", abstract: "Run what manifests of Kubernetes describe.",
+        commandName: "kube", abstract: "Import and run Kubernetes manifests.",
         discussion: """
-            Makes apps, jobs, schedules, configs and secrets of them, domains, autoscalers
-            and network policies, and says what is done otherwise than they say. What
-            cannot be done is refused before anything is written; --partly leaves it out.
-            Run again, it brings them up to date. Charts and overlays are put together
-            first, by `helm template` and `kubectl kustomize`.
+            Creates apps, jobs, schedules, configs, secrets, routes, autoscalers and
+            network policies from the manifests, and reports where Hivemind behaves
+            differently. If anything is unsupported, the import fails before it writes
+            anything; --partly skips the unsupported parts instead. Run it again to apply
+            changes. Render charts and overlays first, with `helm template` or
+            `kubectl kustomize`.
 
             Examples:
               hivemind import kube shop.yaml --dry-run
@@ -25,19 +26,25 @@ struct ImportKube: AsyncParsableCommand {
               helm template shop ./chart | hivemind import kube -
             """, aliases: ["kubernetes", "k8s"])
 
-    @Argument(help: "YAML or JSON, a directory of such files, or - for standard input.", completion: .file())
+    @Argument(help: "YAML or JSON file, a directory of such files, or - for standard input.", completion: .file())
     var files: [String] = []
     /// As people type it for kubectl.
     @Option(name: [.customShort("f"), .customLong("filename")], help: .hidden) var filename: [String] = []
-    @Flag(help: "Say what would be made, and make nothing.")
+    @Flag(help: "Show what would be created, without creating it.")
     var dryRun = false
-    @Flag(help: "Leave out what is refused, and make the rest.")
+    @Flag(help: "Skip unsupported parts and import the rest.")
     var partly = false
-    @Flag(name: [.customShort("a"), .long], help: "Also show routine findings; with --dry-run, every key.")
+    @Flag(
+        name: [.customShort("a"), .long],
+        help: "Also show differences that need no action; with --dry-run, show every key.")
     var all = false
-    @Option(help: "Which Helm hooks run. `auto` runs upgrade hooks if an app was imported before, else install hooks.")
+    @Option(
+        help: "Helm hooks to run. `auto` runs upgrade hooks if an app was imported before, and install hooks otherwise."
+    )
     var hooks = KubeHookRunner.Choice.auto
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask before apps are replaced that were not imported.")
+    @Flag(
+        name: [.customShort("y"), .long],
+        help: "Do not ask for confirmation before replacing apps that were not imported.")
     var yes = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -58,19 +65,19 @@ struct ImportKube: AsyncParsableCommand {
         for line in KubeText.notes(plan, all: all) where plan.refused.isEmpty || partly { output.note(line) }
         guard plan.refused.isEmpty || partly else {
             let lines = plan.refused.prefix(20).map { String(UpCommand.text($0).dropFirst("note: ".count)) }
-            let more = plan.refused.count > 20 ? "\nand \(plan.refused.count - 20) more: --dry-run shows all" : ""
+            let more = plan.refused.count > 20 ? "\nand \(plan.refused.count - 20) more; use --dry-run to list all" : ""
             throw CLIError.usage(
-                "nothing was made: \(lines.joined(separator: "\n"))\(more)",
-                hint: "change it in the file, or leave it out with --partly")
+                "nothing was imported: \(lines.joined(separator: "\n"))\(more)",
+                hint: "change the manifests, or add --partly to skip the unsupported parts")
         }
-        for finding in plan.refused { terminal.note("left out: " + UpCommand.text(finding).dropFirst("note: ".count)) }
+        for finding in plan.refused { terminal.note("skipped: " + UpCommand.text(finding).dropFirst("note: ".count)) }
         guard !plan.isEmpty else {
             if plan.hasSkippedHooks, plan.refused.isEmpty {
-                output.note("note: nothing was made: the files contain no object that an import runs")
+                output.note("note: nothing was imported: the files contain no object that Hivemind runs")
                 if output.format.isForPrograms { try KubeText.show(plan, all: all, output) }
                 return
             }
-            throw CLIError.usage("there is nothing in it to make", hint: "see why: add --dry-run --all")
+            throw CLIError.usage("the manifests contain nothing to import", hint: "add --dry-run --all to see why")
         }
         let writer = KubeWriter(output: output, wait: wait) { [global, scope] namespace in
             global.client(namespace: namespace ?? scope.namespace)
@@ -100,7 +107,8 @@ struct KubeReader: Sendable {
 
     func read(_ names: [String]) throws -> [Value] {
         guard !names.isEmpty else {
-            throw CLIError.usage("which manifests? none is named", hint: "give a file, a directory, or -")
+            throw CLIError.usage(
+                "no manifests were specified", hint: "specify a file, a directory, or - for standard input")
         }
         return try names.flatMap { name -> [Value] in
             if name == "-" { return try documents(.standardInput) }
@@ -114,7 +122,8 @@ struct KubeReader: Sendable {
             }
             guard !found.isEmpty else {
                 throw CLIError(
-                    .notFound, "there are no manifests in `\(name)`", hint: "they end in .yaml, .yml or .json")
+                    .notFound, "no manifests found in `\(name)`",
+                    hint: "use file names that end in .yaml, .yml or .json")
             }
             return try found.flatMap { try documents(.file("\(path)/\($0)")) }
         }
@@ -128,8 +137,8 @@ struct KubeReader: Sendable {
             throw CLIError.faults(
                 error,
                 hint: isTemplate
-                    ? "put templates together first: helm template NAME CHART | hivemind import kube -"
-                    : isLarge ? "split the file, and use fewer anchors" : nil)
+                    ? "render the templates first: helm template NAME CHART | hivemind import kube -"
+                    : isLarge ? "split the file, and use fewer YAML anchors" : nil)
         }
     }
 }

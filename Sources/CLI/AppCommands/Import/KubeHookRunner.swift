@@ -75,13 +75,13 @@ struct KubeHookRunner: Sendable {
     /// The hint for an error that occurs between the first app and the last hook.
     var retryHint: String? {
         action == .install && hasHooksAfter
-            ? "the next import counts as an upgrade; --hooks install repeats the install hooks" : nil
+            ? "the next import counts as an upgrade; add --hooks install to repeat the install hooks" : nil
     }
 
     func runBefore() async throws {
         guard let action else { return }
         for job in plan.jobs where job.hook.map({ !$0.runs(before: action) && !$0.runs(after: action) }) == true {
-            tell("hook `\(job.name)` does not run: this is an \(action.rawValue)")
+            tell("hook `\(job.name)` is skipped: this is an \(action.rawValue)")
         }
         for job in before {
             try await writeFiles(of: job)
@@ -91,7 +91,7 @@ struct KubeHookRunner: Sendable {
 
     func runAfter() async throws {
         guard let action else { return }
-        for job in after { try await run(job, as: "post-\(action.rawValue)", consequence: "the apps stay deployed") }
+        for job in after { try await run(job, as: "post-\(action.rawValue)", consequence: "the apps remain deployed") }
     }
 
     /// Files of apps keep their content until the hooks have passed, because a new version would restart those apps.
@@ -117,14 +117,15 @@ struct KubeHookRunner: Sendable {
         tell("\(name) runs as job `\(id)`")
         let watch = RolloutWatch(
             client: client, app: id, terminal: terminal, timeout: timeout, started: terminal.elapsed())
-        let hint = "see its output with `hivemind job logs \(id)`; --hooks none imports without hooks"
+        let hint = "run `hivemind job logs \(id)` to see its output, or add --hooks none to import without hooks"
         let ended: JobView?
         do {
             ended = try await terminal.untilInterrupted { try await watch.job(id) }
         } catch let error as CLIError where error.exit == .timeout {
             throw CLIError(
                 .timeout,
-                "\(name) did not end within \(Format.duration(seconds: timeout.components.seconds)) and keeps running; \(consequence)",
+                "\(name) did not finish within \(Format.duration(seconds: timeout.components.seconds)) and keeps "
+                    + "running; \(consequence)",
                 hint: hint)
         }
         guard let ended else {

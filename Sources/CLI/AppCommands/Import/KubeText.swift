@@ -82,7 +82,7 @@ enum KubeText {
         return all.compactMap { finding in
             guard finding.verdict != .refused, let count = counts[finding.message], count > 2 else { return finding }
             var first = finding
-            first.message += " (and in \(count - 1) more places)"
+            first.message += " (and in \(plural(count - 1, "more place")))"
             return seen.insert(finding.message).inserted ? first : nil
         }
     }
@@ -149,9 +149,11 @@ enum KubeText {
                     Cell("\(finding.file.split(separator: "/").last ?? ""):\(finding.line)"),
                 ]
             }
-            let made = rows.isEmpty ? "nothing would be made\n" : table.rendered(style)
+            let made = rows.isEmpty ? "nothing would be created\n" : table.rendered(style)
             let rest = all ? nil : summary(plan)
-            guard !findings.isEmpty else { return "\(made)\n\(rest ?? "everything is done as the files say")\n" }
+            guard !findings.isEmpty else {
+                return "\(made)\n\(rest ?? "everything in the files is supported as written")\n"
+            }
             let listed = Table(["OBJECT", "KEY", "VERDICT", "WHAT", "WHERE"], findings).rendered(style)
             return "\(made)\n\(listed)\(rest.map { "\n\($0)\n" } ?? "")"
         }
@@ -164,19 +166,27 @@ enum KubeText {
         let ways =
             plan.routes.map { row("route", $0.namespace, $0.address.description, goal($0.spec)) }
             + plan.autoscalers.map {
-                row("autoscaler", $0.namespace, $0.app, "\($0.rule.min) to \($0.rule.max) replicas")
+                row("autoscaler", $0.namespace, $0.app, "\($0.rule.min) to \(plural($0.rule.max, "replica"))")
             }
         let guards =
-            plan.closed.map { row("network-default", $0, "deny", "nobody is called unless a policy says so") }
+            plan.closed.map {
+                row("network-default", $0, "deny", "incoming connections are denied unless a policy allows them")
+            }
             + plan.policies.map { policy in
                 let from = policy.spec.from.map(\.description).joined(separator: ", ")
-                return row("network-policy", policy.namespace, policy.name, "\(policy.spec.to) is called by \(from)")
+                return row(
+                    "network-policy", policy.namespace, policy.name,
+                    "allows connections to \(policy.spec.to) from \(from)")
             }
         let limits: [[Cell]] =
-            plan.egressClosed.map { row("network-default", $0, "deny", "apps call nobody unless a policy says so") }
+            plan.egressClosed.map {
+                row("network-default", $0, "deny", "outgoing connections are denied unless a policy allows them")
+            }
             + plan.limits.map { limit in
                 let goals = limit.spec.to.map(\.description).joined(separator: ", ")
-                return row("network-policy", limit.namespace, limit.name, "\(limit.spec.from) calls \(goals)")
+                return row(
+                    "network-policy", limit.namespace, limit.name,
+                    "allows connections from \(limit.spec.from) to \(goals)")
             }
         let outside: [[Cell]] = plan.externals.map {
             row("external-service", $0.namespace, $0.name, $0.place.description)

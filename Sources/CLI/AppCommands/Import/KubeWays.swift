@@ -42,8 +42,8 @@ struct KubeWays: Sendable {
         }
         guard !others.isEmpty else { return }
         try output.terminal.confirm(
-            "replace network \(others.count == 1 ? "policy" : "policies") \(others.joined(separator: ", ")), "
-                + "which \(others.count == 1 ? "says" : "say") something else", yes: yes)
+            "replace network \(others.count == 1 ? "policy" : "policies") \(others.joined(separator: ", ")), which "
+                + "\(others.count == 1 ? "has" : "have") different rules", yes: yes)
     }
 
     // MARK: - Routes
@@ -63,17 +63,17 @@ struct KubeWays: Sendable {
                 // One that it was given by hand stays where the files have none.
                 if spec.certificate == nil { spec.certificate = old?.spec.certificate }
                 guard old?.spec != spec else {
-                    tell("route `\(route.address)` is as the files say")
+                    tell("route `\(route.address)` is up to date")
                     continue
                 }
                 let answer: Answer<WebRouteView>
                 do {
                     answer = try await client(namespace).call(RouteAPI.put, route.address, body: spec)
                 } catch var error as CLIError {
-                    error.message = "`\(route.address)` does not lead to `\(spec.app)`: \(error.message)"
+                    error.message = "cannot route `\(route.address)` to `\(spec.app)`: \(error.message)"
                     throw error
                 }
-                tell("\(answer.value.url) leads to \(RouteText.goal(answer.value))")
+                tell("\(answer.value.url) routes to \(RouteText.goal(answer.value))")
                 if let reason = answer.value.reason { output.note("note: \(reason.message)") }
             }
             // One that was taken out of the files may also have been made by hand.
@@ -82,8 +82,8 @@ struct KubeWays: Sendable {
                 .prefix(Self.othersMax)
             {
                 output.note(
-                    "note: `\(other.address)` leads to `\(other.spec.app)` as well; to end that: "
-                        + "hivemind route rm \(other.address)")
+                    "note: `\(other.address)` also routes to `\(other.spec.app)`; to delete that route: hivemind "
+                        + "route rm \(other.address)")
             }
         }
     }
@@ -93,7 +93,9 @@ struct KubeWays: Sendable {
     func putAutoscalers(_ plan: KubePlan) async throws {
         for scaler in plan.autoscalers {
             let answer = try await client(scaler.namespace).call(AppAPI.putAutoscale, scaler.app, body: scaler.rule)
-            tell("`\(scaler.app)` runs \(answer.value.min) to \(answer.value.max) replicas, as they are needed")
+            tell(
+                "`\(scaler.app)` autoscales between \(answer.value.min) and "
+                    + "\(plural(answer.value.max, "replica"))")
         }
     }
 
@@ -115,11 +117,11 @@ struct KubeWays: Sendable {
             for policy in wanted {
                 guard let old = known.first(where: { $0.name == policy.name }) else {
                     try await put(policy, as: policy.name)
-                    tell("network policy `\(policy.name)` is there")
+                    tell("network policy `\(policy.name)` is created")
                     continue
                 }
                 guard !Self.isSame(old, policy) else {
-                    tell("network policy `\(policy.name)` is as the files say")
+                    tell("network policy `\(policy.name)` is up to date")
                     continue
                 }
                 // Its name is free only once it is gone: another one keeps the app guarded meanwhile.
@@ -128,7 +130,7 @@ struct KubeWays: Sendable {
                 try await remove(policy.name, namespace)
                 try await put(policy, as: policy.name)
                 try await remove(keeper, namespace)
-                tell("network policy `\(policy.name)` is changed")
+                tell("network policy `\(policy.name)` is updated")
             }
             let apps = Set(wanted.map(\.spec.to.app))
             for other in known.filter({ other in
@@ -136,14 +138,16 @@ struct KubeWays: Sendable {
                     && apps.contains(String(other.to.prefix { $0 != "/" && $0 != ":" }))
             }).prefix(Self.othersMax) {
                 output.note(
-                    "note: policy `\(other.name)` lets others call `\(other.to)` as well; to end that: "
+                    "note: policy `\(other.name)` also allows connections to `\(other.to)`; to delete that policy: "
                         + "hivemind security network-policy delete \(other.name)")
             }
         }
         for namespace in plan.closed {
             _ = try await client(namespace).call(
                 NetworkPolicyAPI.putDefault, body: NetworkDefaultRequest(default: .deny))
-            tell("in namespace `\(namespace ?? plan.namespace)` nobody is called unless a policy says so")
+            tell(
+                "namespace `\(namespace ?? plan.namespace)` denies incoming connections unless a policy allows "
+                    + "them")
         }
     }
 
@@ -157,11 +161,11 @@ struct KubeWays: Sendable {
             for limit in wanted {
                 guard let old = known.first(where: { $0.name == limit.name }) else {
                     try await put(limit, as: limit.name)
-                    tell("network policy `\(limit.name)` is there")
+                    tell("network policy `\(limit.name)` is created")
                     continue
                 }
                 guard old.from != limit.spec.from.description || old.to != limit.spec.to.map(\.description) else {
-                    tell("network policy `\(limit.name)` is as the files say")
+                    tell("network policy `\(limit.name)` is up to date")
                     continue
                 }
                 // As with those for callers.
@@ -170,13 +174,15 @@ struct KubeWays: Sendable {
                 try await remove(limit.name, namespace)
                 try await put(limit, as: limit.name)
                 try await remove(keeper, namespace)
-                tell("network policy `\(limit.name)` is changed")
+                tell("network policy `\(limit.name)` is updated")
             }
         }
         for namespace in plan.egressClosed {
             _ = try await client(namespace).call(
                 NetworkPolicyAPI.putDefault, body: NetworkDefaultRequest(default: .deny, egress: true))
-            tell("in namespace `\(namespace ?? plan.namespace)` apps call nobody unless a policy says so")
+            tell(
+                "namespace `\(namespace ?? plan.namespace)` denies outgoing connections unless a policy allows "
+                    + "them")
         }
     }
 
@@ -204,7 +210,7 @@ struct KubeWays: Sendable {
             let answer = try await client(external.namespace).call(
                 ExternalServiceAPI.put, external.name,
                 body: ExternalServiceRequest(external: external.place.description))
-            tell("`\(external.name)` leads to \(answer.value.external)")
+            tell("`\(external.name)` points to \(answer.value.external)")
         }
     }
 

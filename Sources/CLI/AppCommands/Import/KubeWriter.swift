@@ -80,7 +80,9 @@ struct KubeWriter: Sendable {
                 pending[index] = nil
             } catch let error as CLIError where error.exit == .timeout {
                 pending[index]?.isOverdue = true
-                output.note("note: app `\(app.app.name)` is not ready yet; starting \(waiter), which it may need")
+                output.note(
+                    "note: app `\(app.app.name)` is not ready yet; starting \(waiter) anyway, in case it is "
+                        + "needed first")
             }
         }
     }
@@ -105,8 +107,10 @@ struct KubeWriter: Sendable {
                 _ = try await client(need.namespace).call(SecretAPI.get, need.name)
             } catch let error as CLIError where error.exit == .notFound {
                 throw CLIError(
-                    .notFound, "secret `\(need.name)` is neither in these files nor here; nothing was made",
-                    hint: "write it first: hivemind secret set \(need.name)")
+                    .notFound,
+                    "secret `\(need.name)` is neither in the manifests nor in the cluster; nothing was "
+                        + "imported",
+                    hint: "create the secret first: hivemind secret set \(need.name)")
             }
         }
         try await ways.check(plan, yes: yes)
@@ -139,18 +143,18 @@ struct KubeWriter: Sendable {
         let (name, answer) = (pending.app.name, pending.answer)
         // A new version of a file it mounts is a release, too.
         let operation = answer.operation ?? answer.value.rollout.flatMap { $0.state == .running ? $0.id : nil }
-        guard let operation else { return tell("app `\(name)` is as the files say") }
-        guard !wait.isNotWaiting else { return tell("app `\(name)` is on its way") }
+        guard let operation else { return tell("app `\(name)` is up to date") }
+        guard !wait.isNotWaiting else { return tell("app `\(name)` is being deployed") }
         let client = client(pending.app.namespace)
         let watch = RolloutWatch(
             client: client, app: name, terminal: terminal, timeout: limit, started: started)
         guard let rollout = try await terminal.untilInterrupted({ try await watch.operation(operation) }) else {
             throw CLIError(
-                .interrupted, "stopped waiting; the deploy of `\(name)` goes on",
-                hint: "run the import again for what is missing; nothing is made twice")
+                .interrupted, "stopped waiting; the deploy of `\(name)` continues",
+                hint: "run the import again to create the remaining objects; nothing is created twice")
         }
         try await RolloutOutcome(client: client, output: output, app: name, verb: "deploy").check(rollout)
-        tell("app `\(name)` runs")
+        tell("app `\(name)` is running")
     }
 
     private func put(_ cron: KubePlan.Cron) async throws {
@@ -161,21 +165,21 @@ struct KubeWriter: Sendable {
         if cron.isPaused != there.value.paused {
             _ = try await client.send(cron.isPaused ? CronAPI.pause : CronAPI.resume, cron.name)
         }
-        tell("schedule `\(cron.name)` is \(cron.isPaused ? "there, and paused" : "there")")
+        tell("schedule `\(cron.name)` is \(cron.isPaused ? "saved and paused" : "saved")")
     }
 
     private func run(_ jobs: [KubePlan.Job]) async throws {
         for job in jobs {
             let client = client(job.namespace)
             if let done = try await known(job, client) {
-                tell("job `\(done)` is the same, and is not run again")
+                tell("job `\(done)` is unchanged and is not run again")
                 continue
             }
             let body = JobRequest(name: job.name, spec: job.spec)
             let made: Answer<JobView> = try await LoginHandover(client: client, terminal: terminal).retrying {
                 try await client.call(JobAPI.create, body: body, timeout: .seconds(300))
             }
-            tell("job `\(made.value.id)` begins")
+            tell("job `\(made.value.id)` is started")
         }
     }
 

@@ -12,9 +12,10 @@ internal import Transfers
 
 struct AppBuild: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "build", abstract: "Build the images that a Compose file says how to build.",
+        commandName: "build", abstract: "Build the images of a Compose file.",
         discussion: """
-            For every node, and nothing runs: `hivemind up --build` does both.
+            Builds the images for every node, but does not deploy them. To build and
+            deploy, use `hivemind up --build`.
 
             Examples:
               hivemind app build
@@ -22,13 +23,13 @@ struct AppBuild: AsyncParsableCommand {
             """)
 
     @OptionGroup(title: "Compose file") var project: ProjectOptions
-    @Argument(help: "Only for these services; the first may stand in the directory's place.")
+    @Argument(help: "Services to build (default all); the directory argument can be omitted.")
     var services: [String] = []
-    @Option(help: ArgumentHelp("Value for an ARG of the Dockerfiles; repeatable.", valueName: "name[=value]"))
+    @Option(help: ArgumentHelp("Set a build argument (ARG) of the Dockerfiles; repeatable.", valueName: "name[=value]"))
     var buildArg: [String] = []
-    @Flag(help: "Make every step anew.")
+    @Flag(help: "Do not use the build cache.")
     var noCache = false
-    @Flag(help: "Ask the registry for newer images that they build on.")
+    @Flag(help: "Check the registry for newer base images.")
     var pull = false
     @Flag(name: [.customShort("q"), .long], help: .hidden) var quiet = false
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -40,7 +41,7 @@ struct AppBuild: AsyncParsableCommand {
         let whole = ProjectPlan(project, on: ProjectPlan.Ground(isThisMachine: false, files: .real))
         let plan = try ChosenServices(names, takesDependencies: false, scale: []).plan(whole, of: project)
         guard !plan.builds.isEmpty else {
-            return output.note("nothing to build: no service\(names.isEmpty ? "" : " of these") has `build`")
+            return output.note("nothing to build: no \(names.isEmpty ? "" : "selected ")service has a `build` key")
         }
         var made = ItemList<ImageSummary>(items: [], index: 0)
         for var build in plan.builds {

@@ -11,18 +11,22 @@ internal import Projects
 
 struct AppCheck: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "check", abstract: "Say what becomes of each key of a Compose file.",
+        commandName: "check", abstract: "Check which keys of a Compose file are supported.",
         discussion: """
-            honoured: as its author meant it. changed: otherwise, and how. ignored: it says
-            nothing here. refused: `hivemind up` deploys nothing. Ends with 2 when
-            something is refused.
+            Each key gets a verdict:
+              honoured  works as written
+              changed   works differently, as the output explains
+              ignored   has no effect in Hivemind
+              refused   is not supported, so `hivemind up` deploys nothing
+
+            Exits with code 2 if any key is refused.
 
             Example:
               hivemind app check
             """)
 
     @OptionGroup(title: "Compose file") var project: ProjectOptions
-    @Flag(name: [.customShort("a"), .long], help: "Also what is honoured or ignored.")
+    @Flag(name: [.customShort("a"), .long], help: "Also show keys that are honoured or ignored.")
     var all = false
     @OptionGroup(title: "Common") var global: GlobalOptions
 
@@ -57,14 +61,14 @@ struct AppCheck: AsyncParsableCommand {
             ]
         }
         let ignored = Set(findings.filter { $0.verdict == .ignored }.map(\.key)).sorted().joined(separator: ", ")
-        let rest = ignored.isEmpty ? "" : ", but for keys without a meaning here: \(ignored.printable)"
+        let rest = ignored.isEmpty ? "" : ", except for these ignored keys: \(ignored.printable)"
         try output.show(json: Array(try JSON.encode(Report(findings: findings))), names: services) {
             rows.isEmpty
-                ? "everything is done as the file says\(rest)\n"
+                ? "everything in the file is supported as written\(rest)\n"
                 : Table(["SERVICE", "KEY", "VERDICT", "WHAT", "WHERE"], rows).rendered($0)
         }
         if !all, !rows.isEmpty, !ignored.isEmpty {
-            output.note("note: keys without a meaning here, see --all: \(ignored.printable)")
+            output.note("note: ignored keys (use --all for details): \(ignored.printable)")
         }
         if findings.contains(where: { $0.verdict == .refused }) { throw ExitCode(CLIExitStatus.usage.rawValue) }
     }

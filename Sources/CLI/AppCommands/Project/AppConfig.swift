@@ -6,10 +6,10 @@ internal import Console
 
 struct AppConfig: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "config", abstract: "Print a Compose file as it is understood.",
+        commandName: "config", abstract: "Print a Compose file in its resolved form.",
         discussion: """
-            Files merged, variables put in, every short form written out, as
-            `docker compose config` does. No daemon is asked.
+            Merges the files, substitutes variables and expands every short form, like
+            `docker compose config`. Does not need a daemon.
 
             Examples:
               hivemind app config
@@ -26,10 +26,10 @@ struct AppConfig: AsyncParsableCommand {
         }
         static func help(for part: Self) -> ArgumentHelp? {
             switch part {
-            case .services, .volumes: "Print the names of its \(part.rawValue) only."
-            case .images: "Print the images of its services only."
-            case .profiles: "Print the profiles it has only."
-            case .quiet: "Print nothing: say whether it is right."
+            case .services, .volumes: "Print only the names of the \(part.rawValue)."
+            case .images: "Print only the image names."
+            case .profiles: "Print only the profile names."
+            case .quiet: "Only validate the file; print nothing."
             }
         }
     }

@@ -11,11 +11,12 @@ internal import Projects
 
 struct AppExport: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "export", abstract: "Write an app as a Compose file, or as manifests of Kubernetes.",
+        commandName: "export", abstract: "Export an app as Compose or Kubernetes YAML.",
         discussion: """
-            `hivemind up` makes the same app of a Compose file, `hivemind import kube` of
-            manifests. What its secrets say is not written, and what its configs say in a
-            Compose file alone. What is lost on the way is said on standard error.
+            `hivemind up` recreates the app from the Compose file, and
+            `hivemind import kube` from the manifests. Secret values are never exported.
+            Config contents are exported only to a Compose file. Settings that cannot be
+            exported are reported on standard error.
 
             Examples:
               hivemind app export web > compose.yaml
@@ -27,7 +28,7 @@ struct AppExport: AsyncParsableCommand {
     @OptionGroup var app: AppNameArgument
     /// As in `export kube web`.
     @Argument(help: .hidden) var second: String?
-    @Option(name: .customLong("as"), help: "What to write it as (default compose).")
+    @Option(name: .customLong("as"), help: "Export format (default compose).")
     var form: Form?
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
@@ -39,7 +40,8 @@ struct AppExport: AsyncParsableCommand {
         }
         guard let word = Form(rawValue: first), form == nil || form == word else {
             throw CLIError.usage(
-                "one app at a time: `\(first)` and `\(second)`", hint: "write `hivemind app export \(second) --as kube`"
+                "cannot export both `\(first)` and `\(second)`: specify one app",
+                hint: "to choose the format, run `hivemind app export \(second) --as kube`"
             )
         }
         return (second, word)
@@ -56,11 +58,14 @@ struct AppExport: AsyncParsableCommand {
             let routes = try await Self.routes(of: view.value, client)
             let configs = try await Self.configs(of: services, client)
             let export = ComposeExport(app: name, services, routes: routes, configs: configs)
-            for loss in export.losses { output.terminal.note("note: Compose has no word for this of \(loss)") }
+            for loss in export.losses {
+                output.terminal.note("note: not exported (no Compose equivalent): \(loss)")
+            }
             if !export.secretFiles.isEmpty {
                 let list = export.secretFiles.joined(separator: ", ")
                 output.terminal.note(
-                    "note: what its secrets say is not written: Docker wants \(list); `hivemind up` takes those it has")
+                    "note: secret values are not exported: Docker needs them in \(list); `hivemind up` uses the "
+                        + "cluster's secrets")
             }
             let yaml = try JSONText.yaml(export.file)
             try output.show(json: Array(export.file.plainText.utf8), names: [name]) { _ in yaml }

@@ -12,13 +12,14 @@ internal import Transfers
 
 struct AppRun: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "run", abstract: "Run a command in a new container of a Compose file's service.",
+        commandName: "run", abstract: "Run a one-off command for a Compose service.",
         discussion: """
-            It has the service's image, variables, volumes, secrets, networks and names,
-            and none of its published ports. The app may be up or not: what the service
-            depends on is started first, and what runs stays as it is. Input, output and
-            exit code are this command's, and on a terminal it has one. What --rm does not
-            remove stays listed until `hivemind down`.
+            Starts a new container with the service's image, environment variables,
+            volumes, secrets, networks and DNS names, but without its published ports. The
+            app need not be running: the service's dependencies are started first, and
+            running services are not changed. The container's input, output and exit code
+            are passed through, with a TTY if you use a terminal. Without --rm, the
+            container remains listed until `hivemind down`.
 
             Examples:
               hivemind app run --rm web -- python manage.py migrate
@@ -26,23 +27,27 @@ struct AppRun: AsyncParsableCommand {
               hivemind app run --rm --no-deps --entrypoint sh web
             """)
 
-    @Flag(name: .customLong("rm"), help: "Remove it when it has ended.")
+    @Flag(name: .customLong("rm"), help: "Remove the container when it exits.")
     var isRemoved = false
-    @Flag(help: "Start nothing that the service depends on.")
+    @Flag(help: "Do not start the service's dependencies.")
     var noDeps = false
     @Option(
         name: [.customShort("e"), .long],
-        help: ArgumentHelp("Set a variable, or pass on yours by its name; repeatable.", valueName: "name[=value]"))
+        help: ArgumentHelp(
+            "Set an environment variable (NAME alone uses your shell's value); repeatable.", valueName: "name[=value]"))
     var env: [String] = []
-    @Option(name: [.customShort("u"), .long], help: ArgumentHelp("User in the container.", valueName: "user[:group]"))
+    @Option(
+        name: [.customShort("u"), .long],
+        help: ArgumentHelp("User to run as in the container.", valueName: "user[:group]"))
     var user: String?
-    @Option(name: [.customShort("w"), .long], help: ArgumentHelp("Working directory.", valueName: "path"))
+    @Option(
+        name: [.customShort("w"), .long], help: ArgumentHelp("Working directory in the container.", valueName: "path"))
     var workdir: String?
-    @Option(help: ArgumentHelp("Program in place of the service's, with its arguments.", valueName: "words"))
+    @Option(help: ArgumentHelp("Override the service's entrypoint; may include arguments.", valueName: "words"))
     var entrypoint: String?
     @Option(
         name: [.customShort("v"), .long],
-        help: ArgumentHelp("Mount also a volume, or a path of the node; repeatable.", valueName: "source:/path[:ro]"))
+        help: ArgumentHelp("Mount an additional volume or host path; repeatable.", valueName: "source:/path[:ro]"))
     var volume: [String] = []
     @Option(
         name: [.customShort("p"), .long],
@@ -51,14 +56,16 @@ struct AppRun: AsyncParsableCommand {
     @Flag(name: [.customShort("P"), .long], help: "Publish the service's ports, which must be free.")
     var servicePorts = false
     @Flag(
-        name: [.customShort("T"), .customLong("no-tty")], help: "Give it no terminal, also where there is one.")
+        name: [.customShort("T"), .customLong("no-tty")], help: "Do not allocate a TTY, even on a terminal.")
     var noTerminal = false
     @Flag(name: .customLong("no-TTY"), help: .hidden) var noTTY = false
-    @Flag(name: [.customShort("d"), .long], help: "Leave it to itself, and print its name.")
+    @Flag(name: [.customShort("d"), .long], help: "Run the container in the background and print its name.")
     var detach = false
-    @Flag(help: "Build its image anew first.")
+    @Flag(help: "Rebuild the service's image first.")
     var build = false
-    @Option(help: ArgumentHelp("Name of the app it is (default made from the service's).", valueName: "name"))
+    @Option(
+        help: ArgumentHelp(
+            "App name for the one-off container (default derived from the service name).", valueName: "name"))
     var name: String?
     /// As it is anyway.
     @Flag(name: [.customShort("i"), .long], help: .hidden) var interactive = false
@@ -69,7 +76,7 @@ struct AppRun: AsyncParsableCommand {
     // Without the short name of a project's: `-p` is a port here, as with Docker.
     @Option(
         name: [.customShort("f"), .long],
-        help: ArgumentHelp("Compose file; later ones change earlier ones.", valueName: "file"),
+        help: ArgumentHelp("Compose file; later files override earlier ones.", valueName: "file"),
         completion: .file(extensions: ["yaml", "yml"]))
     var file: [String] = []
     @Option(help: .projectVariables, completion: .file()) var envFile: [String] = []
@@ -80,7 +87,7 @@ struct AppRun: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
     @Argument(
         parsing: .captureForPassthrough,
-        help: ArgumentHelp("The service, then command and arguments in place of its own."))
+        help: ArgumentHelp("Service name, optionally followed by a command that overrides the service's."))
     var words: [String] = []
 
     func run() async throws {
@@ -93,11 +100,13 @@ struct AppRun: AsyncParsableCommand {
         let (subject, command) = CommandWords.split(words)
         guard let service = subject, !service.hasPrefix("-") else {
             throw CLIError.usage(
-                subject.map { "unknown option `\($0)`" } ?? "which service? none is named",
-                hint: "write `hivemind app run --rm SERVICE -- COMMAND`")
+                subject.map { "unknown option `\($0)`" } ?? "missing service name",
+                hint: "use `hivemind app run --rm SERVICE -- COMMAND`")
         }
         guard !file.contains("-") else {
-            throw CLIError.usage("standard input is the command's", hint: "write the Compose file into a file: -f FILE")
+            throw CLIError.usage(
+                "cannot read the Compose file from standard input, which is passed to the command",
+                hint: "save the Compose file and pass it with -f FILE")
         }
         var source = try UpCommand.parse([]).project
         (source.file, source.envFile, source.profile) = (file, envFile, profile)
@@ -111,8 +120,9 @@ struct AppRun: AsyncParsableCommand {
         let plan = whole.part([service], of: project, replicas: [:])
         guard let given = plan.services.first else {
             throw CLIError.usage(
-                "there is no service `\(service)` in the Compose file",
-                hint: "there are \(project.services.map(\.name).joined(separator: ", ")); `hivemind run` takes an image"
+                "the Compose file has no service `\(service)`",
+                hint: "use one of \(project.services.map(\.name).joined(separator: ", ")); to run an image, use "
+                    + "`hivemind run`"
             )
         }
         try plan.refuse("nothing was run")
@@ -155,7 +165,7 @@ struct AppRun: AsyncParsableCommand {
                 }
             } catch {
                 let why = (error as? CLIError)?.message ?? "\(error)"
-                terminal.note("warning: \(file.kind.rawValue) `\(file.name)` is not removed: \(why.printable)")
+                terminal.note("warning: cannot delete \(file.kind.rawValue) `\(file.name)`: \(why.printable)")
             }
         }
     }
@@ -183,7 +193,7 @@ struct AppRun: AsyncParsableCommand {
         spec.workingDirectory = workdir ?? spec.workingDirectory
         if let entrypoint {
             do throws(CommandText.Failure) { spec.entrypoint = try CommandText.split(entrypoint).words } catch {
-                throw .usage("--entrypoint `\(entrypoint)` has a quote that is not closed")
+                throw .usage("invalid --entrypoint `\(entrypoint)`: unclosed quote")
             }
             // The service's command is made for the program that it has.
             spec.command = nil

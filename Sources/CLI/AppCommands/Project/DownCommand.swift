@@ -10,7 +10,7 @@ internal import Projects
 
 package struct DownCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "down", abstract: "Stop the app of a Compose file and remove it; its volumes stay.",
+        commandName: "down", abstract: "Stop and delete a Compose app, but keep its volumes.",
         discussion: """
             Examples:
               hivemind down
@@ -19,7 +19,9 @@ package struct DownCommand: AsyncParsableCommand {
             """)
 
     @OptionGroup(title: "Compose file") package var project: ProjectOptions
-    @Flag(name: [.customShort("v"), .long], help: "Delete the volumes that the file declares, with all data in them.")
+    @Flag(
+        name: [.customShort("v"), .long],
+        help: "Also delete the volumes that the Compose file declares, with all their data.")
     package var volumes = false
     @Flag(help: .hidden) var removeOrphans = false
     /// It never asks.
@@ -51,7 +53,7 @@ package struct DownCommand: AsyncParsableCommand {
         do { reply = try await client.send(AppAPI.delete, plan.app) } catch let error
             as CLIError where error.exit == .notFound
         {
-            output.note("`\(plan.app)` is gone already")
+            output.note("app `\(plan.app)` is already deleted")
         }
         for name in runs {
             do { _ = try await client.send(AppAPI.delete, name) } catch let error as CLIError
@@ -72,8 +74,8 @@ package struct DownCommand: AsyncParsableCommand {
             }
             guard isGone == true else {
                 throw CLIError(
-                    .interrupted, "stopped waiting; the removal of `\(plan.app)` goes on",
-                    hint: "watch it with `hivemind app ls\(output.context)`")
+                    .interrupted, "stopped waiting; the deletion of `\(plan.app)` continues",
+                    hint: "run `hivemind app ls\(output.context)` to see its progress")
             }
         }
         let there = try await client.call(VolumeAPI.list)
@@ -103,7 +105,9 @@ package struct DownCommand: AsyncParsableCommand {
         let unchosen = Set(project.leftOut.map { ObjectName.make($0) })
         let along = (current?.services ?? []).map(\.name).filter { unchosen.contains($0) }
         if !along.isEmpty {
-            output.note("note: the app goes as a whole, also what other profiles ran: \(along.joined(separator: ", "))")
+            output.note(
+                "note: the whole app is deleted, including services of other profiles: "
+                    + "\(along.joined(separator: ", "))")
         }
         if !runs.isEmpty { output.note("also deleted: \(runs.joined(separator: ", "))") }
         let anonymous = volumes ? [] : own.filter(plan.isAnonymous), kept = own.filter { !anonymous.contains($0) }
@@ -115,15 +119,15 @@ package struct DownCommand: AsyncParsableCommand {
         if !kept.isEmpty {
             output.note(
                 volumes
-                    ? "deleted with all data: \(own.joined(separator: ", "))"
-                    : "its data stays in \(kept.joined(separator: ", ")); to delete it, too: "
-                        + "hivemind volume rm \(kept.joined(separator: " "))")
+                    ? "deleted with all their data: \(own.joined(separator: ", "))"
+                    : "the app's data is kept in \(kept.joined(separator: ", ")); to delete it: hivemind volume rm "
+                        + "\(kept.joined(separator: " "))")
         }
         if volumes, let kept = declared.first(where: { !own.contains($0.name) }) {
             let users = DryRun.remaining(kept.usedBy)
             throw CLIError(
-                .conflict, "volume `\(kept.name)` stays: \(users.joined(separator: ", ")) has it, too",
-                hint: "hivemind rm \(users[0]), then hivemind down --volumes")
+                .conflict, "cannot delete volume `\(kept.name)`: it is also used by \(users.joined(separator: ", "))",
+                hint: "run `hivemind rm \(users[0])`, then `hivemind down --volumes`")
         }
         output.next("up")
     }

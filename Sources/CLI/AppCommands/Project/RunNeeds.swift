@@ -62,8 +62,8 @@ struct RunNeeds: Sendable {
             guard let first = open.first else { return }
             guard terminal.elapsed() - begun < Self.limit else {
                 throw CLIError(
-                    .timeout, "`\(app)/\(first.name)` is not healthy: \(first.reason?.message ?? "no reason is known")",
-                    hint: "see `hivemind why app \(app)`, or run it with --no-deps")
+                    .timeout, "`\(app)/\(first.name)` is not healthy: \(first.reason?.message ?? "reason unknown")",
+                    hint: "run `hivemind why app \(app)` to see why, or add --no-deps")
             }
             if !isTold { terminal.note("waiting for \(open.map(\.name).joined(separator: ", ")) to be healthy") }
             isTold = true

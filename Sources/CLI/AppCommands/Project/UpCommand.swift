@@ -12,12 +12,13 @@ package import Projects
 
 package struct UpCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "up", abstract: "Run the app of a Compose file, or bring it up to date.",
+        commandName: "up", abstract: "Deploy or update an app from a Compose file.",
         discussion: """
-            All services are one release: they begin in the order of depends_on, and when
-            one of them does not get well, all go back. What is not done as the file says
-            is named; `hivemind app check` has a word for every key. Services that are
-            named come with what they depend on, and the others stay as they are.
+            All services form one release. They start in depends_on order, and if one does
+            not become healthy, all are rolled back. Keys that work differently in Hivemind
+            are reported; `hivemind app check` shows a verdict for every key. If you name
+            services, only they and their dependencies are deployed, and the others are not
+            changed.
 
             Examples:
               hivemind up
@@ -28,25 +29,27 @@ package struct UpCommand: AsyncParsableCommand {
             """)
 
     @OptionGroup(title: "Compose file") package var project: ProjectOptions
-    @Argument(help: "Only these services; the first may stand in the directory's place.")
+    @Argument(help: "Services to deploy (default all); the directory argument can be omitted.")
     var services: [String] = []
-    @Flag(help: "Show what would change or be refused, and change nothing.")
+    @Flag(help: "Show what would change or be rejected, without changing anything.")
     var dryRun = false
-    @Option(help: ArgumentHelp("Do what this plan of `hivemind app plan` says, or nothing.", valueName: "id"))
+    @Option(help: ArgumentHelp("Apply this plan from `hivemind app plan`; fail if it is out of date.", valueName: "id"))
     var plan: String?
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask before an app is replaced that is not of this file.")
+    @Flag(
+        name: [.customShort("y"), .long],
+        help: "Do not ask for confirmation before replacing an app that was not deployed from this file.")
     var yes = false
-    @Flag(help: "Build images anew that the file says how to build; else only those that are missing.")
+    @Flag(help: "Rebuild all images that have a `build` key, not only the missing ones.")
     var build = false
-    @Flag(help: "Leave what the named services depend on as it is.")
+    @Flag(help: "Do not start or update the dependencies of the named services.")
     var noDeps = false
-    @Option(help: ArgumentHelp("Run so many replicas of a service; repeatable.", valueName: "service=n"))
+    @Option(help: ArgumentHelp("Set the number of replicas of a service; repeatable.", valueName: "service=n"))
     var scale: [String] = []
-    @Flag(help: "Replace also tasks that are as the file says.")
+    @Flag(help: "Recreate tasks even if their configuration is unchanged.")
     var forceRecreate = false
     @Flag(name: [.customShort("V"), .long], help: "Create new anonymous volumes instead of reusing the old ones.")
     var renewAnonVolumes = false
-    @Option(help: ArgumentHelp("When registries are asked, whatever pull_policy says.", valueName: "when"))
+    @Option(help: ArgumentHelp("When to pull images; overrides pull_policy.", valueName: "when"))
     var pull: PullPolicy?
     /// What `docker compose up` needs and this one does anyway.
     @Flag(name: [.customShort("d"), .customLong("detach")], help: .hidden) var detach = false
@@ -76,11 +79,13 @@ package struct UpCommand: AsyncParsableCommand {
         let chosen = try ChosenServices(names, takesDependencies: !noDeps, scale: scale)
         guard plan == nil || names.isEmpty && scale.isEmpty else {
             throw CLIError.usage(
-                "a plan is of all services, as the file says", hint: "leave out --plan, or what is named beside it")
+                "--plan cannot be used with service names or --scale: a plan covers the whole Compose file",
+                hint: "remove --plan, or remove the service names and --scale")
         }
         guard plan == nil || !forceRecreate else {
             throw CLIError.usage(
-                "--force-recreate replaces tasks that stay in the plan", hint: "leave out one of them")
+                "--force-recreate cannot be used with --plan: it replaces tasks that the plan keeps",
+                hint: "remove one of the two flags")
         }
         let deploy = try await ProjectDeploy(
             try source.load(terminal, naming: names), client, isSocket: try global.isSocket(terminal), chosen: chosen,
@@ -99,13 +104,15 @@ package struct UpCommand: AsyncParsableCommand {
         for service in made.services where !scale.isEmpty {
             try terminal.warn(
                 of: SharedWrites(from: deploy.current?.services.first { $0.name == service.name }, to: service),
-                before: "run \(service.replicas) replicas of `\(service.name)`", yes: yes)
+                before: "run \(plural(service.replicas, "replica")) of `\(service.name)`", yes: yes)
         }
         if !deploy.resting.isEmpty {
             return try await start(deploy, client, output, started: started)
         }
         guard plan == nil || !build else {
-            throw CLIError.usage("--build makes other images than the plan was made for", hint: "leave out one of them")
+            throw CLIError.usage(
+                "--build cannot be used with --plan: it would replace the images that the plan was created for",
+                hint: "remove one of the two flags")
         }
         let builds = try await builds(of: made, client)
         let login = LoginHandover(client: client, terminal: terminal)
@@ -158,10 +165,12 @@ package struct UpCommand: AsyncParsableCommand {
     private func confirm(replacing current: CurrentApp, by services: [ServiceSpec], _ terminal: Terminal) throws {
         let names = Set(services.map(\.name)), gone = current.services.map(\.name).filter { !names.contains($0) }
         if current.services.allSatisfy({ $0.labels[OriginLabel.compose] == nil }) {
-            try terminal.confirm("replace app `\(current.name)` (made without a Compose file)", yes: yes)
+            try terminal.confirm("replace app `\(current.name)` (created without a Compose file)", yes: yes)
         } else if !gone.isEmpty {
             let list = gone.map { "`\($0)`" }.joined(separator: ", ")
-            terminal.note("note: not in this file any more, and taken away from app `\(current.name)`: \(list)")
+            terminal.note(
+                "note: removing services from app `\(current.name)` that are no longer in the Compose file: "
+                    + "\(list)")
             if gone.count == current.services.count, terminal.canAsk {
                 try terminal.confirm("replace all services of app `\(current.name)`", yes: yes)
             }
@@ -190,9 +199,9 @@ package struct UpCommand: AsyncParsableCommand {
         let rest = deploy.resting.map { "\(app)/\($0)" }.joined(separator: " ")
         let parts = deploy.plan.services.map { ServiceLife.Part(app: app, service: $0.name).text }
         throw CLIError(
-            .conflict, "stopped, and started by a release of what has changed in the file: \(rest)",
-            hint: "all of it: `hivemind up`, then `hivemind stop \(rest)`; without the changes: "
-                + "`hivemind start \(parts.joined(separator: " "))`")
+            .conflict, "cannot deploy the changes in the Compose file without starting these stopped services: \(rest)",
+            hint: "to deploy the changes, run `hivemind up`, then `hivemind stop \(rest)`; to start without them, "
+                + "run `hivemind start \(parts.joined(separator: " "))`")
     }
 
     /// `note: web: volumes[/data]: … (compose.yaml:7)`
@@ -272,7 +281,7 @@ package struct UpCommand: AsyncParsableCommand {
         let changes = written + self.changes(in: planned, deploy, besides: written)
         let report = Report(app: plan.app, findings: plan.findings, changes: changes)
         try output.show(json: Array(try JSON.encode(report)), names: [plan.app]) { style in
-            guard !changes.isEmpty else { return "`\(plan.app)` is as the file says: nothing would change\n" }
+            guard !changes.isEmpty else { return "app `\(plan.app)` is up to date: nothing would change\n" }
             let rows = changes.map { change in
                 let isHidden = change.isOfEnvironment
                 return [

@@ -10,7 +10,7 @@ package struct RolloutCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "rollout", abstract: "Have a release that is coming in rest, or go on.",
+        commandName: "rollout", abstract: "Pause or resume a rollout.",
         subcommands: [RolloutPause.self, RolloutResume.self])
 }
 

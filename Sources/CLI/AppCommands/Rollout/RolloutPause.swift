@@ -6,10 +6,10 @@ internal import Model
 
 struct RolloutPause: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "pause", abstract: "Have a release that is coming in rest where it is.",
+        commandName: "pause", abstract: "Pause a rollout.",
         discussion: """
-            Replicas that have it keep it, the others keep the one before. What is lost
-            meanwhile, the release before makes up for.
+            Updated replicas keep the new release, and the others keep the previous one.
+            Replicas that are lost during the pause are replaced with the previous release.
 
             Example:
               hivemind rollout pause web

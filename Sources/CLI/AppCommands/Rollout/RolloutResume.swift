@@ -6,10 +6,10 @@ internal import Model
 
 struct RolloutResume: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "resume", abstract: "Let a paused release go on.",
+        commandName: "resume", abstract: "Resume a paused rollout.",
         discussion: """
-            Tasks that had failed are tried again. A canary goes on as one. Waits and ends
-            like `hivemind app deploy`.
+            Failed tasks are retried. A canary release remains a canary. Waits for the
+            rollout and uses the same exit codes as `hivemind app deploy`.
 
             Example:
               hivemind rollout resume web

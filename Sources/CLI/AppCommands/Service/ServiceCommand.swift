@@ -8,7 +8,7 @@ package struct ServiceCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "service", abstract: "Look at the services of apps, and name what is outside.",
+        commandName: "service", abstract: "List services and manage external services.",
         subcommands: [ServiceList.self, ServiceInfo.self, ServiceCreate.self, ServiceRemove.self])
 }
 
@@ -16,6 +16,7 @@ package struct ServiceCommand: ParsableCommand {
 enum ExternalServiceText {
 
     static func table(_ services: [ExternalServiceView], now: Timestamp) -> Table {
+        // Released wording: scripts may select columns by their heading.
         var table = Table(["NAME", .wide("NAMESPACE"), "LEADS TO", "FOUND BY", "AGE"])
         table.columns[1].isWide = !AppText.spansNamespaces(services.map(\.namespace))
         table.rows = services.map { service in

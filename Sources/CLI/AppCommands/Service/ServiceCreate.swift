@@ -8,14 +8,16 @@ internal import Model
 
 struct ServiceCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "create", abstract: "Give a name to something outside of the cluster.",
+        commandName: "create", abstract: "Create a DNS name for a service outside the cluster.",
         discussion: """
-            Apps of the namespace find it by NAME, all others by NAME.NAMESPACE, as they
-            find one another. The name stands for the address, or for whatever the name
-            servers of the nodes know the host by. It has no ports of its own: clients use
-            those that are open there. With a port, SRV records tell it.
+            Apps in the same namespace reach it as NAME, and other apps as NAME.NAMESPACE,
+            like any app. The name resolves to the given address, or to the addresses that
+            the nodes' DNS servers return for the host. Ports are not mapped: clients
+            connect to the external host's own ports. If you specify a port, it is
+            published in SRV records.
 
-            Run again, it leads the name elsewhere. Apps are made by `hivemind app deploy`.
+            Run the command again to change the target. To create an app instead, use
+            `hivemind app deploy`.
 
             Examples:
               hivemind service create db --external db.example.org:5432
@@ -23,7 +25,9 @@ struct ServiceCreate: AsyncParsableCommand {
             """)
 
     @OptionGroup var service: NameArgument
-    @Option(help: ArgumentHelp("Where it is: a host or an address, and its port.", valueName: "host[:port[/udp]]"))
+    @Option(
+        help: ArgumentHelp(
+            "Host name or IP address of the external service, with an optional port.", valueName: "host[:port[/udp]]"))
     var external: String
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -37,7 +41,7 @@ struct ServiceCreate: AsyncParsableCommand {
             body: ExternalServiceRequest(external: external))
         let view = answer.value
         try output.show(json: answer.body, names: [name]) { _ in
-            "`\(name)` leads to \(view.external); its ports are the same by both names\n"
+            "`\(name)` points to \(view.external); ports are not mapped\n"
         }
         output.next("service ls")
     }

@@ -8,11 +8,12 @@ internal import Model
 
 struct ServiceInfo: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "info", abstract: "Show one service: image, endpoints, settings, tasks.",
+        commandName: "info", abstract: "Show a service's image, endpoints, settings and tasks.",
         discussion: "Example:\n  hivemind service info web")
 
     @OptionGroup var services: NamesArgument
-    @Option(help: ArgumentHelp("Its app (default the one of the same name).", valueName: "name"))
+    @Option(
+        help: ArgumentHelp("App that the service belongs to (default the app with the same name).", valueName: "name"))
     var app: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var read: ReadOption

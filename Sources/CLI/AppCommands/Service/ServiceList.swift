@@ -9,16 +9,16 @@ struct ServiceList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List services.",
         discussion: """
-            Names of what is outside are in a table of their own. Programs are shown
-            either the services of apps or, with --external, those.
+            External services are listed in a separate table. Machine-readable output has
+            either the services of apps or, with --external, the external services.
 
             Example:
               hivemind service ls --app web
             """, aliases: ["list"])
 
-    @Option(help: ArgumentHelp("Of one app only.", valueName: "name"))
+    @Option(help: ArgumentHelp("List only the services of this app.", valueName: "name"))
     var app: String?
-    @Flag(help: "Only names of what is outside.")
+    @Flag(help: "List only external services.")
     var external = false
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions

@@ -8,16 +8,16 @@ internal import Model
 
 struct ServiceRemove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rm", abstract: "Take the name of something outside away.",
+        commandName: "rm", abstract: "Delete external services.",
         discussion: """
-            Apps stay as they are: `hivemind app delete` removes one.
+            Does not affect apps. To delete an app, use `hivemind app delete`.
 
             Example:
               hivemind service rm db --yes
             """, aliases: ["delete"])
 
     @OptionGroup var services: NamesArgument
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask.")
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
     var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -28,10 +28,10 @@ struct ServiceRemove: AsyncParsableCommand {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         let kind = names.count == 1 ? "external service" : "external services"
-        try output.terminal.confirm("take \(kind) \(EachOf.list(names)) away", yes: yes)
+        try output.terminal.confirm("delete \(kind) \(EachOf.list(names))", yes: yes)
         try await EachOf.run(names) { name in
             let reply = try await client.send(ExternalServiceAPI.delete, name)
-            try output.show(json: reply.body, names: [name]) { _ in "external service `\(name)` is gone\n" }
+            try output.show(json: reply.body, names: [name]) { _ in "external service `\(name)` is deleted\n" }
         }
         output.next("service ls")
     }

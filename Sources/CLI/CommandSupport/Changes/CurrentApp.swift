@@ -103,8 +103,10 @@ package struct CurrentApp: Sendable {
         for (known, there) in zip(known.services, there.services) {
             guard let strange = there.spec.firstKey(missingIn: known.spec) else { continue }
             throw CLIError(
-                .general, "`\(name)` has `\(strange)`, which this program does not know and would take away",
-                hint: "use the program of the daemon's version: `hivemind version` shows both")
+                .general,
+                "app `\(name)` has the setting `\(strange)`, which this CLI version does not support and "
+                    + "would remove",
+                hint: "use a CLI of the same version as the daemon; `hivemind version` shows both versions")
         }
     }
 }

@@ -61,7 +61,7 @@ package struct DeployPlan: Sendable {
         let isIdle = plan.services.allSatisfy { $0.action == .unchanged && $0.nodes.allSatisfy { $0.starts == 0 } }
         var text = ""
         if isIdle, routes.isEmpty {
-            text = "`\(plan.name)` is as asked for already: nothing would change\n"
+            text = "app `\(plan.name)` is up to date: nothing would change\n"
         } else {
             text = Table(
                 ["SERVICE", "WOULD BE", "TASKS", "IMAGE", "INTERRUPTION"],
@@ -79,7 +79,7 @@ package struct DeployPlan: Sendable {
         }
         let lines =
             plan.services.compactMap(missing)
-            + routes.map { "\($0.address) would lead to \($0.spec.service ?? plan.name)" }
+            + routes.map { "\($0.address) would route to \($0.spec.service ?? plan.name)" }
         if !lines.isEmpty { text += "\n" + lines.map { "\($0.printable)\n" }.joined() }
         return text + "\nplan \(plan.id)\n"
     }
@@ -99,11 +99,11 @@ package struct DeployPlan: Sendable {
         guard service.action != .removed else { return "none" }
         let new = service.nodes.filter { $0.starts > 0 }
         var names = new.prefix(nodesMax).map { $0.starts > 1 ? "\($0.node) x\($0.starts)" : $0.node }
-        if new.count > nodesMax { names.append("\(new.count - nodesMax) more nodes") }
+        if new.count > nodesMax { names.append("\(plural(new.count - nodesMax, "more node"))") }
         let staying = service.nodes.reduce(0) { $0 + $1.stays }
         let parts = [
             names.isEmpty ? nil : "new on \(names.joined(separator: ", "))",
-            staying == 0 ? nil : staying == 1 ? "1 stays" : "\(staying) stay",
+            staying == 0 ? nil : staying == 1 ? "1 unchanged" : "\(staying) unchanged",
             service.unplaced == 0 ? nil : "\(service.unplaced) without a node",
         ].compactMap(\.self)
         return parts.isEmpty ? "none" : parts.joined(separator: "; ")
@@ -113,8 +113,8 @@ package struct DeployPlan: Sendable {
     package static func image(_ service: ServicePlanView) -> String {
         guard let image = service.image else { return "-" }
         let words: [(PlacementPlanView.Source, String)] = [
-            (.here, "on its nodes"), (.node, "from another node"), (.registry, "from its registry"),
-            (.built, "built first"), (.nowhere, "nowhere"),
+            (.here, "already on the nodes"), (.node, "from another node"), (.registry, "from the registry"),
+            (.built, "built first"), (.nowhere, "not available"),
         ]
         let sources = Set(service.nodes.filter { $0.starts > 0 }.map(\.image))
         let text = words.filter { sources.contains($0.0) }.map(\.1).joined(separator: ", ")
@@ -124,9 +124,9 @@ package struct DeployPlan: Sendable {
     private static func interruption(_ service: ServicePlanView) -> String {
         let why = service.interruptionReason.map { ": \($0)" } ?? ""
         return switch service.interruption {
-        case .none: service.action == .removed ? "it ends" : "none"
-        case .oneByOne: "one by one stops first\(why)"
-        case .stoppedFirst: "it stops first\(why)"
+        case .none: service.action == .removed ? "service is removed" : "none"
+        case .oneByOne: "each replica stops before its replacement starts\(why)"
+        case .stoppedFirst: "service stops before its replacement starts\(why)"
         }
     }
 

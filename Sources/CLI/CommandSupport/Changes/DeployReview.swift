@@ -40,9 +40,9 @@ package struct DeployReview: Sendable {
         for loss in losses { terminal.note("warning: \(loss.text.printable)") }
         if !losses.isEmpty { terminal.note("hint: \(way(terminal).printable)") }
         let isAsking = losses.contains(where: \.isGrave) && !yes && terminal.canAsk
-        try terminal.warn(of: writes, before: "deploy `\(app)` all the same", yes: yes || isAsking)
+        try terminal.warn(of: writes, before: "deploy `\(app)` anyway", yes: yes || isAsking)
         guard isAsking, let current else { return [:] }
-        try terminal.confirm("deploy `\(app)` all the same", yes: false)
+        try terminal.confirm("deploy `\(app)` anyway", yes: false)
         return ["If-Match": "\"\(current.version)\""]
     }
 
@@ -50,10 +50,12 @@ package struct DeployReview: Sendable {
     private func way(_ terminal: Terminal) -> String {
         guard let current, current.service(nil).map({ current.services[$0].name }) == app else {
             let names = current?.services.map(\.name).joined(separator: ", ") ?? ""
-            return "`hivemind app update \(app) --service NAME` changes one service (\(names)) and keeps the rest"
+            return "run `hivemind app update \(app) --service NAME` to change one service (\(names)) and keep the "
+                + "rest"
         }
         return
-            "to keep it: hivemind \(Self.update(insteadOf: terminal.arguments, hidesValues: !terminal.isErrorTTY))"
+            "to keep the current settings: hivemind "
+            + "\(Self.update(insteadOf: terminal.arguments, hidesValues: !terminal.isErrorTTY))"
     }
 
     /// The same words for an update.

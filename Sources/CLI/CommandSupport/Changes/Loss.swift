@@ -29,9 +29,9 @@ package struct Loss: Hashable, Sendable {
     private static func grave(from old: ServiceSpec, to new: ServiceSpec) -> [String] {
         var texts: [String] = []
         if old.isGlobal, !new.isGlobal {
-            texts.append("goes from one replica on every node to \(new.replicas)")
+            texts.append("changes from one replica on every node to \(plural(new.replicas, "replica"))")
         } else if new.replicas < old.replicas {
-            texts.append("goes from \(old.replicas) replicas to \(new.replicas)")
+            texts.append("scales down from \(plural(old.replicas, "replica")) to \(new.replicas)")
         }
         var published = new.ports
         for port in old.ports {
@@ -52,7 +52,7 @@ package struct Loss: Hashable, Sendable {
             let lost = old.keys.filter { new[$0] == nil }.sorted()
             return lost.isEmpty ? [] : ["loses the \(lost.count == 1 ? one : many) \(lost.joined(separator: ", "))"]
         }
-        return names(old.environment, new.environment, "variable", "variables")
+        return names(old.environment, new.environment, "environment variable", "environment variables")
             + names(old.labels, new.labels, "label", "labels") + files(from: old, to: new)
             + (settings(from: old, to: new) + settings(from: old.resources, to: new.resources)
             + settings(from: old.placement ?? Placement(), to: new.placement ?? Placement())).map { "loses its \($0)" }
@@ -81,8 +81,8 @@ package struct Loss: Hashable, Sendable {
         "reloadSignal": "--reload-signal",
         "reservedDevices": "--gpus or --reserve-device",
         "constraints": "--constraint", "spread": "--spread", "tolerations": "--toleration",
-        "maxReplicasPerNode": "--max-per-node", "health": "health check", "update": "pace of releases",
-        "rollback": "pace on the way back", "identity": "--identity", "balance": "--balance",
+        "maxReplicasPerNode": "--max-per-node", "health": "health check", "update": "rollout settings",
+        "rollback": "rollback settings", "identity": "--identity", "balance": "--balance",
     ]
 
     /// Every other property whose values differ, by its flag or in words. Reflection also finds new ones.

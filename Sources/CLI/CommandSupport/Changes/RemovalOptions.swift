@@ -6,41 +6,44 @@ package import Model
 
 /// The flags of an update that take something away from a service.
 package struct RemovalOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("A variable; repeatable.", valueName: "name"))
+    @Option(help: ArgumentHelp("Remove an environment variable; repeatable.", valueName: "name"))
     var envRm: [String] = []
 
     @Option(
         help: ArgumentHelp(
-            "A published port, by its host port or that of the container; repeatable.", valueName: "port[/udp]"))
+            "Remove a published port, by host port or container port; repeatable.", valueName: "port[/udp]"))
     var portRm: [String] = []
 
     @Option(
         help: ArgumentHelp(
-            "A mount, by its path in the container or what is mounted; repeatable.", valueName: "path-or-name"))
+            "Remove a mount, by container path or source; repeatable.", valueName: "path-or-name"))
     var volumeRm: [String] = []
 
-    @Option(help: ArgumentHelp("A secret, by its name, path or variable; repeatable.", valueName: "name"))
+    @Option(
+        help: ArgumentHelp("Remove a secret, by name, path or environment variable; repeatable.", valueName: "name"))
     var secretRm: [String] = []
 
-    @Option(help: ArgumentHelp("A config that it has as a file, by its name or path; repeatable.", valueName: "name"))
+    @Option(help: ArgumentHelp("Remove a mounted config, by name or path; repeatable.", valueName: "name"))
     var configRm: [String] = []
 
-    @Option(help: ArgumentHelp("A label; repeatable.", valueName: "name"))
+    @Option(help: ArgumentHelp("Remove a label; repeatable.", valueName: "name"))
     var labelRm: [String] = []
 
-    @Option(help: ArgumentHelp("A constraint, or all about one field; repeatable.", valueName: "node.labels.zone"))
+    @Option(
+        help: ArgumentHelp(
+            "Remove a placement constraint, or all constraints on a field; repeatable.", valueName: "node.labels.zone"))
     var constraintRm: [String] = []
 
-    @Option(help: ArgumentHelp("A label that replicas are spread over; repeatable.", valueName: "label"))
+    @Option(help: ArgumentHelp("Stop spreading replicas over this node label; repeatable.", valueName: "label"))
     var spreadRm: [String] = []
 
-    @Option(help: ArgumentHelp("A toleration; repeatable.", valueName: "taint"))
+    @Option(help: ArgumentHelp("Remove a toleration; repeatable.", valueName: "taint"))
     var tolerationRm: [String] = []
 
-    @Option(help: ArgumentHelp("A capability that was added or dropped; repeatable.", valueName: "capability"))
+    @Option(help: ArgumentHelp("Undo --cap-add or --cap-drop for a capability; repeatable.", valueName: "capability"))
     var capRm: [String] = []
 
-    @Option(help: ArgumentHelp("Back to what a new app has; repeatable.", valueName: "flag"))
+    @Option(help: ArgumentHelp("Reset a setting to its default; repeatable.", valueName: "flag"))
     var reset: [Setting] = []
 
     package init() {}
@@ -145,8 +148,8 @@ package struct RemovalOptions: ParsableArguments {
             setting.reset(&spec)
             guard spec != before else {
                 throw .usage(
-                    "--reset \(setting.rawValue): `\(service.name)` has what a new app has",
-                    hint: "leave it out; `hivemind service info` shows what is set")
+                    "--reset \(setting.rawValue): service `\(service.name)` already uses the default",
+                    hint: "remove the flag; run `hivemind service info` to see the current settings")
             }
         }
         if spec.placement?.isEmpty == true { spec.placement = nil }
@@ -180,8 +183,10 @@ package struct RemovalOptions: ParsableArguments {
             let found = items.filter { matches($0, text) }
             guard !found.isEmpty else {
                 throw .usage(
-                    "\(flag) `\(text)`: the service has nothing like it",
-                    hint: items.isEmpty ? "there is none" : "there is \(items.map(shown).joined(separator: ", "))")
+                    "\(flag) `\(text)`: the service has no matching entry",
+                    hint: items.isEmpty
+                        ? "remove the flag: the service has no entries of this kind"
+                        : "use one of: \(items.map(shown).joined(separator: ", "))")
             }
             all += found
         }

@@ -44,8 +44,8 @@ package struct ServiceChange: Sendable {
     package func fault(of service: ServiceSpec) -> CLIError? {
         guard let times, !times.isEmpty, given.health == nil, service.health == nil else { return nil }
         return .usage(
-            "service `\(service.name)` has no health check of its own whose times could change",
-            hint: "add --health-cmd, --health-http or --health-tcp; those of an image have times of their own")
+            "cannot change the health check timing: service `\(service.name)` defines no health check",
+            hint: "add --health-cmd, --health-http or --health-tcp; an image's health check keeps its own timing")
     }
 
     private func health(_ current: HealthCheck?) -> HealthCheck? {

@@ -22,12 +22,12 @@ package struct SharedWrites: Sendable {
     }
 
     package var warnings: [String] {
-        sources.map { "\(replicas) replicas write \($0) at the same time: databases lose data that way" }
+        sources.map { "\(replicas) replicas write to \($0) at the same time, which can corrupt a database" }
     }
 
     package static let hint =
-        "safe are a volume for each replica, --volume data-{replica}:/path, one replica, or mounts that are only read, "
-        + "--volume data:/path:ro"
+        "use one volume per replica (--volume data-{replica}:/path), a single replica, or a read-only mount "
+        + "(--volume data:/path:ro)"
 
     private static func sources(_ spec: ServiceSpec) -> [String] {
         guard spec.replicas > 1, !spec.isGlobal else { return [] }
@@ -35,7 +35,7 @@ package struct SharedWrites: Sendable {
             switch mount.source {
             case .volume(let name): ReplicaVolumes.isOwn(name) ? nil : "volume \(name)"
             // Each node has its own.
-            case .bind(let path): spec.placement?.maxReplicasPerNode == 1 ? nil : "\(path) of a node"
+            case .bind(let path): spec.placement?.maxReplicasPerNode == 1 ? nil : "host path \(path)"
             case .tmpfs, .nfs, .emptyDirectory: nil
             }
         }

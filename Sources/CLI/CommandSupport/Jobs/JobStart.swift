@@ -25,7 +25,9 @@ extension Client {
             do {
                 return try decode(try await send(request))
             } catch let error as CLIError where error.isAnswerLost || lostAt != nil && EventWatch.mayPass(error) {
-                if lostAt == nil { terminal.note("note: the answer was lost; asking again begins no second job") }
+                if lostAt == nil {
+                    terminal.note("note: no response from the daemon; retrying, which does not start a second job")
+                }
                 let since = lostAt ?? terminal.elapsed()
                 lostAt = since
                 guard terminal.elapsed() - since < Self.patience else { throw error }

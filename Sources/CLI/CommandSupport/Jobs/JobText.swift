@@ -63,7 +63,7 @@ package enum JobText {
         guard copies.total > 1 || copies.failed > 0 else { return nil }
         var text = "\(copies.completed) of \(copies.total) completed"
         if copies.running > 0 { text += ", \(copies.running) running" }
-        if copies.failed > 0 { text += ", \(copies.failed) \(copies.failed == 1 ? "try" : "tries") failed" }
+        if copies.failed > 0 { text += ", \(plural(copies.failed, "attempt")) failed" }
         return text
     }
 

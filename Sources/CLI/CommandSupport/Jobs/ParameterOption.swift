@@ -13,7 +13,8 @@ package struct ParameterOption: ParsableArguments {
     @Option(
         name: .customLong("param"),
         help: ArgumentHelp(
-            "A variable that `job info` shows, and a retry or trigger may change; repeatable.", valueName: "name=value")
+            "Set a parameter: an environment variable that `job info` shows and that a retry or trigger can "
+                + "override; repeatable.", valueName: "name=value")
     )
     package var given: [String] = []
 
@@ -45,8 +46,8 @@ package struct ParameterOption: ParsableArguments {
             let (name, value) = try EnvironmentParser.variable(text, flag: "--param", environment: terminal.environment)
             guard name != ReplicaVolumes.variable else {
                 throw CLIError.usage(
-                    "--param \(name) would hide the number that each copy finds there",
-                    hint: "give the parameter another name")
+                    "--param \(name) is reserved: that environment variable holds the number of each copy of the job",
+                    hint: "use a different parameter name")
             }
             all[name] = value
         }

@@ -10,18 +10,19 @@ package import Projects
 extension ArgumentHelp {
     // Also of the verb whose `-p` is a port.
     package static let projectVariables = ArgumentHelp(
-        "File of variables in place of .env; repeatable.", valueName: "file")
-    package static let projectProfile = ArgumentHelp("Services of this profile, too; repeatable.", valueName: "name")
-    package static let projectName = ArgumentHelp("Name of the app (default that of the directory).", valueName: "name")
+        "Read variables from this file instead of .env; repeatable.", valueName: "file")
+    package static let projectProfile = ArgumentHelp("Enable a Compose profile; repeatable.", valueName: "name")
+    package static let projectName = ArgumentHelp("Name of the app (default the directory name).", valueName: "name")
     package static let projectDirectory = ArgumentHelp(
-        "Where relative paths begin (default where the first file is).", valueName: "directory")
+        "Base directory for relative paths (default the directory of the first Compose file).", valueName: "directory")
 }
 
 /// Which Compose file is meant, in the words of `docker compose`.
 package struct ProjectOptions: ParsableArguments {
     @Option(
         name: [.customShort("f"), .long],
-        help: ArgumentHelp("Compose file, or - for standard input; later ones change earlier ones.", valueName: "file"),
+        help: ArgumentHelp(
+            "Compose file, or - for standard input; later files override earlier ones.", valueName: "file"),
         completion: .file(extensions: ["yaml", "yml"]))
     package var file: [String] = []
 
@@ -30,7 +31,8 @@ package struct ProjectOptions: ParsableArguments {
     @Option(name: [.customShort("p"), .customLong("project-name")], help: .projectName) package var projectName: String?
     @Option(help: .projectDirectory, completion: .directory) package var projectDirectory: String?
 
-    @Argument(help: "Where the Compose file is (default here, or above).", completion: .directory)
+    @Argument(
+        help: "Directory of the Compose file (default the current directory or a parent).", completion: .directory)
     package var directory: String?
 
     package init() {}
@@ -104,10 +106,10 @@ extension ProjectSource {
         if let directory, LocalFiles.real.kind(start) != .directory {
             let isFile = LocalFiles.real.kind(start) == .file
             throw .usage(
-                isFile ? "`\(directory)` is a file" : "there is no directory `\(directory)`",
+                isFile ? "`\(directory)` is a file, not a directory" : "directory `\(directory)` does not exist",
                 hint: isFile
-                    ? "name it with -f; Kubernetes manifests are for `hivemind import kube`"
-                    : "for one service write `hivemind stop \(directory)`, `hivemind up \(directory)`")
+                    ? "pass a Compose file with -f; for Kubernetes manifests, use `hivemind import kube`"
+                    : "for a single service, run `hivemind stop \(directory)` or `hivemind up \(directory)`")
         }
         var request = ComposeRequest(environment: terminal.variables(), currentDirectory: start)
         request.files = files
@@ -120,8 +122,8 @@ extension ProjectSource {
             let path = terminal.absolutePath(projectDirectory)
             guard LocalFiles.real.kind(path) == .directory else {
                 throw .usage(
-                    "there is no directory `\(projectDirectory)`",
-                    hint: "--project-directory is where relative paths of the Compose file begin")
+                    "directory `\(projectDirectory)` does not exist",
+                    hint: "set --project-directory to the base directory for the Compose file's relative paths")
             }
             request.projectDirectory = path
         }

@@ -17,7 +17,8 @@ package struct ProjectServices: ParsableArguments {
     package func use(_ client: Client, _ terminal: Terminal) async throws -> ProjectUse? {
         guard terminal.project != nil else {
             guard let first = services.first else { return nil }
-            throw CLIError.usage("unexpected argument `\(first)`", hint: "leave it out: all are listed")
+            throw CLIError.usage(
+                "unexpected argument `\(first)`", hint: "remove the argument: this command lists everything")
         }
         return try await ProjectUse(services, client, terminal)
     }
@@ -51,8 +52,8 @@ package struct ProjectUse: Sendable {
             let own = ObjectName.make(name)
             guard known[name] != nil || there.contains(where: { $0.name == own }) else {
                 throw CLIError.usage(
-                    "there is no service `\(name)` in project `\(app)`",
-                    hint: "it has \(known.keys.sorted().joined(separator: ", "))")
+                    "project `\(app)` has no service `\(name)`",
+                    hint: "use one of: \(known.keys.sorted().joined(separator: ", "))")
             }
             chosen.insert(own)
         }

@@ -30,18 +30,18 @@ package struct LoginHandover: Sendable {
             guard let registry = refusal.registry else { throw refusal }
             clearing()
             guard let found = find(registry) else { throw refusal }
-            let who = "the login of `\(found.login.username)` in \(found.file)"
+            let who = "the login of `\(found.login.username)` from \(found.file)"
             do {
                 _ = try await client.call(
                     RegistryAPI.put, registry,
                     body: RegistryLoginRequest(username: found.login.username, password: found.login.secret))
             } catch let error as CLIError {
-                refusal.hint = "\(who) is no help: \(error.message)"
+                refusal.hint = "cannot use \(who): \(error.message)"
                 throw refusal
             }
             let note =
-                "\(registry) wants a login: the cluster has \(who) from now on; to take it back: "
-                + "hivemind image logout \(registry)"
+                "\(registry) requires a login: saved \(who) in the cluster; to remove it: hivemind image logout "
+                + "\(registry)"
             terminal.note(note.printable)
             do { return try await request() } catch let error as CLIError
                 where error.registry != nil || error.code == Problem.Code.imageNotFound.rawValue
@@ -49,9 +49,11 @@ package struct LoginHandover: Sendable {
                 // Some registries answer "denied" for an image that does not exist: the login is not needed after all.
                 do {
                     _ = try await client.send(RegistryAPI.delete, registry)
-                    terminal.note("it did not help, and the cluster has it no longer")
+                    terminal.note("the login did not help and was removed from the cluster")
                 } catch let kept as CLIError {
-                    terminal.note("warning: it did not help, and the cluster still has it: \(kept.message.printable)")
+                    terminal.note(
+                        "warning: the login did not help and cannot be removed from the cluster: "
+                            + "\(kept.message.printable)")
                 }
                 throw error
             }
@@ -64,7 +66,7 @@ package struct LoginHandover: Sendable {
             // Absent, or not ours to read: then there is nothing to hand over.
             guard let bytes = try? terminal.readFile(.file(file.path)) else { continue }
             guard let config = try? DockerConfig(bytes) else {
-                terminal.note("warning: \(file.path.printable) is not what Docker writes: nothing of it is used")
+                terminal.note("warning: ignoring \(file.path.printable): not a valid Docker config file")
                 continue
             }
             for source in config.sources(of: registry) {

@@ -45,14 +45,15 @@ enum CredentialProgram {
         let question: ProgramPipe
         let answer: ProgramPipe
         do { (question, answer) = (try ProgramPipe(), try ProgramPipe()) } catch {
-            throw CLIError(.general, "cannot make a pipe: \(error)")
+            throw CLIError(.general, "cannot create a pipe: \(error)")
         }
         let start = ProgramStart.command(arguments, files: [0: .open(question.reader), 1: .open(answer.writer)])
         let child: pid_t
         do { child = try start.begin() } catch {
             throw CLIError(
                 .general, "cannot run `\(arguments[0])`: \(error)",
-                hint: "Docker's config.json names it: install it, or log in with `hivemind image login`")
+                hint: "install this credential helper, which Docker's config.json specifies, or log in with "
+                    + "`hivemind image login`")
         }
         defer {
             // Its output is complete; a helper that lingers would keep this program waiting.
@@ -67,8 +68,8 @@ enum CredentialProgram {
         signal(SIGPIPE, before)
         guard let output = answer.receive(bytesMax: bytesMax, drains: false, until: ContinuousClock.now + limit) else {
             throw CLIError(
-                .timeout, "`\(arguments.joined(separator: " "))` did not answer within \(limit)",
-                hint: "see whether it waits for you: echo \(input) | \(arguments.joined(separator: " "))")
+                .timeout, "`\(arguments.joined(separator: " "))` did not respond within \(limit)",
+                hint: "check whether it is waiting for input: echo \(input) | \(arguments.joined(separator: " "))")
         }
         return output
     }

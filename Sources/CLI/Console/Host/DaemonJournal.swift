@@ -14,7 +14,8 @@ enum DaemonJournal {
             ["journalctl", "-u", "hivemind", "-n", linesMax, "-r", "-o", "short-iso", "--no-pager", "-q"], input: "",
             limit: limit, bytesMax: bytesMax)
         guard !output.isEmpty else {
-            throw CLIError(.general, "the journal has nothing of unit `hivemind`, or does not show it to you")
+            throw CLIError(
+                .general, "the systemd journal has no entries for unit `hivemind`, or you lack permission to read them")
         }
         let newline = UInt8(ascii: "\n")
         var lines: [ArraySlice<UInt8>] = output.split(separator: newline)

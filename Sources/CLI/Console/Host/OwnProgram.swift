@@ -7,7 +7,9 @@ internal import Glibc
 package enum OwnProgram {
     /// The path of its file, with symbolic links resolved.
     package static func path() throws(CLIError) -> String {
-        guard let path = ThisProcess.executablePath else { throw CLIError(.general, "cannot find this program's file") }
+        guard let path = ThisProcess.executablePath else {
+            throw CLIError(.general, "cannot find the path of this executable")
+        }
         return path
     }
 

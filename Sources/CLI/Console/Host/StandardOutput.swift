@@ -12,7 +12,7 @@ enum StandardOutput {
             guard count > 0 else {
                 throw CLIError(
                     .general, "cannot write to standard output: \(String(cString: strerror(errno)))",
-                    hint: "what came out is not complete")
+                    hint: "the output is incomplete")
             }
             rest = rest.dropFirst(count)
         }

@@ -12,7 +12,7 @@ package enum AppText {
         block.add("reason", Format.reason(app.reason), .bad)
         // The number stays that of the abandoned release, while the image is the earlier one again.
         let isAbandoned: Bool = app.rollout?.state == .rolledBack && app.rollout?.release == app.release
-        let release: String = isAbandoned ? "the one before \(app.release)" : "\(app.release)"
+        let release: String = isAbandoned ? "previous (release \(app.release) was rolled back)" : "\(app.release)"
         block.add("release", release)
         // One of several services has not the image of the others.
         if app.services.count < 2 {
@@ -93,12 +93,14 @@ package enum AppText {
         var lines: [String] = []
         for app in apps {
             guard let standing = app.rollout?.standing(of: app.name) else { continue }
-            let place: String = app.namespace == ObjectKey.defaultNamespace ? "" : " of namespace `\(app.namespace)`"
+            let place: String = app.namespace == ObjectKey.defaultNamespace ? "" : " in namespace `\(app.namespace)`"
             let hint: String = standing.hint.map { "; \($0)" } ?? ""
             lines.append("note: `\(app.name)`\(place): \(standing.message)\(hint)".printable)
         }
         guard lines.count > shownMax else { return lines }
-        return Array(lines.prefix(shownMax)) + ["note: and \(lines.count - shownMax) more such releases"]
+        return Array(lines.prefix(shownMax)) + [
+            "note: and \(plural(lines.count - shownMax, "more release")) like these"
+        ]
     }
 
     package static func tasks(_ tasks: [TaskView], unplaced: [TaskListView.Unplaced] = [], now: Timestamp) -> Table {
@@ -161,7 +163,7 @@ package enum AppText {
             block.add(
                 "rollout", "\(state), \(Format.progress(of: rollout))", .state(state))
             block.add("cause", Format.reason(rollout.reason), .bad)
-            block.add("waits for", rollout.waitsFor?.message.printable)
+            block.add("waiting for", rollout.waitsFor?.message.printable)
             if rollout.keptUntil != nil { block.add("kept", rollout.standing(of: app.name)?.message) }
             block.add("next", rollout.standing(of: app.name)?.hint)
         }
@@ -209,7 +211,7 @@ package enum AppText {
         block.add("hostname", spec.hostname)
         block.add("cpu", spec.resources.cpuMillis.map { Format.cpu(millis: $0) })
         block.add("memory", spec.resources.memoryBytes.map { Format.bytes($0) })
-        for devices in spec.resources.reservedDevices ?? [] { block.add("devices", "\(devices), for itself") }
+        for devices in spec.resources.reservedDevices ?? [] { block.add("devices", "\(devices), exclusive") }
         block.add("pids", String(spec.resources.pidsMax))
         block.add("restart", spec.restart.rawValue)
         block.add("identity", spec.identity?.rawValue)

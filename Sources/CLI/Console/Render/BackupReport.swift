@@ -26,7 +26,7 @@ package struct BackupReport: Encodable {
             block.add("file", "\(file), \(Format.bytes(Int64(clamping: bytes))), intact")
             block.add("cluster", clusterId)
             block.add("entry", index)
-            block.add("made", "\(createdAt) by node `\(node)`, version \(version)")
+            block.add("created", "\(createdAt) by node `\(node)`, version \(version)")
             return block.rendered(style)
         }
     }

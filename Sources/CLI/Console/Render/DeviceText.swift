@@ -6,7 +6,7 @@ extension DeviceView {
     /// `nvidia.com/gpu=0, NVIDIA A100-PCIE-40GB, free`
     package var text: String {
         let owner = task.map { "task \($0)" }
-        let state = gone == true ? "gone, \(owner ?? "a task") has it" : owner ?? "free"
+        let state = gone == true ? "missing, but assigned to \(owner ?? "a task")" : owner ?? "free"
         return [name, model, memoryBytes.map { Format.bytes($0) }, state].compactMap(\.self).joined(separator: ", ")
     }
 }

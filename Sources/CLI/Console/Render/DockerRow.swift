@@ -28,8 +28,8 @@ struct DockerRow {
     /// The error for a field that nothing of its kind has.
     func refusal(of path: [String]) -> CLIError {
         .usage(
-            "there is no field `\(path.joined(separator: "."))` here",
-            hint: "there are \(known.keys.sorted().joined(separator: ", ")), and those of -o json")
+            "unknown field `\(path.joined(separator: "."))`",
+            hint: "use one of \(known.keys.sorted().joined(separator: ", ")), or a field of -o json")
     }
 
     private var known: [String: JSONValue] {

@@ -50,7 +50,7 @@ struct FieldPath: Hashable, Sendable {
                 if name == "*", isPlain { steps.append(.all) } else if !name.isEmpty { steps.append(.key(name)) }
             case "[": steps.append(try Self.step(inBrackets: try Self.brackets(&rest, of: text)))
             default:
-                throw FieldTemplate.Flaw("`\(text)` is not a path: it begins with a point, as in {.items[*].name}")
+                throw FieldTemplate.Flaw("invalid path `\(text)`: it must start with a dot, as in {.items[*].name}")
             }
         }
     }
@@ -91,20 +91,21 @@ struct FieldPath: Hashable, Sendable {
             }
             if depth == 0 { return text[start..<place] }
         }
-        throw FieldTemplate.Flaw("`\(text)`: a bracket is not closed")
+        throw FieldTemplate.Flaw("unclosed bracket in `\(text)`")
     }
 
     private static func step(inBrackets inside: Substring) throws(FieldTemplate.Flaw) -> Step {
         if inside == "*" { return .all }
         if let number = Int(inside) { return .index(number) }
         if inside.hasPrefix("?(") {
-            guard inside.hasSuffix(")") else { throw FieldTemplate.Flaw("`[\(inside)]`: its `(` is not closed") }
+            guard inside.hasSuffix(")") else { throw FieldTemplate.Flaw("unclosed `(` in `[\(inside)]`") }
             return .matching(try condition(inside.dropFirst(2).dropLast()))
         }
         if let text = quoted(inside), !text.isEmpty { return .key(text) }
         if let slice = slice(inside) { return slice }
         throw FieldTemplate.Flaw(
-            "`[\(inside)]` is neither a number, nor *, nor a name in quotes, nor as [0:2] or [?(@.name==\"web\")]")
+            "invalid subscript `[\(inside)]`: expected a number, *, a quoted name, a slice like [0:2] or a filter "
+                + "like [?(@.name==\"web\")]")
     }
 
     /// `0:2`, `1:`, `-2:`, `::2`
@@ -142,7 +143,7 @@ struct FieldPath: Hashable, Sendable {
             rest.removeFirst()
         }
         guard !left.contains(where: { "=&|~".contains($0) }) else {
-            throw FieldTemplate.Flaw("`\(text)` is not one comparison, as @.state==\"running\"")
+            throw FieldTemplate.Flaw("invalid filter `\(text)`: expected one comparison, such as @.state==\"running\"")
         }
         return Condition(path: try FieldPath(trimmed(left[...])), comparison: nil)
     }
@@ -154,7 +155,8 @@ struct FieldPath: Hashable, Sendable {
         if text == "null" { return "" }
         let isWord = text.allSatisfy { $0.isLetter || $0.isNumber || $0 == "-" || $0 == "." || $0 == "_" }
         guard isWord, !text.isEmpty else {
-            throw FieldTemplate.Flaw("`\(condition)` is not one comparison, as @.state==\"running\"")
+            throw FieldTemplate.Flaw(
+                "invalid filter `\(condition)`: expected one comparison, such as @.state==\"running\"")
         }
         return String(text)
     }

@@ -68,7 +68,7 @@ package struct FieldTemplate: Hashable, Sendable {
             }
             inside.append(character)
         }
-        throw Flaw("a brace is not closed")
+        throw Flaw("unclosed brace in the template")
     }
 
     private static func unescaped(_ text: Substring) -> String {

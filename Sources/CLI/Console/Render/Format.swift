@@ -85,15 +85,15 @@ package enum Format {
         return switch rollout.state {
         case .running where rollout.rest == .paused: "release \(rollout.release), \(count) updated, paused"
         case .running where rollout.rest == .canary:
-            "release \(rollout.release), \(count) updated, a canary that runs well"
+            "release \(rollout.release), \(count) updated, canary is healthy"
         // Else a running rollout has a reason only while it rolls back.
-        case .running where rollout.isTakenBack: "release \(rollout.release) is taken back, \(count) done"
-        case .running where rollout.reason != nil: "release \(rollout.release) failed, going back, \(count) done"
+        case .running where rollout.isTakenBack: "release \(rollout.release) aborted, rolling back, \(count) done"
+        case .running where rollout.reason != nil: "release \(rollout.release) failed, rolling back, \(count) done"
         case .running where rollout.updated == rollout.total:
-            "release \(rollout.release), \(count) updated, seeing whether it stays well"
+            "release \(rollout.release), \(count) updated, checking that it stays healthy"
         case .rolledBack where rollout.isTakenBack:
-            "release \(rollout.release) was taken back, the one before it runs"
-        case .rolledBack: "release \(rollout.release) failed, the one before it runs"
+            "release \(rollout.release) was aborted, the previous release is running"
+        case .rolledBack: "release \(rollout.release) failed, the previous release is running"
         case .running, .succeeded, .failed, .superseded: "release \(rollout.release), \(count) updated"
         }
     }
@@ -117,11 +117,11 @@ package enum Format {
         case .disabled: return "none"
         case .command(let words): question = words.joined(separator: " ")
         case .http(let path, _, let https, _): question = "GET \(path)\(https ? " over TLS" : "")"
-        case .tcp: question = "a connection"
+        case .tcp: question = "TCP connection"
         case .grpc(_, let service): question = "gRPC health check\(service.isEmpty ? "" : " of \(service)")"
         }
-        let port = probe.port.map { " at port \($0)" } ?? ""
-        return "\(question)\(port), every \(DurationText.text(milliseconds: interval)), \(tries) tries"
+        let port = probe.port.map { " on port \($0)" } ?? ""
+        return "\(question)\(port), every \(DurationText.text(milliseconds: interval)), \(plural(tries, "attempt"))"
     }
 
     package static func reason(_ reason: Reason?) -> String? { reason.map { "\($0.message)" } }
@@ -142,7 +142,7 @@ package enum Format {
 
     /// Where a secret or config is, never what it says.
     package static func file(_ file: FileSpec) -> String {
-        "\(file.name) \(file.variable.map { "in the variable \($0)" } ?? "on \(file.target ?? "")")"
+        "\(file.name) \(file.variable.map { "in environment variable \($0)" } ?? "on \(file.target ?? "")")"
             + (file.container.map { " in container \($0)" } ?? "")
     }
 

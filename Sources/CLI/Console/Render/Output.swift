@@ -50,7 +50,8 @@ package enum OutputFormat: ExpressibleByArgument, Hashable, Sendable {
     package static func chosen(_ flag: OutputFormat?, _ terminal: Terminal) throws(CLIError) -> OutputFormat {
         guard flag == nil, let text = terminal.setting("HIVEMIND_OUTPUT") else { return flag ?? .table }
         guard let format = OutputFormat(argument: text) else {
-            throw .usage("HIVEMIND_OUTPUT is `\(text)`", hint: "use one of table, wide, json, yaml, name, jsonpath=…")
+            throw .usage(
+                "invalid HIVEMIND_OUTPUT `\(text)`", hint: "use one of table, wide, json, yaml, name, jsonpath=…")
         }
         return format
     }

@@ -119,7 +119,9 @@ package final class Pager: Sendable {
         let text: [UInt8] = pieces.filter { !$0.isError }.flatMap(\.bytes)
         if terminal.page(command, text) { return write(pieces.filter(\.isError)) }
         write(pieces)
-        terminal.note("note: the pager `\(command)` cannot be run; HIVEMIND_PAGER names another, or none when empty")
+        terminal.note(
+            "note: cannot run the pager `\(command)`; set HIVEMIND_PAGER to another pager, or to an empty value "
+                + "for none")
     }
 
     private static func release(_ held: inout Held) -> [Piece] {

@@ -68,7 +68,8 @@ package struct RowTemplate: Hashable, Sendable {
         let text = words.joined(separator: " ")
         let isPlain = text.dropFirst().allSatisfy { $0.isLetter || $0.isNumber || $0 == "." || $0 == "_" }
         guard text.first == ".", isPlain else {
-            throw FieldTemplate.Flaw("`\(text)` is not known here: there are fields as {{.Name}}, json, range and end")
+            throw FieldTemplate.Flaw(
+                "unsupported template action `\(text)`: use fields such as {{.Name}}, json, range or end")
         }
         return text.split(separator: ".").map(String.init)
     }

@@ -85,8 +85,8 @@ enum DockerVerbs {
         guard words.first == "compose", let (_, rest) = projectFlags(words.dropFirst()), let verb = rest.first,
             let seconds = ComposeFlags.read(rest.dropFirst(), of: verb).seconds
         else { return nil }
-        return "note: containers get the time to end that their service has, `stop_grace_period` in the file, not "
-            + "\(seconds) s"
+        return "note: the timeout of \(seconds) s is ignored; containers use their service's `stop_grace_period` "
+            + "from the Compose file"
     }
 
     /// Which project a command line in the words of `docker compose` is about: names in it are those of its services.

@@ -25,8 +25,8 @@ struct EndTime: Hashable, Sendable {
 
     var remark: String? {
         seconds.map { seconds in
-            "note: containers get the time to end that their service has, not \(seconds) s: "
-                + "`hivemind app update NAME --stop-timeout \(seconds)s` changes that"
+            "note: the timeout of \(seconds) s is ignored; containers use their service's stop timeout, which "
+                + "`hivemind app update NAME --stop-timeout \(seconds)s` changes"
         }
     }
 }
