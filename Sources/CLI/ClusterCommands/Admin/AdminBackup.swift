@@ -8,22 +8,25 @@ internal import Model
 
 struct AdminBackup: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "backup", abstract: "Write everything the cluster is into one file.",
+        commandName: "backup", abstract: "Back up the cluster state to a file.",
         discussion: """
-            Through any node, while the cluster runs. The file holds apps, configs, volumes
-            (not what is in them), tokens (hashed) and the cluster's authority (its key is
-            sealed: the recovery code opens it). Configs are in it as they are: keep it as
-            a secret, readable by its owner only. Without a leader, --consistency local
-            takes what the node that answers has.
+            Works through any node while the cluster is running. The file contains apps,
+            configs, volume definitions (not their data), hashed tokens and the cluster's
+            certificate authority (CA). The CA key is encrypted with the recovery code.
+            Configs are not encrypted, so keep the file private and readable only by its
+            owner.
+
+            If the cluster has no leader, use --consistency local to back up the state of
+            the connected node.
 
             Examples:
               hivemind admin backup /backup/cluster.backup
               hivemind admin backup - | ssh vault 'cat > cluster.backup'
             """)
 
-    @Argument(help: "File to write, - for standard output.", completion: .file())
+    @Argument(help: "File to write, or - for standard output.", completion: .file())
     var file: String
-    @Flag(help: "Replace the file when it is there.")
+    @Flag(help: "Overwrite the file if it exists.")
     var force = false
     @OptionGroup var read: ReadOption
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -33,7 +36,8 @@ struct AdminBackup: AsyncParsableCommand {
         let terminal = output.terminal
         if file == "-" {
             guard !terminal.isOutputTTY else {
-                throw CLIError.usage("a backup is not text for a terminal", hint: "name a file, or pipe it on")
+                throw CLIError.usage(
+                    "cannot write a backup to a terminal", hint: "specify a file, or redirect the output")
             }
             var arriving = ArrivingBackup()
             try await fetch { piece in
@@ -41,14 +45,15 @@ struct AdminBackup: AsyncParsableCommand {
                 terminal.write(piece)
             }
             let report = try arriving.finish(file: file)
-            return output.note("a backup of cluster `\(report.clusterId)` at entry \(report.index)")
+            return output.note("backed up cluster `\(report.clusterId)` at Raft index \(report.index)")
         }
         let path = terminal.absolutePath(file)
         guard force || access(path, F_OK) != 0 else {
-            throw CLIError(.conflict, "`\(path)` is there already", hint: "name another file, or add --force")
+            throw CLIError(
+                .conflict, "`\(path)` already exists", hint: "specify another file, or add --force to overwrite it")
         }
         guard let report = try await terminal.untilInterrupted({ try await save(to: path) }) else {
-            throw CLIError(.interrupted, "the backup was interrupted", hint: "run it again")
+            throw CLIError(.interrupted, "the backup was interrupted", hint: "run the command again")
         }
         try report.show(output)
         // `admin restore` takes no --socket and no --context.
@@ -75,7 +80,7 @@ struct AdminBackup: AsyncParsableCommand {
     private static func fault(_ verb: String, _ path: String, _ number: Int32) -> CLIError {
         CLIError(
             .general, "cannot \(verb) `\(path)`: \(String(cString: strerror(number)))",
-            hint: "check the directory, its rights and its free space")
+            hint: "check that the directory exists, is writable and has free space")
     }
 
     private func fetch(_ each: ([UInt8]) throws -> Void) async throws {

@@ -9,20 +9,21 @@ internal import MonitoringCommands
 
 struct AdminBundle: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "bundle", abstract: "Write what helps to find a fault into one file, to send to somebody.",
+        commandName: "bundle", abstract: "Create a support bundle for troubleshooting.",
         discussion: """
-            What `doctor` says, the state of the cluster, its nodes, apps, alerts and what
-            happened last; on a node also the last log lines of the daemon. Of variables,
-            labels, secrets and configs it has the names alone, and no commands of apps.
-            What cannot be had is named and left out.
+            The bundle contains the `doctor` report, the cluster status, nodes, apps,
+            alerts and recent events. When run on a node, it also contains the daemon's
+            last log lines. It includes only the names of environment variables, labels,
+            secrets and configs, and omits the commands of apps. Items that cannot be
+            collected are reported and skipped.
 
             Example:
               hivemind admin bundle fault.tar.gz
             """)
 
-    @Argument(help: "File to write (default hivemind-TIME.tar.gz).", completion: .file())
+    @Argument(help: "File to write (default: hivemind-TIME.tar.gz).", completion: .file())
     var file: String?
-    @Flag(help: "Replace the file when it is there.")
+    @Flag(help: "Overwrite the file if it exists.")
     var force = false
     @OptionGroup(title: "Common") var global: GlobalOptions
 
@@ -35,7 +36,8 @@ struct AdminBundle: AsyncParsableCommand {
         let time = terminal.now().description.filter(\.isNumber).prefix(14)
         let path = terminal.absolutePath(file ?? "hivemind-\(time).tar.gz")
         guard force || access(path, F_OK) != 0 else {
-            throw CLIError(.conflict, "`\(path)` is there already", hint: "name another file, or add --force")
+            throw CLIError(
+                .conflict, "`\(path)` already exists", hint: "specify another file, or add --force to overwrite it")
         }
         // Of all namespaces.
         let client = Terminal.client(transport: global.client().transport, namespace: nil)
@@ -50,7 +52,7 @@ struct AdminBundle: AsyncParsableCommand {
         let target = try NewFile(path) { verb, path, number in
             CLIError(
                 .general, "cannot \(verb) `\(path)`: \(String(cString: strerror(number)))",
-                hint: "check the directory, its rights and its free space")
+                hint: "check that the directory exists, is writable and has free space")
         }
         do {
             try target.write(bytes)
@@ -59,7 +61,7 @@ struct AdminBundle: AsyncParsableCommand {
             target.discard()
             throw error
         }
-        for gap in bundle.gaps { output.note("left out \(gap.printable)") }
+        for gap in bundle.gaps { output.note("skipped \(gap.printable)") }
         try output.show(json: Array(try JSON.encode(["path": path])), names: [path]) { _ in "\(path)\n" }
     }
 

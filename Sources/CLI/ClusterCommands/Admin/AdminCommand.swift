@@ -6,7 +6,7 @@ package struct AdminCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "admin", abstract: "Back the cluster up, restore it, look into what a daemon left on disk.",
+        commandName: "admin", abstract: "Back up, restore and troubleshoot the cluster.",
         subcommands: [
             AdminBackup.self, AdminRestore.self, AdminBundle.self, AdminLogCommand.self, AdminStopContainers.self,
             AdminAnswerNames.self,

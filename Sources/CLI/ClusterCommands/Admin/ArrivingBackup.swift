@@ -15,7 +15,7 @@ struct ArrivingBackup {
     func finish(file: String) throws -> BackupReport {
         do {
             // The daemon may be newer than this client.
-            return BackupReport(try check.finish("what arrived", acceptsAnySchema: true), file: file)
+            return BackupReport(try check.finish("the downloaded backup", acceptsAnySchema: true), file: file)
         } catch let problem as Problem {
             throw CLIError.local(problem)
         }

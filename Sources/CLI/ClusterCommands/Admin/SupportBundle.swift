@@ -49,7 +49,7 @@ struct SupportBundle {
                 count = hm_gzip(all.baseAddress, all.count, buffer.baseAddress, buffer.count, 9)
             }
         }
-        guard !packed.isEmpty else { throw CLIError(.general, "the files cannot be packed: there is no memory") }
+        guard !packed.isEmpty else { throw CLIError(.general, "cannot compress the support bundle: out of memory") }
         return packed
     }
 }

@@ -7,17 +7,18 @@ internal import Model
 
 struct AuthCanI: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "can-i", abstract: "Ask whether something may be done, without doing it.",
+        commandName: "can-i", abstract: "Check whether an action is allowed.",
         discussion: """
-            Prints yes or no; ends with 5 for no.
+            Prints yes or no. Exits with code 5 if the action is not allowed.
 
             Examples:
               hivemind auth can-i deploy app
               hivemind auth can-i read configs --namespace shop
             """)
 
-    @Argument(help: "read, write, or what the command is called: deploy, scale, delete, drain…") var verb: String
-    @Argument(help: "app, task, volume, config, image, node, token, snapshot…") var kind: String
+    @Argument(help: "Action to check: read, write, or a command name such as deploy, scale, delete or drain.") var verb:
+        String
+    @Argument(help: "Object type, such as app, task, volume, config, image, node, token or snapshot.") var kind: String
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
@@ -29,7 +30,7 @@ struct AuthCanI: AsyncParsableCommand {
         try output.show(json: answer.body, names: [text]) { _ in "\(text)\n" }
         guard answer.value.allowed else {
             throw CLIError(
-                .permission, answer.value.reason ?? "it may not be done",
+                .permission, answer.value.reason ?? "permission denied",
                 hint: answer.value.hint ?? Hints.problem(.forbidden))
         }
     }

@@ -5,12 +5,12 @@ package struct AuthCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "auth", abstract: "Say who may use the cluster from elsewhere.",
+        commandName: "auth", abstract: "Manage API tokens and check permissions.",
         subcommands: [AuthTokenCommand.self, AuthCanI.self, AuthWhoAmI.self])
 }
 
 struct AuthTokenCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "token", abstract: "Tokens for the API over TCP.",
+        commandName: "token", abstract: "Manage tokens for remote API access.",
         subcommands: [AuthTokenCreate.self, AuthTokenList.self, AuthTokenRevoke.self])
 }

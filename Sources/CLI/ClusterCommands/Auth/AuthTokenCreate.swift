@@ -8,12 +8,16 @@ internal import Parse
 
 struct AuthTokenCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "create", abstract: "Make a token; it is shown this once, with the line that uses it.",
+        commandName: "create", abstract: "Create an API token.",
         discussion: """
-            A viewer reads everything and logs; an operator also runs apps and moves tasks
-            between nodes; an admin does everything. A token of a namespace is good for
-            that namespace alone. --without takes rights of an operator away: exec (and cp,
-            attach), secret (also deploying apps that have some) and forward.
+            The token is shown only once, with the command that sets up remote access.
+
+            A viewer can read all objects and logs. An operator can also run apps and move
+            tasks between nodes. An admin can do everything. A token created with
+            --namespace is valid only in that namespace.
+
+            --without removes permissions from an operator: exec (includes cp and attach),
+            secret (includes deploying apps that use secrets) and forward.
 
             Examples:
               hivemind auth token create --name anna --role admin
@@ -21,13 +25,15 @@ struct AuthTokenCreate: AsyncParsableCommand {
               hivemind auth token create --name deploy --role operator --without exec,forward
             """)
 
-    @Option(help: ArgumentHelp("Whose it is, for lists and logs.", valueName: "text")) var name: String?
-    @Option(help: ArgumentHelp("viewer, operator or admin (default viewer).", valueName: "role")) var role: String?
-    @Option(help: ArgumentHelp("The one namespace it is good for; without it all.", valueName: "ns"))
+    @Option(help: ArgumentHelp("Name of the token's owner, shown in lists and logs.", valueName: "text")) var name:
+        String?
+    @Option(help: ArgumentHelp("Role of the token: viewer, operator or admin (default: viewer).", valueName: "role"))
+    var role: String?
+    @Option(help: ArgumentHelp("Restrict the token to one namespace (default: all namespaces).", valueName: "ns"))
     var namespace: String?
-    @Option(help: ArgumentHelp("Rights it is not to have: exec, secret, forward.", valueName: "rights"))
+    @Option(help: ArgumentHelp("Permissions to remove from the token: exec, secret, forward.", valueName: "permissions"))
     var without: String?
-    @Option(help: ArgumentHelp("How long it is good for (default 90d).", valueName: "duration")) var ttl: String?
+    @Option(help: ArgumentHelp("Time until the token expires (default: 90d).", valueName: "duration")) var ttl: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
 
     func run() async throws {
@@ -43,14 +49,15 @@ struct AuthTokenCreate: AsyncParsableCommand {
             // A node of 0.1.0 gave it all of them.
             _ = try await client.send(TokenAPI.delete, view.id)
             throw CLIError(
-                .conflict, "this node knows no tokens without some rights: none was made", hint: "upgrade it first")
+                .conflict, "this node's version does not support --without; no token was created",
+                hint: "upgrade the node first")
         }
         try output.show(json: made.body, names: [view.id]) { _ in
             """
-            token \(view.id), good until \(view.expiresAt), shown this once:
+            token \(view.id) created (expires \(view.expiresAt), shown only once):
               \(view.token ?? "")
 
-            from elsewhere:
+            to use it from another machine:
               \(ContextExport.line(
                 name: name.flatMap { Self.word($0) } ?? "NAME", addresses: view.addresses ?? [],
                 digest: view.authorityDigest ?? "", token: view.token))

@@ -7,7 +7,7 @@ internal import Model
 
 struct AuthTokenList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List the tokens, without their secrets.",
+        commandName: "ls", abstract: "List API tokens, without their secret values.",
         discussion: "Example:\n  hivemind auth token ls", aliases: ["list"])
 
     @OptionGroup var watch: WatchOption

@@ -8,10 +8,10 @@ internal import Model
 
 struct AuthTokenRevoke: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "revoke", abstract: "Make a token good for nothing, at once.",
+        commandName: "revoke", abstract: "Revoke API tokens immediately.",
         discussion: "Example:\n  hivemind auth token revoke ID", aliases: ["rm"])
 
-    @Argument(help: "Ids of the tokens, as `auth token ls` shows them.", completion: .custom(completeNames))
+    @Argument(help: "Token IDs, as shown by `auth token ls`.", completion: .custom(completeNames))
     var ids: [String]
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -23,7 +23,7 @@ struct AuthTokenRevoke: AsyncParsableCommand {
             // The whole token is accepted, too: its id is a part of it.
             let name = id.hasPrefix(APIToken.prefix) ? APIToken(id)?.id ?? id : id
             let reply = try await client.send(TokenAPI.delete, name)
-            try output.show(json: reply.body, names: [name]) { _ in "API token \(name) is revoked\n" }
+            try output.show(json: reply.body, names: [name]) { _ in "API token \(name) revoked\n" }
         }
         output.next("auth token ls")
     }

@@ -6,7 +6,7 @@ package struct ClusterCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "cluster", abstract: "Look after the members that agree on the state.",
+        commandName: "cluster", abstract: "Create, join and manage a cluster.",
         subcommands: [
             ClusterInit.self, ClusterJoin.self, ClusterLeave.self, ClusterTokenCommand.self, ClusterStatus.self,
             ClusterSet.self, ClusterTransferLeader.self, ClusterSnapshotCommand.self, ClusterRecover.self,
@@ -15,12 +15,12 @@ package struct ClusterCommand: ParsableCommand {
 
 struct ClusterTokenCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "token", abstract: "Let machines join the cluster.",
+        commandName: "token", abstract: "Manage join tokens.",
         subcommands: [ClusterTokenCreate.self, ClusterTokenList.self, ClusterTokenRotate.self, ClusterTokenRevoke.self])
 }
 
 struct ClusterSnapshotCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "snapshot", abstract: "Keep the whole state in a file.",
+        commandName: "snapshot", abstract: "Manage snapshots of the cluster state.",
         subcommands: [ClusterSnapshotSave.self, ClusterSnapshotList.self, ClusterSnapshotRestore.self])
 }

@@ -7,15 +7,15 @@ internal import Model
 
 struct ClusterInit: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "init", abstract: "Make this node the first of a cluster that others can join.",
+        commandName: "init", abstract: "Create a cluster with this node as its first node.",
         discussion: """
-            Its apps go on. It prints the line with which other machines join, and a
-            recovery code, once: keep that where the cluster's backups are, it opens the
-            secrets in them.
+            The node's apps keep running. The command prints a join command for other
+            machines and a recovery code. The code is shown only once. Store it with the
+            cluster's backups: it decrypts the secrets in them.
 
-            With --encrypt, nodes encrypt what containers say to those of other nodes, by
-            WireGuard. That cannot be changed later, and a machine whose kernel has no
-            WireGuard cannot join.
+            With --encrypt, container traffic between nodes is encrypted with WireGuard.
+            This cannot be changed later, and a machine whose kernel lacks WireGuard cannot
+            join.
 
             Examples:
               hivemind cluster init
@@ -24,7 +24,10 @@ struct ClusterInit: AsyncParsableCommand {
 
     @Flag(
         inversion: .prefixedNo,
-        help: "Encrypt what containers of different nodes say, or do not; refused where that cannot be done.")
+        help: """
+            Enable or disable encryption of container traffic between nodes. The command fails if the choice \
+            cannot be applied.
+            """)
     var encrypt: Bool?
     @OptionGroup var address: AdvertiseOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -43,18 +46,18 @@ struct ClusterInit: AsyncParsableCommand {
             json: Array(try JSON.encode(Shown(cluster: made.value, token: token.value))), names: [made.value.id]
         ) { _ in
             """
-            cluster \(made.value.id) begins at \(made.value.address)
+            cluster \(made.value.id) created at \(made.value.address)
 
-            recovery code, shown this once: keep it with the backups
+            recovery code (shown only once; store it with your backups):
               \(made.value.recoveryCode)
 
-            on every machine that is to join, within a day:
+            to add a machine, run this on it within 24 hours:
               hivemind cluster join \(token.value.token ?? "")
 
             """
         }
         if made.value.address.hasPrefix("127.") {
-            output.note("warning: no other machine reaches \(made.value.address); \(Hints.loopbackCluster)")
+            output.note("warning: other machines cannot reach \(made.value.address); \(Hints.loopbackCluster)")
         }
         output.next("node ls", "cluster token create")
     }

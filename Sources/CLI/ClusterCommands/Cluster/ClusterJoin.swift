@@ -7,10 +7,11 @@ internal import Model
 
 struct ClusterJoin: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "join", abstract: "Make this machine a node of the cluster a token is from.",
+        commandName: "join", abstract: "Join this machine to a cluster.",
         discussion: """
-            The machine must be alone and without apps. It shows the token's secret only to
-            a cluster whose authority the token names. Repeating it is harmless.
+            The machine must have no apps and must not belong to another cluster. It sends
+            the token's secret only to a cluster whose certificate authority (CA) matches
+            the token. It is safe to run the command again.
 
             Examples:
               hivemind cluster join hmj_0123…
@@ -18,11 +19,11 @@ struct ClusterJoin: AsyncParsableCommand {
               hivemind cluster join hmj_0123… --check
             """)
 
-    @Argument(help: "What `hivemind cluster token create` printed.")
+    @Argument(help: "Join token, as printed by `hivemind cluster token create`.")
     var token: String
-    @Option(help: "voter or observer; without it the cluster chooses.")
+    @Option(help: "Role of this node: voter or observer (default: chosen by the cluster).")
     var role: String?
-    @Flag(help: "Only tell what is in the way: ports, MTU, clock, version, addresses, name.")
+    @Flag(help: "Check ports, MTU, clock, version, addresses and node name without joining.")
     var check = false
     @OptionGroup var address: AdvertiseOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -36,7 +37,7 @@ struct ClusterJoin: AsyncParsableCommand {
         let view = answer.value
         try output.show(json: answer.body, names: view.findings.map(\.check.rawValue)) { style in
             guard !view.ready else {
-                return "this machine can join; ways to and from \(view.nodes.joined(separator: ", ")) are open\n"
+                return "this machine can join; connections to and from \(view.nodes.joined(separator: ", ")) work\n"
             }
             return Table(
                 ["CHECK", "WHY", "WHAT HELPS"],
@@ -45,8 +46,10 @@ struct ClusterJoin: AsyncParsableCommand {
         }
         guard view.ready else {
             throw CLIError(
-                .general, "\(view.findings.count) things keep this machine from joining; nothing was changed",
-                hint: "put them right, then ask again")
+                .general,
+                "this machine cannot join: found \(plural(view.findings.count, "problem")); nothing was "
+                    + "changed",
+                hint: "fix the listed problems, then run the check again")
         }
         output.next("cluster join TOKEN")
     }
@@ -62,7 +65,7 @@ struct ClusterJoin: AsyncParsableCommand {
                 apiPort: address.apiPort))
         try await Membership.wait(client) { $0.id == joined.value.id && $0.isReady }
         try output.show(json: joined.body, names: [joined.value.node]) { _ in
-            "`\(joined.value.node)` is a node of cluster \(joined.value.id)\n"
+            "node `\(joined.value.node)` joined cluster \(joined.value.id)\n"
         }
         output.next("node ls", "cluster status")
     }

@@ -7,15 +7,16 @@ internal import Model
 
 struct ClusterLeave: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "leave", abstract: "Take this node out of its cluster; it is alone afterwards.",
+        commandName: "leave", abstract: "Remove this node from its cluster.",
         discussion: """
-            Its tasks end here and are started elsewhere. Its ids are never used again.
+            The node becomes a standalone node. Its tasks are stopped and started on other
+            nodes. Its IDs are never reused.
 
             Example:
               hivemind cluster leave --yes
             """)
 
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask.")
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
     var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
 
@@ -23,7 +24,7 @@ struct ClusterLeave: AsyncParsableCommand {
         let output = try global.result()
         let client = global.localClient()
         let before = try await client.call(ClusterAPI.get)
-        try output.terminal.confirm("take this node out of cluster \(before.value.id)", yes: yes)
+        try output.terminal.confirm("remove this node from cluster \(before.value.id)", yes: yes)
         _ = try await client.send(ClusterAPI.leave)
         try await Membership.wait(client, isLeaving: true) { $0.id != before.value.id && $0.isReady }
         try output.show(json: before.body, names: [before.value.id]) { _ in

@@ -8,15 +8,15 @@ internal import Parse
 
 struct ClusterSet: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "set", abstract: "Set what holds for the whole cluster.",
+        commandName: "set", abstract: "Change cluster-wide settings.",
         discussion: """
-            A node that says nothing loses its traffic after two seconds, and after
-            --down-after its tasks: they are started elsewhere. A longer time suits
-            networks that stumble and machines that restart quickly.
+            A node that stops responding gets no traffic after two seconds. After
+            --down-after, its tasks are started on other nodes. Use a longer time for
+            unreliable networks and for machines that reboot quickly.
 
-            Containers of different nodes reach one another over VXLAN. Where another
-            program has its port, the cluster takes another one; all nodes move to it at
-            once, and connections between them stand still for a moment.
+            Containers on different nodes communicate over VXLAN. If another program uses
+            the VXLAN port, choose a different one with --overlay-port. All nodes switch at
+            the same time, and connections between them pause briefly.
 
             Examples:
               hivemind cluster set --down-after 30s
@@ -25,27 +25,31 @@ struct ClusterSet: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "How long a node may say nothing before its tasks are replaced; 3s to 1h (default 5s).",
+            "Time that a node may be unreachable before its tasks are replaced, from 3s to 1h (default: 5s).",
             valueName: "duration"))
     var downAfter: String?
-    @Option(help: ArgumentHelp("UDP port between nodes for containers (default 4789).", valueName: "port"))
+    @Option(help: ArgumentHelp("UDP port for container traffic between nodes (default: 4789).", valueName: "port"))
     var overlayPort: Int?
     @OptionGroup(title: "Common") var global: GlobalOptions
 
     func run() async throws {
         let output = try global.result()
         guard downAfter != nil || overlayPort != nil else {
-            throw CLIError.usage("nothing is to be set", hint: "give --down-after 30s or --overlay-port 4790")
+            throw CLIError.usage(
+                "no setting specified", hint: "specify a setting, such as --down-after 30s or --overlay-port 4790")
         }
         if let downAfter { _ = try DurationParser.milliseconds(downAfter, flag: "--down-after") }
         if let overlayPort, !(1...65_535).contains(overlayPort) {
-            throw CLIError.usage("--overlay-port \(overlayPort) is not a port", hint: "1 to 65535, for example 4790")
+            throw CLIError.usage(
+                "invalid --overlay-port \(overlayPort)", hint: "use a port from 1 to 65535, for example 4790")
         }
         let answer = try await global.client().call(
             ClusterAPI.patch, body: ClusterPatch(downAfter: downAfter, overlayPort: overlayPort))
         try output.show(json: answer.body, names: [answer.value.id]) { _ in
-            let silence = downAfter.map { "a node is down after \(answer.value.downAfter ?? $0) of silence\n" }
-            let port = overlayPort.map { "containers of other nodes are reached over UDP port \($0)\n" }
+            let silence = downAfter.map {
+                "a node is now marked down after \(answer.value.downAfter ?? $0) without a response\n"
+            }
+            let port = overlayPort.map { "container traffic between nodes now uses UDP port \($0)\n" }
             return [silence, port].compactMap { $0 }.joined()
         }
         output.next("cluster status")

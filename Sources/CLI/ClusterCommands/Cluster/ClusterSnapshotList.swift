@@ -7,11 +7,11 @@ internal import Model
 
 struct ClusterSnapshotList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List the snapshots of the node that answers.",
+        commandName: "ls", abstract: "List the snapshots on the connected node.",
         discussion: """
-            KIND says who wanted it: `scheduled` ones are taken daily and seven are kept,
-            `manual` ones by `cluster snapshot save`, `log` ones by the node itself so that
-            its log can be cut.
+            KIND shows why a snapshot was taken. `scheduled` snapshots are taken daily, and
+            seven are kept. `manual` snapshots come from `cluster snapshot save`. The node
+            takes `log` snapshots automatically to compact its Raft log.
 
             Example:
               hivemind cluster snapshot ls

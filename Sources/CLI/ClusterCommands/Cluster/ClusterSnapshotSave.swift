@@ -7,11 +7,12 @@ internal import Model
 
 struct ClusterSnapshotSave: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "save", abstract: "Take a snapshot of the whole state on the node that answers.",
+        commandName: "save", abstract: "Save a snapshot of the cluster state.",
         discussion: """
-            Writes go on meanwhile. The newest two taken by hand are kept, whatever the
-            schedule does: copy the file away to keep it longer, together with the manifest
-            beside it.
+            The snapshot is stored on the connected node. Writes continue while it is
+            taken. The two newest manual snapshots are kept, in addition to the scheduled
+            ones. To keep a snapshot longer, copy the file and the manifest next to it to
+            another location.
 
             Example:
               hivemind cluster snapshot save
@@ -26,7 +27,8 @@ struct ClusterSnapshotSave: AsyncParsableCommand {
         let answer: Answer<SnapshotView> = try client.decode(reply)
         let snapshot = answer.value
         try output.show(json: answer.body, names: [snapshot.name]) { _ in
-            "snapshot `\(snapshot.name)` of entry \(snapshot.index), \(Format.bytes(snapshot.bytes)), at \(snapshot.path)\n"
+            "snapshot `\(snapshot.name)` saved to \(snapshot.path) (\(Format.bytes(snapshot.bytes)), Raft index "
+                + "\(snapshot.index))\n"
         }
         output.next("cluster snapshot ls")
     }

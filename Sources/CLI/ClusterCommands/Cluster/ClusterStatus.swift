@@ -8,10 +8,10 @@ internal import Model
 
 struct ClusterStatus: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "status", abstract: "Show the members, who leads and how far each is.",
+        commandName: "status", abstract: "Show the leader, members and replication status.",
         discussion: """
-            As the node behind the socket knows it: that works without a leader, too. How
-            far the others are only the leader knows.
+            Shows the connected node's view of the cluster, so it also works without a
+            leader. Only the leader reports the replication progress of other members.
 
             Example:
               hivemind cluster status
@@ -43,18 +43,19 @@ struct ClusterStatus: AsyncParsableCommand {
     static func block(_ cluster: ClusterView, _ node: StatusView) -> Block {
         var block = Block()
         block.add("cluster", cluster.id)
-        block.add("leader", cluster.leader ?? "none: no write can be agreed", cluster.leader == nil ? .bad : .good)
+        block.add(
+            "leader", cluster.leader ?? "none: the cluster cannot accept writes", cluster.leader == nil ? .bad : .good)
         block.add("term", cluster.term)
         block.add("committed", cluster.commitIndex)
         block.add("nodes", cluster.nodes)
-        if let downAfter = cluster.downAfter { block.add("down after", "\(downAfter) of silence") }
+        if let downAfter = cluster.downAfter { block.add("down after", "\(downAfter) without a response") }
         if let level = cluster.featureLevel { block.add("feature level", level) }
         if let versions = cluster.versions {
             let text = versions.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }.joined(separator: ", ")
             block.add("versions", text, .busy)
         }
         if let port = cluster.overlayPort, port != OverlayEnd.standardPort { block.add("overlay port", port) }
-        if cluster.encryption == "wireguard" { block.add("traffic", "encrypted between nodes, by WireGuard", .good) }
+        if cluster.encryption == "wireguard" { block.add("traffic", "encrypted between nodes with WireGuard", .good) }
         block.add(
             "this node",
             cluster.leader == node.node ? "\(node.node), \(node.role), leader" : "\(node.node), \(node.role)")
@@ -67,11 +68,12 @@ struct ClusterStatus: AsyncParsableCommand {
         if let fsync = node.fsync {
             block.add(
                 "fsync",
-                "p50 \(Format.milliseconds(fsync.p50Ms)), p99 \(Format.milliseconds(fsync.p99Ms)) of "
-                    + "\(fsync.samples) in \(fsync.windowSeconds)s")
+                "p50 \(Format.milliseconds(fsync.p50Ms)), p99 \(Format.milliseconds(fsync.p99Ms)) "
+                    + "(\(plural(Int(fsync.samples), "sample")) in \(fsync.windowSeconds)s)")
         }
         if let snapshot = node.snapshot {
-            block.add("snapshot", "of entry \(snapshot.index), \(Format.bytes(snapshot.bytes)), \(snapshot.createdAt)")
+            block.add(
+                "snapshot", "at Raft index \(snapshot.index), \(Format.bytes(snapshot.bytes)), \(snapshot.createdAt)")
         }
         for condition in node.conditions { block.add("condition", condition, .bad) }
         for member in cluster.members {

@@ -8,7 +8,7 @@ internal import Parse
 
 struct ClusterTokenCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "create", abstract: "Make a token; it is shown this once.",
+        commandName: "create", abstract: "Create a join token, which is shown only once.",
         discussion: """
             Examples:
               hivemind cluster token create
@@ -16,9 +16,9 @@ struct ClusterTokenCreate: AsyncParsableCommand {
               hivemind cluster token create --role observer
             """)
 
-    @Option(help: "Role of the nodes: voter or observer; without it the cluster chooses.") var role: String?
-    @Option(help: "How long it is good for (24h).") var ttl: String?
-    @Option(help: "Machines it lets in; without it any number.") var uses: Int?
+    @Option(help: "Role of the nodes that join: voter or observer (default: chosen by the cluster).") var role: String?
+    @Option(help: "Time until the token expires (default: 24h).") var ttl: String?
+    @Option(help: "Number of machines that can join with the token (default: unlimited).") var uses: Int?
     @OptionGroup(title: "Common") var global: GlobalOptions
 
     func run() async throws {

@@ -7,7 +7,7 @@ internal import Model
 
 struct ClusterTokenList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List the tokens that are good; without their secrets.",
+        commandName: "ls", abstract: "List valid join tokens, without their secret values.",
         discussion: "Example:\n  hivemind cluster token ls", aliases: ["list"])
 
     @OptionGroup var watch: WatchOption

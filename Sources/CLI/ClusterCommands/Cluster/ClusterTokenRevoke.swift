@@ -8,10 +8,12 @@ internal import Model
 
 struct ClusterTokenRevoke: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "revoke", abstract: "Make a token good for nothing; nodes that joined with it stay.",
-        discussion: "Example:\n  hivemind cluster token revoke ID", aliases: ["rm"])
+        commandName: "revoke", abstract: "Revoke join tokens.",
+        discussion:
+            "Nodes that already joined with a revoked token stay in the cluster.\n\nExample:\n  hivemind cluster "
+            + "token revoke ID", aliases: ["rm"])
 
-    @Argument(help: "Ids of the tokens, as `cluster token ls` shows them.", completion: .custom(completeNames))
+    @Argument(help: "Token IDs, as shown by `cluster token ls`.", completion: .custom(completeNames))
     var ids: [String]
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -21,7 +23,7 @@ struct ClusterTokenRevoke: AsyncParsableCommand {
         let client = global.client()
         try await EachOf.run(ids) { id in
             let reply = try await client.send(JoinTokenAPI.delete, id)
-            try output.show(json: reply.body, names: [id]) { _ in "join token \(id) is revoked\n" }
+            try output.show(json: reply.body, names: [id]) { _ in "join token \(id) revoked\n" }
         }
         output.next("cluster token ls")
     }

@@ -8,17 +8,18 @@ internal import Model
 
 struct ClusterTokenRotate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rotate", abstract: "Exchange a token for a new one; the old one is refused from then on.",
+        commandName: "rotate", abstract: "Replace a join token with a new one.",
         discussion: """
-            Role and machines left stay; it is good for as long again as the old one was
-            given. Without an id the only token there is.
+            The old token is revoked. The new token has the same role and remaining uses,
+            and is valid for the old token's full lifetime. You can omit the ID if the
+            cluster has only one join token.
 
             Examples:
               hivemind cluster token rotate
               hivemind cluster token rotate ID
             """)
 
-    @Argument(help: "Id of the token, as `cluster token ls` shows it.", completion: .custom(completeNames))
+    @Argument(help: "Token ID, as shown by `cluster token ls`.", completion: .custom(completeNames))
     var id: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
 

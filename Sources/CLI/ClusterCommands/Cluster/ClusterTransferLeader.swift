@@ -7,17 +7,17 @@ internal import Model
 
 struct ClusterTransferLeader: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "transfer-leader", abstract: "Hand leadership to another member.",
+        commandName: "transfer-leader", abstract: "Transfer leadership to another member.",
         discussion: """
-            Without a name the voter that is furthest takes it. Writes wait for a moment
-            and are not lost.
+            Without a name, the most up-to-date voter becomes the leader. Writes pause
+            briefly and are not lost.
 
             Examples:
               hivemind cluster transfer-leader
               hivemind cluster transfer-leader beta
             """)
 
-    @Argument(help: "Name or id of the member that is to lead (or --name).")
+    @Argument(help: "Name or ID of the new leader (or use --name).")
     var name: String?
     @Option(name: .customLong("name"), help: .hidden)
     var nameOption: String?
@@ -26,15 +26,16 @@ struct ClusterTransferLeader: AsyncParsableCommand {
     func run() async throws {
         let output = try global.result()
         if let name, let nameOption, name != nameOption {
-            throw CLIError.usage("two names for one member: `\(name)` and `\(nameOption)`", hint: "give the name once")
+            throw CLIError.usage(
+                "conflicting member names `\(name)` and `\(nameOption)`", hint: "specify the name only once")
         }
         let answer = try await global.client().call(
             ClusterAPI.transferLeader, body: TransferLeaderRequest(to: name ?? nameOption))
         let view = answer.value
         try output.show(json: answer.body, names: [view.leader]) { _ in
             view.leader == view.previous
-                ? "`\(view.leader)` leads already\n"
-                : "`\(view.leader)` leads in term \(view.term), `\(view.previous)` no longer does\n"
+                ? "`\(view.leader)` is already the leader\n"
+                : "leadership transferred from `\(view.previous)` to `\(view.leader)` (Raft term \(view.term))\n"
         }
         output.next("cluster status")
     }

@@ -48,8 +48,8 @@ enum Membership {
             try await Task.sleep(for: .milliseconds(isSlow ? 250 : 20))
         }
         throw CLIError(
-            .timeout, "the node did not come back within \(seconds) s\(last.map { ": \($0)" } ?? "")",
-            hint: "see its log, then `hivemind cluster status`")
+            .timeout, "the node did not become ready within \(seconds) s\(last.map { ": \($0)" } ?? "")",
+            hint: "check the daemon's log, then run `hivemind cluster status`")
     }
 
 }

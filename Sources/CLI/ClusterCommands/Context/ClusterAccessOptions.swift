@@ -10,27 +10,32 @@ internal import Parse
 struct ClusterAccessOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "Address of a node's API, host:4483; may be given again, they are tried in order.", valueName: "addr"))
+            "API address of a node, as host:4483. Repeat to add more addresses, which are tried in order.",
+            valueName: "addr"))
     var address: [String] = []
     @Option(
-        help: ArgumentHelp("Digest of the cluster's authority, as `auth token create` printed it.", valueName: "hex"))
+        help: ArgumentHelp(
+            "Digest of the cluster's CA certificate, as printed by `auth token create`.", valueName: "hex"))
     var caDigest: String?
     @Option(
-        help: ArgumentHelp("The authority's certificate instead of its digest, PEM.", valueName: "file"),
+        help: ArgumentHelp(
+            "PEM file with the cluster's CA certificate, as an alternative to --ca-digest.", valueName: "file"),
         completion: .file())
     var ca: String?
     @Option(
-        help: ArgumentHelp("The token; others on this machine can see it while the command runs.", valueName: "hm_…"))
+        help: ArgumentHelp(
+            "API token. Other users of this machine can see it while the command runs.", valueName: "hm_…"))
     var token: String?
     @Flag(help: "Read the token from standard input.") var tokenStdin = false
 
     /// Asks the cluster who it is and whom it takes this token for. Nothing is stored here.
     func context(_ name: String, _ terminal: Terminal) async throws -> (context: Context, who: IdentityView) {
         guard !address.isEmpty else {
-            throw CLIError.usage("which cluster? its address is missing", hint: "give --address HOST:4483")
+            throw CLIError.usage("no cluster address specified", hint: "add --address HOST:4483")
         }
         guard address.count <= Context.addressesMax else {
-            throw CLIError.usage("\(address.count) addresses are too many", hint: "at most \(Context.addressesMax)")
+            throw CLIError.usage(
+                "too many addresses (\(address.count))", hint: "specify at most \(Context.addressesMax)")
         }
         let addresses = try address.map { text throws(CLIError) in try Context.address(text) }
         let digest = try wantedDigest()
@@ -40,12 +45,13 @@ struct ClusterAccessOptions: ParsableArguments {
             authority = try ClusterAuthority.read(
                 try TextFile.text(try terminal.readFile(.file(ca)), name: ca), from: ca)
             if let digest, digest != authority.digest {
-                throw CLIError.usage("--ca and --ca-digest name two authorities", hint: "give one of them")
+                throw CLIError.usage(
+                    "the certificate in --ca does not match --ca-digest", hint: "specify only one of them")
             }
         } else {
             authority = try await ClusterAuthority.fetch(addresses, digest: digest, remote: terminal.remote) { found in
-                terminal.note("the authority of \(addresses[0]) has digest \(found)")
-                try terminal.confirm("believe it", yes: false, instead: "give --ca-digest")
+                terminal.note("the CA certificate of \(addresses[0]) has digest \(found)")
+                try terminal.confirm("trust this certificate authority", yes: false, instead: "specify --ca-digest")
             }
         }
         let context = Context(
@@ -59,7 +65,7 @@ struct ClusterAccessOptions: ParsableArguments {
     private func wantedDigest() throws(CLIError) -> String? {
         guard let text = caDigest?.lowercased() else { return nil }
         guard text.utf8.count == 64, text.allSatisfy(\.isHexDigit) else {
-            throw .usage("--ca-digest `\(text)` is not a digest", hint: "it has 64 hexadecimal digits")
+            throw .usage("invalid --ca-digest `\(text)`", hint: "specify 64 hexadecimal digits")
         }
         return text
     }
@@ -67,13 +73,15 @@ struct ClusterAccessOptions: ParsableArguments {
     private func readToken(_ terminal: Terminal) throws -> APIToken {
         let text: String
         switch (token, tokenStdin) {
-        case (_?, true): throw CLIError.usage("--token and --token-stdin are two tokens", hint: "give one of them")
+        case (_?, true):
+            throw CLIError.usage("cannot use both --token and --token-stdin", hint: "specify only one of them")
         case (let given?, false): text = given
         case (nil, true): text = terminal.readLine() ?? ""
         case (nil, false):
             guard terminal.isInputTTY, terminal.isErrorTTY else {
                 throw CLIError.usage(
-                    "the token is missing, and there is no terminal to ask on", hint: "give --token-stdin or --token")
+                    "no token specified, and cannot prompt for one without a terminal",
+                    hint: "use --token-stdin or --token")
             }
             terminal.writeError(Array("token: ".utf8))
             text = terminal.readSecret() ?? ""
@@ -81,8 +89,9 @@ struct ClusterAccessOptions: ParsableArguments {
         guard let token = APIToken(text.trimmed) else {
             throw CLIError.usage(
                 text.hasPrefix(JoinToken.prefix)
-                    ? "this is a token to join with, not one for the API" : "the token is mistyped or cut off",
-                hint: "it begins with `\(APIToken.prefix)`, as `hivemind auth token create` printed it")
+                    ? "this is a join token, not an API token" : "the token is mistyped or incomplete",
+                hint: "use the token printed by `hivemind auth token create`, which starts with "
+                    + "`\(APIToken.prefix)`")
         }
         return token
     }

@@ -7,17 +7,19 @@ internal import Model
 
 struct ContextAdd: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "add", abstract: "Add a cluster, or replace one; the first one is used from then on.",
+        commandName: "add", abstract: "Add or replace a context for a remote cluster.",
         discussion: """
-            The cluster must prove that it is the one of the digest before the token is
-            sent. Without a digest it is shown, and you are asked.
+            The first context that you add becomes the current context. The token is sent
+            only after the cluster's CA certificate is verified against the digest. If you
+            specify no digest, the command shows the cluster's digest and asks you to
+            confirm it.
 
             Examples:
               hivemind context add prod --address 10.0.0.1:4483 --ca-digest 3f… --token-stdin <token
               hivemind context add prod --address a.example --address b.example --ca ca.pem
             """)
 
-    @Argument(help: "What you call it.") var name: String
+    @Argument(help: "Name of the context.") var name: String
     @OptionGroup var access: ClusterAccessOptions
     @OptionGroup(title: "Common") var shown: ShowOptions
 
@@ -32,8 +34,8 @@ struct ContextAdd: AsyncParsableCommand {
         if isFirst { list.current = name }
         try file.write(list)
         try output.show(json: Array(try JSON.encode(ContextView(context, list))), names: [name]) { _ in
-            "context `\(name)`: \(who.role)\(who.name.isEmpty ? "" : " `\(who.name)`") on \(context.addresses[0])"
-                + "\(list.current == name ? ", used from now on" : "")\n"
+            "context `\(name)` saved: \(who.role)\(who.name.isEmpty ? "" : " `\(who.name)`") on "
+                + "\(context.addresses[0])\(list.current == name ? " (current context)" : "")\n"
         }
         output.next(list.current == name ? "status" : "context use \(name)")
     }

@@ -5,7 +5,7 @@ package struct ContextCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "context", abstract: "Keep the clusters you talk to.",
+        commandName: "context", abstract: "Manage connections to remote clusters.",
         subcommands: [
             ContextAdd.self, ContextUse.self, ContextShow.self, ContextList.self, ContextRemove.self,
             ContextExport.self,

@@ -7,10 +7,10 @@ internal import Model
 
 struct ContextExport: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "export", abstract: "Print the line that adds a context elsewhere.",
+        commandName: "export", abstract: "Print a command that adds a context on another machine.",
         discussion: """
-            Without --with-token it asks for a token where it is run: give each person one
-            of their own.
+            Without --with-token, the printed command prompts for a token. Create a
+            separate token for each user.
 
             Examples:
               hivemind context export prod
@@ -18,7 +18,7 @@ struct ContextExport: AsyncParsableCommand {
             """)
 
     @Argument(help: "Name of the context.", completion: .custom(completeNames)) var name: String
-    @Flag(help: "Print the token, too.") var withToken = false
+    @Flag(help: "Include the token in the printed command.") var withToken = false
     @OptionGroup(title: "Common") var shown: ShowOptions
 
     func run() async throws {

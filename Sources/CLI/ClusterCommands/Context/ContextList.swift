@@ -6,7 +6,7 @@ internal import Model
 
 struct ContextList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List the clusters you can talk to, without their tokens.",
+        commandName: "ls", abstract: "List contexts, without their tokens.",
         discussion: "Example:\n  hivemind context ls", aliases: ["list"])
 
     @OptionGroup var watch: WatchOption

@@ -7,8 +7,9 @@ internal import Model
 
 struct ContextRemove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rm", abstract: "Forget a cluster and its token, which stays good until it is revoked.",
-        discussion: "Example:\n  hivemind context rm prod", aliases: ["remove", "delete"])
+        commandName: "rm", abstract: "Delete contexts and their stored tokens.",
+        discussion: "A token stays valid in its cluster until you revoke it.\n\nExample:\n  hivemind context rm prod",
+        aliases: ["remove", "delete"])
 
     @Argument(help: "Names of the contexts.", completion: .custom(completeNames)) var names: [String]
     @OptionGroup(title: "Common") var shown: ShowOptions
@@ -26,10 +27,10 @@ struct ContextRemove: AsyncParsableCommand {
         if list.current == name { list.current = nil }
         try file.write(list)
         try output.show(json: Array(try JSON.encode(["removed": name])), names: [name]) { _ in
-            "context `\(name)` is forgotten\n"
+            "context `\(name)` deleted\n"
         }
         if let id = context.token.flatMap({ APIToken($0)?.id }) {
-            output.note("on a node, to make its token good for nothing: hivemind auth token revoke \(id)")
+            output.note("the token is still valid; to revoke it, run this on a node: hivemind auth token revoke \(id)")
         }
     }
 }

@@ -6,7 +6,7 @@ internal import Model
 
 struct ContextShow: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "show", abstract: "Print the name of the cluster that commands talk to.",
+        commandName: "show", abstract: "Print the name of the current context.",
         discussion: "Example:\n  hivemind context show")
 
     @OptionGroup(title: "Common") var shown: ShowOptions

@@ -7,9 +7,10 @@ internal import Model
 
 struct ContextUse: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "use", abstract: "Choose the cluster that commands talk to from now on.",
+        commandName: "use", abstract: "Set the current context.",
         discussion: """
-            `local` is this machine's daemon.
+            Later commands connect to the cluster of this context. The context `local` is
+            this machine's daemon.
 
             Examples:
               hivemind context use prod
@@ -26,7 +27,7 @@ struct ContextUse: AsyncParsableCommand {
         list.current = name == Context.local ? nil : try list.required(name).name
         try file.write(list)
         try output.show(json: Array(try JSON.encode(["current": name])), names: [name]) { _ in
-            "commands talk to `\(name)` from now on\n"
+            "switched to context `\(name)`\n"
         }
         output.next("status")
     }

@@ -7,16 +7,17 @@ internal import Model
 
 package struct LoginCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "login", abstract: "Use a cluster from here: asks for a token and keeps it.",
+        commandName: "login", abstract: "Log in to a remote cluster.",
         discussion: """
-            The same as `context add` and `context use`.
+            Prompts for an API token and stores it. This is the same as `context add`
+            followed by `context use`.
 
             Examples:
               hivemind login --address 10.0.0.1:4483
               hivemind login --address 10.0.0.1:4483 --ca-digest 3f… --token-stdin <token
             """)
 
-    @Option(help: ArgumentHelp("What the context is called (default `default`).", valueName: "name"))
+    @Option(help: ArgumentHelp("Name of the context to create.", valueName: "name"))
     package var name = "default"
     @OptionGroup var access: ClusterAccessOptions
     @OptionGroup(title: "Common") var shown: ShowOptions

@@ -34,17 +34,24 @@ struct DevCluster: Codable {
         -> DevCluster
     {
         guard (1...nodesMax).contains(count) else {
-            throw .usage("a dev cluster has 1 to \(nodesMax) nodes", hint: "for example --nodes 3")
+            throw .usage("a dev cluster must have 1 to \(nodesMax) nodes", hint: "use, for example, --nodes 3")
         }
         guard directory.hasPrefix("/"), directory.utf8.count <= 70 else {
-            throw .usage("`\(directory)` must be an absolute path of at most 70 bytes", hint: "--dir DIR")
+            throw .usage(
+                "`\(directory)` must be an absolute path of at most 70 bytes",
+                hint: "specify another directory with --dir DIR")
         }
         // With `p20` after it, a link's name has at most 15 bytes.
         guard (1...11).contains(prefix.utf8.count),
             prefix.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-") })
-        else { throw .usage("`\(prefix)` must be 1 to 11 letters, digits and dashes", hint: "--prefix NAME") }
+        else {
+            throw .usage(
+                "invalid --prefix `\(prefix)`: expected 1 to 11 letters, digits and dashes",
+                hint: "specify another prefix with --prefix NAME")
+        }
         guard IPv4Address("\(network).1") != nil else {
-            throw .usage("`\(network)` is not a network", hint: "its first three numbers: --network 10.209.0")
+            throw .usage(
+                "invalid --network `\(network)`", hint: "specify the first three octets, as in --network 10.209.0")
         }
         return DevCluster(
             directory: directory, bridge: prefix,
@@ -59,7 +66,7 @@ struct DevCluster: Codable {
     static func read(_ directory: String) throws(CLIError) -> DevCluster? {
         guard let data = FileManager.default.contents(atPath: "\(directory)/\(fileName)") else { return nil }
         do { return try JSON.decode(DevCluster.self, from: data) } catch {
-            throw CLIError(.general, "`\(directory)/\(fileName)` cannot be read: \(error)")
+            throw CLIError(.general, "cannot read `\(directory)/\(fileName)`: \(error)")
         }
     }
 

@@ -6,7 +6,7 @@ internal import Model
 
 struct DevClusterDown: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "down", abstract: "End the dev cluster and remove everything of it, data too.",
+        commandName: "down", abstract: "Stop the dev cluster and delete all its data.",
         discussion: "Example:\n  sudo hivemind dev cluster down")
 
     @OptionGroup var options: DevClusterOptions
@@ -16,11 +16,11 @@ struct DevClusterDown: AsyncParsableCommand {
         let output = try global.result()
         guard let cluster = try DevCluster.read(options.dir) else {
             throw CLIError(
-                .notFound, "there is no dev cluster in `\(options.dir)`", hint: "name its directory: --dir DIR")
+                .notFound, "no dev cluster in `\(options.dir)`", hint: "specify its directory with --dir DIR")
         }
         try cluster.remove()
         try output.show(json: Array(#"{"removed":true}"#.utf8), names: cluster.nodes.map(\.name)) { _ in
-            "the dev cluster of \(cluster.nodes.count) nodes is gone\n"
+            "dev cluster removed (\(plural(cluster.nodes.count, "node")))\n"
         }
     }
 }

@@ -5,7 +5,7 @@ internal import Model
 
 struct DevClusterList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "Show the nodes of the dev cluster.",
+        commandName: "ls", abstract: "List the nodes of the dev cluster.",
         discussion: "Example:\n  hivemind dev cluster ls", aliases: ["list"])
 
     @OptionGroup var options: DevClusterOptions

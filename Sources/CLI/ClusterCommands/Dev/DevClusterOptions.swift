@@ -3,7 +3,7 @@ internal import ArgumentParser
 
 struct DevClusterOptions: ParsableArguments {
     @Option(
-        help: ArgumentHelp("Where everything of it lies (\(DevCluster.standardDirectory)).", valueName: "dir"),
+        help: ArgumentHelp("Directory for the dev cluster's files.", valueName: "dir"),
         completion: .directory)
     var dir = DevCluster.standardDirectory
 }

@@ -8,11 +8,12 @@ internal import Model
 
 struct DevClusterUp: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "up", abstract: "Start nodes in network namespaces and join them.",
+        commandName: "up", abstract: "Start a multi-node dev cluster on this machine.",
         discussion: """
-            Real daemons with real containers; the nodes reach one another and this machine
-            reaches them, but they reach nothing beyond it: bring images with
-            `hivemind image import` on one of them.
+            Each node is a real daemon in its own network namespace and runs real
+            containers. The nodes can reach each other, and this machine can reach them.
+            They have no outside network access, so load images with
+            `hivemind image import` on one of the nodes.
 
             Examples:
               sudo hivemind dev cluster up --nodes 3
@@ -20,22 +21,24 @@ struct DevClusterUp: AsyncParsableCommand {
             """)
 
     @Option(help: "Number of nodes, 1 to 20.") var nodes = 3
-    @Option(help: ArgumentHelp("containerd or simulated.", valueName: "kind")) var runtime = "containerd"
-    @Option(help: ArgumentHelp("Begins the names of namespaces and links.", valueName: "name")) var prefix = "hivedev"
-    @Option(help: ArgumentHelp("First three numbers of the nodes' addresses.", valueName: "numbers"))
+    @Option(help: ArgumentHelp("Container runtime: containerd or simulated.", valueName: "kind")) var runtime =
+        "containerd"
+    @Option(help: ArgumentHelp("Name prefix for the network namespaces and interfaces.", valueName: "name"))
+    var prefix = "hivedev"
+    @Option(help: ArgumentHelp("First three octets of the nodes' IP addresses.", valueName: "numbers"))
     var network = "10.209.0"
-    @Flag(help: "Encrypt what containers of different nodes say (as `cluster init --encrypt`).") var encrypt = false
+    @Flag(help: "Encrypt container traffic between nodes, like `cluster init --encrypt`.") var encrypt = false
     @OptionGroup var options: DevClusterOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
 
     func run() async throws {
         let output = try global.result()
         guard geteuid() == 0 else {
-            throw CLIError(.permission, "only root can make network namespaces", hint: "run it with sudo")
+            throw CLIError(.permission, "creating network namespaces requires root", hint: "run the command with sudo")
         }
         if try DevCluster.read(options.dir) != nil {
             throw CLIError(
-                .conflict, "there is a dev cluster in `\(options.dir)` already",
+                .conflict, "a dev cluster already exists in `\(options.dir)`",
                 hint: "remove it first: hivemind dev cluster down --dir \(options.dir)")
         }
         let program = try DaemonProgram.path()
@@ -46,7 +49,7 @@ struct DevClusterUp: AsyncParsableCommand {
         } catch {
             // A cluster that is half there would block the next attempt.
             do { try cluster.remove() } catch {
-                output.terminal.note("could not remove everything: \(error)")
+                output.terminal.note("cannot clean up the incomplete dev cluster: \(error)")
             }
             throw error
         }
@@ -75,7 +78,7 @@ struct DevClusterUp: AsyncParsableCommand {
                 try await Membership.wait(client(node), seconds: 120) { $0.isReady }
             } catch {
                 throw CLIError(
-                    .general, "`\(node.name)` did not start: \(error)", hint: cluster.lastWords(of: node))
+                    .general, "node `\(node.name)` did not start: \(error)", hint: cluster.lastWords(of: node))
             }
         }
         let first = client(cluster.nodes[0])

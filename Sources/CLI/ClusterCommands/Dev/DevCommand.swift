@@ -5,11 +5,12 @@ package struct DevCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "dev", abstract: "Try things on this machine alone.", subcommands: [DevClusterCommand.self])
+        commandName: "dev", abstract: "Run a local cluster for development and testing.",
+        subcommands: [DevClusterCommand.self])
 }
 
 struct DevClusterCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "cluster", abstract: "A whole cluster on this machine.",
+        commandName: "cluster", abstract: "Manage a multi-node dev cluster on this machine.",
         subcommands: [DevClusterUp.self, DevClusterDown.self, DevClusterList.self])
 }

@@ -5,7 +5,7 @@ package struct NodeCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "node", abstract: "Look after the machines.",
+        commandName: "node", abstract: "Manage nodes.",
         subcommands: [
             NodeList.self, NodeInfo.self, NodeLabel.self, NodeTaint.self, NodeRole.self, NodeCordon.self,
             NodeUncordon.self, NodeDrain.self, NodeRemove.self,

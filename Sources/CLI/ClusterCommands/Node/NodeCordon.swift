@@ -5,8 +5,8 @@ internal import Console
 
 struct NodeCordon: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "cordon", abstract: "Place no new tasks on a node; those there go on.",
-        discussion: "Example:\n  hivemind node cordon beta")
+        commandName: "cordon", abstract: "Stop scheduling new tasks on a node.",
+        discussion: "Tasks that are already on the node keep running.\n\nExample:\n  hivemind node cordon beta")
 
     @OptionGroup var nodes: NamesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions

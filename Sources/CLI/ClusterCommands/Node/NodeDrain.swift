@@ -9,13 +9,16 @@ internal import Parse
 
 struct NodeDrain: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "drain", abstract: "Move a node's tasks elsewhere and place none there.",
+        commandName: "drain", abstract: "Move all tasks off a node and schedule no new ones.",
         discussion: """
-            A replacement runs before what it replaces is stopped; jobs, and what runs once
-            (`--restart no`), go on to their end. Tasks that write a volume of the node
-            stay unless that moves too: a terminal is asked, --move-volumes says yes. It
-            waits until the others are gone; Ctrl-C ends the waiting, not the moving. When
-            only tasks are left that stay, it ends with 7 and says which and why.
+            Each task is stopped only after its replacement is running. Jobs and one-shot
+            tasks (`--restart no`) run to completion. A task that writes to a volume on the
+            node stays unless the volume moves too. On a terminal, the command asks whether
+            to move volumes; --move-volumes moves them without a prompt.
+
+            The command waits until the tasks have moved. Ctrl-C stops the wait, but the
+            drain continues. If the remaining tasks cannot move, the command lists them
+            with the reasons and exits with code 7.
 
             Examples:
               hivemind node drain beta
@@ -25,18 +28,21 @@ struct NodeDrain: AsyncParsableCommand {
     @OptionGroup var nodes: NamesArgument
     @Flag(
         help:
-            "Also move volumes that keep tasks there. Each app is down while it stops, its last changes are copied and it starts."
+            """
+            Also move the volumes that keep tasks on the node. Each app is down while it stops, its last \
+            changes are copied and it restarts.
+            """
     )
     var moveVolumes = false
-    @Flag(help: "Do not wait.") var noWait = false
-    @Option(help: ArgumentHelp("Give up waiting after this long (10m).", valueName: "time")) var timeout = "10m"
+    @Flag(help: "Do not wait for the tasks to move.") var noWait = false
+    @Option(help: ArgumentHelp("Maximum time to wait for the tasks to move.", valueName: "time")) var timeout = "10m"
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
 
     func run() async throws {
         let names = try nodes.required("node")
         guard !moveVolumes || !noWait else {
-            throw CLIError.usage("--move-volumes has to wait, --no-wait does not", hint: "leave one of them out")
+            throw CLIError.usage("cannot use --move-volumes with --no-wait", hint: "remove one of the two flags")
         }
         let output = try global.result()
         let client = global.client()
@@ -72,7 +78,7 @@ struct NodeDrain: AsyncParsableCommand {
             guard let first = own.first else { return }
             if own.count != left {
                 left = own.count
-                output.terminal.note("\(left) tasks are still on `\(node)`")
+                output.terminal.note("\(plural(left, "task")) still on node `\(node)`")
             }
             if try await Self.stays(on: node, client, &staying, moving: moveVolumes && !hasMoved) {
                 var refusal = Self.refusal(of: staying.items, on: node)
@@ -95,8 +101,10 @@ struct NodeDrain: AsyncParsableCommand {
             for line in staying.notes where told.insert(line).inserted { output.terminal.note(line) }
             guard ContinuousClock.now < end else {
                 throw CLIError(
-                    .timeout, "\(left) tasks are still on `\(node)`, \(first.id) of app `\(first.app)` among them",
-                    hint: "what each waits for: hivemind why node \(node)")
+                    .timeout,
+                    "timed out with \(plural(left, "task")) still on node `\(node)`, including task "
+                        + "\(first.id) of app `\(first.app)`",
+                    hint: "run `hivemind why node \(node)` to see why each task is waiting")
             }
             try await Task.sleep(for: .milliseconds(200))
         }
@@ -106,7 +114,9 @@ struct NodeDrain: AsyncParsableCommand {
         let told = staying.prefix(8).map { "\($0.about): \($0.reason?.message ?? "")" }.joined(separator: "; ")
         let rest = staying.count > 8 ? "; and \(staying.count - 8) more" : ""
         return CLIError(
-            .conflict, "`\(node)` takes no tasks any more, but \(staying.count) of its own stay: \(told)\(rest)",
+            .conflict,
+            "node `\(node)` accepts no new tasks, but \(plural(staying.count, "task")) cannot move: "
+                + "\(told)\(rest)",
             hint: staying.lazy.compactMap { $0.reason?.hint }.first ?? "hivemind why node \(node)")
     }
 

@@ -9,8 +9,8 @@ internal import MonitoringCommands
 
 package struct NodeInfo: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "info", abstract: "Show one node; without a name, the one that answers.",
-        discussion: "Example:\n  hivemind node info")
+        commandName: "info", abstract: "Show details of a node.",
+        discussion: "Without a name, shows the connected node.\n\nExample:\n  hivemind node info")
 
     @OptionGroup package var nodes: NamesArgument
     @OptionGroup(title: "Common") package var global: GlobalOptions
@@ -46,13 +46,13 @@ package struct NodeInfo: AsyncParsableCommand {
         block.add("address", node.address)
         block.add("subnet", node.subnet.description)
         if let encryption = node.encryption {
-            let age = Format.age(encryption.lastHandshake, now: now).map { ", keys agreed on \($0) ago" } ?? ""
-            block.add("traffic", "encrypted by WireGuard, UDP \(encryption.port)\(age)")
+            let age = Format.age(encryption.lastHandshake, now: now).map { ", last handshake \($0) ago" } ?? ""
+            block.add("traffic", "encrypted with WireGuard, UDP \(encryption.port)\(age)")
         }
         let cpu = (Format.cpu(millis: node.allocated.cpuMillis), Format.cpu(millis: node.capacity.cpuMillis))
-        block.add("cpu", "\(cpu.0) of \(cpu.1) cores promised")
+        block.add("cpu", "\(cpu.0) of \(cpu.1) cores reserved")
         let memory = (Format.bytes(node.allocated.memoryBytes), Format.bytes(node.capacity.memoryBytes))
-        block.add("memory", "\(memory.0) of \(memory.1) promised")
+        block.add("memory", "\(memory.0) of \(memory.1) reserved")
         for device in node.devices ?? [] { block.add("device", device.text, device.gone == true ? .bad : .plain) }
         block.add("tasks", node.allocated.tasks)
         for (name, value) in node.labels.sorted(by: { $0.key < $1.key }) { block.add("label", "\(name)=\(value)") }
@@ -62,7 +62,7 @@ package struct NodeInfo: AsyncParsableCommand {
         if let runtime = node.runtime { StatusCommand.add(runtime, to: &block) }
         for obstacle in node.obstacles ?? [] {
             block.add("condition", obstacle.message, .bad)
-            block.add("what helps", obstacle.hint)
+            block.add("hint", obstacle.hint)
         }
         return block
     }

@@ -8,9 +8,9 @@ internal import Model
 
 struct NodeLabel: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "label", abstract: "Set labels of a node, or take them away.",
+        commandName: "label", abstract: "Set or remove node labels.",
         discussion: """
-            Tasks are spread over the values of the label `zone` first.
+            The scheduler spreads tasks across the values of the `zone` label first.
 
             Examples:
               hivemind node label beta zone=b disk=fast
@@ -18,7 +18,7 @@ struct NodeLabel: AsyncParsableCommand {
             """)
 
     @Argument(help: "Name of the node.", completion: .custom(completeNames)) var name: String
-    @Argument(help: "`name=value` sets a label, `name-` takes it away.") var labels: [String]
+    @Argument(help: "Labels to change: `name=value` sets a label, and `name-` removes it.") var labels: [String]
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
 
@@ -31,7 +31,8 @@ struct NodeLabel: AsyncParsableCommand {
             } else if text.hasSuffix("-") {
                 wanted[String(text.dropLast())] = .some(nil)
             } else {
-                throw CLIError.usage("`\(text)` is neither name=value nor name-", hint: "for example zone=a")
+                throw CLIError.usage(
+                    "invalid label `\(text)`: expected name=value or name-", hint: "use, for example, zone=a")
             }
         }
         let view = try await global.client().call(NodeAPI.patch, name, body: NodePatch(labels: wanted))

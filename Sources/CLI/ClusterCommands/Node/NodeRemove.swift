@@ -8,19 +8,22 @@ internal import Model
 
 struct NodeRemove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "remove", abstract: "Take a node out of the cluster for ever, also one that is dead.",
+        commandName: "remove", abstract: "Permanently remove a node from the cluster.",
         discussion: """
-            Its tasks are started elsewhere; its ids are never used again, and it is told
-            so if it comes back. A node that is alive had better leave by itself:
-            `hivemind cluster leave`. The volumes on the node are listed: they are lost,
-            until `hivemind volume restore` brings them back from a backup.
+            This also works for a node that is down. Its tasks are started on other nodes,
+            and its IDs are never reused. If the node comes back, it is notified that it
+            was removed. For a node that is still running, prefer `hivemind cluster leave`
+            on that node.
+
+            The command lists the volumes on the node. They are lost unless you restore
+            them from a backup with `hivemind volume restore`.
 
             Example:
               hivemind node remove beta --yes
             """, aliases: ["rm"])
 
     @OptionGroup var nodes: NamesArgument
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask.")
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
     var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -32,10 +35,10 @@ struct NodeRemove: AsyncParsableCommand {
         let kind = names.count == 1 ? "node" : "nodes"
         let lost = try await Self.volumes(on: names, client)
         for volume in lost { output.terminal.note(Self.warning(volume, now: output.terminal.now())) }
-        try output.terminal.confirm("remove \(kind) \(EachOf.list(names)) for ever", yes: yes)
+        try output.terminal.confirm("permanently remove \(kind) \(EachOf.list(names))", yes: yes)
         try await EachOf.run(names) { name in
             let reply = try await client.send(NodeAPI.delete, name)
-            try output.show(json: reply.body, names: [name]) { _ in "node `\(name)` is removed\n" }
+            try output.show(json: reply.body, names: [name]) { _ in "node `\(name)` removed\n" }
         }
         output.next("node ls", "cluster status")
     }
@@ -53,8 +56,8 @@ struct NodeRemove: AsyncParsableCommand {
         let key = ObjectKey(namespace: volume.namespace, name: volume.name)
         let scope = volume.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(volume.namespace)"
         let users = volume.usedBy.isEmpty ? "" : ", used by \(EachOf.list(volume.usedBy)),"
-        let fact = "warning: volume `\(key)`\(users) is lost with node `\(volume.node)`"
-        guard let age = Format.age(volume.lastBackupAt, now: now) else { return "\(fact); no backup of it is known" }
+        let fact = "warning: volume `\(key)`\(users) will be lost with node `\(volume.node)`"
+        guard let age = Format.age(volume.lastBackupAt, now: now) else { return "\(fact); it has no known backup" }
         return "\(fact); its latest backup is \(age) old: hivemind volume restore \(volume.name) --from latest\(scope)"
     }
 }

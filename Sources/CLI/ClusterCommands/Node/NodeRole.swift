@@ -10,19 +10,20 @@ struct NodeRole: AsyncParsableCommand {
     enum Role: String, ExpressibleByArgument, CaseIterable { case auto, voter, observer }
 
     static let configuration = CommandConfiguration(
-        commandName: "role", abstract: "Say whether a node may vote on changes, or leave it to the cluster.",
+        commandName: "role", abstract: "Set whether a node is a voter or an observer.",
         discussion: """
-            The cluster chooses 1, 3 or 5 voters by itself, spread over zones; this is for
-            machines that must not be among them, or should be before others. It takes
-            effect within seconds, one vote at a time.
+            The cluster automatically chooses 1, 3 or 5 voters, spread across zones. Use
+            `observer` for a node that must not vote, `voter` for a node that should be
+            preferred as a voter, and `auto` to let the cluster choose. The change takes
+            effect within seconds, one voter at a time.
 
             Examples:
               hivemind node role alpha observer
               hivemind node role alpha auto
             """)
 
-    @Argument(help: "Node.", completion: .custom(completeNames)) var node: String
-    @Argument(help: "What it is to be.") var role: Role
+    @Argument(help: "Name of the node.", completion: .custom(completeNames)) var node: String
+    @Argument(help: "New role of the node.") var role: Role
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
 
@@ -31,9 +32,10 @@ struct NodeRole: AsyncParsableCommand {
         let view = try await global.client().call(NodeAPI.patch, node, body: NodePatch(role: role.rawValue))
         try output.show(json: view.body, names: [view.value.name]) { _ in
             switch role {
-            case .auto: "the cluster chooses what node `\(view.value.name)` is\n"
-            case .voter: "node `\(view.value.name)` votes before others do\n"
-            case .observer: "node `\(view.value.name)` does not vote as soon as another can\n"
+            case .auto: "the role of node `\(view.value.name)` is now chosen automatically\n"
+            case .voter: "node `\(view.value.name)` is now preferred as a voter\n"
+            case .observer:
+                "node `\(view.value.name)` will be an observer as soon as another node can vote in its place\n"
             }
         }
         output.next("cluster status")

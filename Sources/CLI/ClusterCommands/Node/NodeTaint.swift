@@ -8,9 +8,10 @@ internal import Model
 
 struct NodeTaint: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "taint", abstract: "Keep tasks away from a node that do not tolerate it.",
+        commandName: "taint", abstract: "Add or remove node taints.",
         discussion: """
-            What runs there already stays.
+            A tainted node accepts only tasks that tolerate its taints. Tasks that are
+            already on the node keep running.
 
             Examples:
               hivemind node taint alpha gpu
@@ -18,8 +19,8 @@ struct NodeTaint: AsyncParsableCommand {
               hivemind node taint alpha gpu-
             """)
 
-    @Argument(help: "Node.", completion: .custom(completeNames)) var node: String
-    @Argument(help: ArgumentHelp("Taints to add, or with - behind to take away.", valueName: "taint"))
+    @Argument(help: "Name of the node.", completion: .custom(completeNames)) var node: String
+    @Argument(help: ArgumentHelp("Taints to add. Append - to a taint to remove it.", valueName: "taint"))
     var taints: [String]
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption

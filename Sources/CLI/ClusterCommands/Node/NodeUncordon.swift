@@ -5,7 +5,7 @@ internal import Console
 
 struct NodeUncordon: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "uncordon", abstract: "Place tasks on a node again, after `cordon` or `drain`.",
+        commandName: "uncordon", abstract: "Resume scheduling on a cordoned or drained node.",
         discussion: "Example:\n  hivemind node uncordon beta")
 
     @OptionGroup var nodes: NamesArgument

@@ -63,17 +63,19 @@ struct StayingVolumes {
     /// Nil where they can go nowhere.
     var question: String? {
         guard let first = targets.first else { return nil }
-        let other = targets.count > 1 ? " or another node that can run them" : ""
-        return "move \(names) with the apps, which are down until they have restarted, to `\(first)`\(other)"
+        let other = targets.count > 1 ? " or another suitable node" : ""
+        return "move \(names) to `\(first)`\(other) (the affected apps are down until they restart)"
     }
 
     var hint: String {
-        guard let first = targets.first else { return "no other node could take \(names): hivemind node ls" }
+        guard let first = targets.first else {
+            return "no other node is available for \(names); run `hivemind node ls` to check the nodes"
+        }
         let commands = volumes.map { volume in
             let scope = volume.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(volume.namespace)"
             return "hivemind volume move \(volume.name) --to \(first)\(scope)"
         }
-        return (["hivemind node drain \(node) --move-volumes, or one by one:"] + commands).joined(separator: "\n")
+        return (["hivemind node drain \(node) --move-volumes, or move each volume:"] + commands).joined(separator: "\n")
     }
 
     /// One after the other. What a move says goes to standard error: the result is the node.

@@ -9,7 +9,7 @@ package struct QuotaCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "quota", abstract: "Limit how much the apps of a namespace may have together.",
+        commandName: "quota", abstract: "Manage resource quotas of namespaces.",
         subcommands: [QuotaSet.self, QuotaList.self, QuotaInfo.self, QuotaDelete.self])
 }
 

@@ -8,11 +8,11 @@ internal import Model
 
 struct QuotaDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Let a namespace have as much as there is.",
+        commandName: "delete", abstract: "Delete the quota of a namespace.",
         discussion: "Example:\n  hivemind quota rm team --yes", aliases: ["rm"])
 
     @OptionGroup var quota: QuotaArguments
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask.")
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
     var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -21,10 +21,10 @@ struct QuotaDelete: AsyncParsableCommand {
         let output = try global.result()
         let names = quota.namespaces
         let kind = names.count == 1 ? "the quota of namespace" : "the quotas of namespaces"
-        try output.terminal.confirm("take away \(kind) \(EachOf.list(names))", yes: yes)
+        try output.terminal.confirm("delete \(kind) \(EachOf.list(names))", yes: yes)
         try await EachOf.run(names) { name in
             let reply = try await global.client(namespace: name).send(QuotaAPI.delete, name)
-            try output.show(json: reply.body, names: [name]) { _ in "namespace `\(name)` has no quota any more\n" }
+            try output.show(json: reply.body, names: [name]) { _ in "quota of namespace `\(name)` deleted\n" }
         }
         output.next("quota ls")
     }

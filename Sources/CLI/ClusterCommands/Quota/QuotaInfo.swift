@@ -8,8 +8,8 @@ internal import Model
 
 struct QuotaInfo: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "info", abstract: "Show what a namespace has of its quota, and which services have it.",
-        discussion: "Also of a namespace without one.\n\nExample:\n  hivemind quota info team")
+        commandName: "info", abstract: "Show the quota and usage of a namespace, by service.",
+        discussion: "Also shows the usage of a namespace that has no quota.\n\nExample:\n  hivemind quota info team")
 
     @OptionGroup var quota: QuotaArguments
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -47,8 +47,8 @@ struct QuotaInfo: AsyncParsableCommand {
         }
         if open > 0 {
             output.note(
-                "note: \(open == 1 ? "1 service does" : "\(open) services do") not say how much \(open == 1 ? "it needs" : "they need"): "
-                    + "\(open == 1 ? "it goes" : "they go") on, and can get no more tasks")
+                "note: \(plural(open, "service has", "services have")) no CPU or memory reservation, which the quota "
+                    + "requires; existing tasks keep running, but no tasks can be added")
             output.next("app update NAME --namespace \(view.namespace) --reserve-cpu 0.25 --reserve-memory 256m")
         }
     }

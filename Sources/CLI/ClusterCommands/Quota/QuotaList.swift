@@ -7,7 +7,7 @@ internal import Model
 
 struct QuotaList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List quotas, each with what is taken of it.",
+        commandName: "ls", abstract: "List quotas and their usage.",
         discussion: "Example:\n  hivemind quota ls", aliases: ["list"])
 
     @OptionGroup var watch: WatchOption

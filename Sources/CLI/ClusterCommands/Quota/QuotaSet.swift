@@ -8,18 +8,20 @@ internal import Parse
 
 struct QuotaSet: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "set", abstract: "Say how much a namespace may have; what is not named stays.",
+        commandName: "set", abstract: "Set the resource quota of a namespace.",
         discussion: """
-            Whoever deploys, updates, scales or runs more than that is refused at once;
-            jobs wait until there is room. What runs already goes on, also above a new
-            quota, and can be updated and made smaller.
+            Limits that you do not specify stay unchanged. A deploy, update, scale or run
+            that would exceed the quota is rejected immediately. Jobs wait until they fit
+            in the quota. Running apps keep running even if they exceed a new quota, and
+            can be updated and scaled down.
 
-            Processors and memory count as tasks reserve them (--reserve-cpu,
-            --reserve-memory of `app deploy`), or else by their limits. While there is a
-            quota of them, a service that names neither is refused.
+            CPU and memory usage is the sum of the tasks' reservations (--reserve-cpu and
+            --reserve-memory of `app deploy`). A task without a reservation counts with its
+            limit. While a CPU or memory quota is set, a service that has neither a
+            reservation nor a limit is rejected.
 
-            Stored objects have default limits in every namespace that has a quota or
-            a bound token that may write.
+            Stored objects have default limits in every namespace that has a quota or a
+            namespace token with write access.
 
             Examples:
               hivemind quota set team --cpus 8 --memory 16Gi --tasks 100
@@ -29,17 +31,21 @@ struct QuotaSet: AsyncParsableCommand {
             """)
 
     @OptionGroup var quota: QuotaArgument
-    @Option(help: ArgumentHelp("Cores that its tasks may reserve together, as 8 or 500m.", valueName: "cores"))
+    @Option(
+        help: ArgumentHelp(
+            "Total CPU cores that the namespace's tasks may reserve, such as 8 or 500m.", valueName: "cores"))
     var cpus: String?
-    @Option(help: ArgumentHelp("Memory that its tasks may reserve together, as 16Gi.", valueName: "size"))
+    @Option(help: ArgumentHelp("Total memory that the namespace's tasks may reserve, such as 16Gi.", valueName: "size"))
     var memory: String?
-    @Option(help: ArgumentHelp("Apps it may have.", valueName: "n"))
+    @Option(help: ArgumentHelp("Maximum number of apps.", valueName: "n"))
     var apps: Int?
-    @Option(help: ArgumentHelp("Tasks that may be wanted at the same time, those of jobs among them.", valueName: "n"))
+    @Option(help: ArgumentHelp("Maximum number of desired tasks, including the tasks of jobs.", valueName: "n"))
     var tasks: Int?
-    @Option(help: ArgumentHelp("Volumes it may have, whatever their size.", valueName: "n"))
+    @Option(help: ArgumentHelp("Maximum number of volumes, regardless of their size.", valueName: "n"))
     var volumes: Int?
-    @Flag(help: "Remove the limits that are not named; stored objects get their defaults.")
+    @Flag(
+        help: "Remove all limits that this command does not specify. Limits on stored objects return to their defaults."
+    )
     var reset = false
     @OptionGroup(title: "Stored objects") var storage: StorageLimitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -62,7 +68,9 @@ struct QuotaSet: AsyncParsableCommand {
         for (kind, limit) in stored { limits[kind] = limit }
         guard !stored.isEmpty || cpus != nil || memory != nil || apps != nil || tasks != nil || volumes != nil else {
             throw CLIError.usage(
-                "what is to be limited? Nothing is named", hint: "--cpus 8 --memory 16Gi, or: hivemind quota rm NAME")
+                "no limit specified",
+                hint: "specify a limit such as --cpus 8 --memory 16Gi, or run `hivemind quota rm NAME` to delete "
+                    + "the quota")
         }
         let answer = try await client.call(QuotaAPI.put, quota.namespace, body: limits)
         try output.show(json: answer.body, names: [quota.namespace]) { style in

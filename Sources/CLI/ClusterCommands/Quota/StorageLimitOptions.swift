@@ -7,11 +7,11 @@ internal import Parse
 struct StorageLimitOptions: ParsableArguments {
     @Option(help: Self.help("Maximum number of configs", .configs))
     var configs: Int64?
-    @Option(help: Self.help("Maximum size of all configs with their kept versions", .configBytes))
+    @Option(help: Self.help("Maximum total size of configs, including old versions", .configBytes))
     var configSize: String?
     @Option(help: Self.help("Maximum number of secrets", .secrets))
     var secrets: Int64?
-    @Option(help: Self.help("Maximum size of all secrets with their kept versions, as stored", .secretBytes))
+    @Option(help: Self.help("Maximum total stored size of secrets, including old versions", .secretBytes))
     var secretSize: String?
     @Option(help: Self.help("Maximum number of cron jobs and backup schedules", .schedules))
     var schedules: Int64?

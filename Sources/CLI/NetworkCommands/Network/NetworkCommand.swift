@@ -6,7 +6,7 @@ package struct NetworkCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "network", abstract: "Look at addresses and at what lies between nodes.",
+        commandName: "network", abstract: "Inspect and troubleshoot the cluster network.",
         subcommands: [
             NetworkList.self, NetworkInfo.self, NetworkIPAMCommand.self, NetworkDoctor.self, NetworkExposure.self,
             NetworkRelease.self,
@@ -15,5 +15,5 @@ package struct NetworkCommand: ParsableCommand {
 
 struct NetworkIPAMCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "ipam", abstract: "Look after the addresses.", subcommands: [NetworkIPAMCheck.self])
+        commandName: "ipam", abstract: "Check IP address allocation.", subcommands: [NetworkIPAMCheck.self])
 }

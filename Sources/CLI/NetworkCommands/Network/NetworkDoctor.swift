@@ -8,11 +8,12 @@ internal import Model
 struct NetworkDoctor: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "doctor",
-        abstract: "Try what containers need on and between nodes, and name what is wrong.",
+        abstract: "Diagnose container networking on and between nodes.",
         discussion: """
-            Each node tries names, other containers and the way out from its own
-            containers, and sends packets of both sizes to all other nodes, between the
-            machines and through the overlay. Ends with 1 when something is wrong.
+            Each node tests DNS, connections to other containers and outbound connections
+            from its own containers. It also sends small and full-size packets to all other
+            nodes, both directly and through the overlay network. Exits with code 1 if a
+            check fails.
 
             Example:
               hivemind network doctor
@@ -33,29 +34,30 @@ struct NetworkDoctor: AsyncParsableCommand {
             [view.paths.isEmpty ? "" : table.rendered(style), findings.isEmpty ? "" : own.rendered(style)]
                 .filter { !$0.isEmpty }.joined(separator: "\n")
         }
-        for node in view.silent { output.note("note: node `\(node.node)` could not be asked: \(node.why)") }
+        for node in view.silent { output.note("note: cannot query node `\(node.node)`: \(node.why)") }
         let wrong = view.paths.filter { $0.finding != .healthy }
         // A fault at one end is reported from both: these two findings name its cause.
         let cause = wrong.first { [.missingRoute, .duplicateAddress].contains($0.finding) } ?? wrong.first
         if let hint = cause?.reason?.hint {
-            throw CLIError(.general, "\(wrong.count) of \(view.paths.count) ways are not healthy", hint: hint)
+            throw CLIError(.general, "\(wrong.count) of \(plural(view.paths.count, "network path")) failed", hint: hint)
         }
         if let (node, reason) = findings.first {
-            throw CLIError(.general, "on node `\(node)` \(reason.message)", hint: reason.hint)
+            throw CLIError(.general, "node `\(node)`: \(reason.message)", hint: reason.hint)
         }
         guard view.healthy else {
             throw CLIError(
-                .general, "\(view.silent.count) nodes could not be asked",
-                hint: "see that their daemons run: hivemind node ls")
+                .general, "cannot query \(plural(view.silent.count, "node"))",
+                hint: "check that the daemon is running on each node: hivemind node ls")
         }
         for node in nodes where node.tried.isEmpty {
-            output.note("note: node `\(node.node)` has no containers to try from: only its rules were looked at")
+            output.note(
+                "note: node `\(node.node)` has no containers to test from; only its firewall rules were checked")
         }
         output.note(
             view.paths.isEmpty
-                ? "nothing stands in the way of containers; there is no other node"
-                : "all \(view.paths.count) ways are healthy"
-                    + (view.paths.allSatisfy { $0.lastHandshake != nil } ? ", and encrypted" : ""))
+                ? "no container network problems found; the cluster has no other node to test"
+                : "all \(view.paths.count) network paths are healthy"
+                    + (view.paths.allSatisfy { $0.lastHandshake != nil } ? " and encrypted" : ""))
     }
 
     /// With a column more where something is encrypted.

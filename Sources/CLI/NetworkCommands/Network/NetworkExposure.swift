@@ -7,11 +7,12 @@ internal import Model
 
 struct NetworkExposure: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "exposure", abstract: "Show which ports can be reached from where.",
+        commandName: "exposure", abstract: "Show exposed ports and who can reach them.",
         discussion: """
-            Published ports, domains, and apps with the network of their node, whose ports
-            are those that they listen at. Everything that is not here is reached by other
-            apps alone. Databases and the like that anybody can reach are named.
+            Lists published ports, domains, and apps that use the host network, which
+            expose every port that they listen on. Anything not listed is reachable only by
+            other apps. Databases and similar services that are open to all clients get a
+            warning.
 
             Example:
               hivemind network exposure
@@ -115,15 +116,16 @@ struct NetworkExposure: AsyncParsableCommand {
         }
         for service in hostServices {
             rows.append([
-                Cell("its own"), Cell("all"), Cell(service.app), Cell(service.service),
-                Cell("everybody who reaches its node"), Cell(service.warning, service.warning == nil ? .plain : .bad),
+                Cell("host network"), Cell("all"), Cell(service.app), Cell(service.service),
+                Cell("any client that can reach its node"),
+                Cell(service.warning, service.warning == nil ? .plain : .bad),
             ])
         }
         let report = Report(items: entries, domains: domains, hostServices: hostServices, index: apps.value.index)
         let shown = rows
         try output.show(json: Array(try JSON.encode(report)), names: entries.map { "\($0.hostPort)" }) {
             shown.isEmpty
-                ? "no port is published, and no domain leads to an app\n"
+                ? "no published ports and no routes\n"
                 : Table(["PORT", "ADDRESS", "APP", "LEADS TO", "REACHED BY", "WARNING"], shown).rendered($0)
         }
     }
@@ -159,7 +161,7 @@ struct NetworkExposure: AsyncParsableCommand {
         for service in app.services where service.spec.options?.network == .host {
             let program: String? = Self.guardedProgram(inImage: service.spec.image)
             let warning: String? = program.map {
-                "\($0) may be open to everybody: deploy it without --network host, or let it listen at 127.0.0.1"
+                "\($0) may be open to all clients: deploy it without --network host, or bind it to 127.0.0.1"
             }
             found.append(
                 HostService(namespace: app.namespace, app: app.name, service: service.name, warning: warning))
@@ -200,19 +202,19 @@ struct NetworkExposure: AsyncParsableCommand {
     }
 
     private static func reach(of entry: Entry) -> String {
-        if entry.reach == .nodes { return "the nodes alone" }
+        if entry.reach == .nodes { return "nodes only" }
         let place: String = entry.mode == PortMode.host ? "a node with a replica" : "a node"
-        guard let clients = entry.clients else { return "everybody who reaches \(place)" }
-        let who = clients.isEmpty ? "the nodes alone" : clients.joined(separator: ", ")
-        let limit: String = entry.mode == PortMode.host ? ", at \(place)" : ""
-        return "\(who), by \((entry.refusedBy ?? []).joined(separator: ", "))\(limit)"
+        guard let clients = entry.clients else { return "any client that can reach \(place)" }
+        let who = clients.isEmpty ? "nodes only" : clients.joined(separator: ", ")
+        let limit: String = entry.mode == PortMode.host ? ", on \(place)" : ""
+        return "\(who) (restricted by \((entry.refusedBy ?? []).joined(separator: ", ")))\(limit)"
     }
 
     private static func reach(ofDomain domain: Domain) -> String {
         let clients: String? = domain.clients?.joined(separator: ", ")
-        guard let users = domain.users else { return clients ?? "everybody who reaches a node" }
-        guard let clients else { return "the users of secret `\(users)`" }
-        return "the users of secret `\(users)`, from \(clients)"
+        guard let users = domain.users else { return clients ?? "any client that can reach a node" }
+        guard let clients else { return "users listed in secret `\(users)`" }
+        return "users listed in secret `\(users)`, from \(clients)"
     }
 
     static func entries(of app: AppView) -> [Entry] {
@@ -228,7 +230,7 @@ struct NetworkExposure: AsyncParsableCommand {
                 containerPort: port.containerPort, protocol: port.protocol, address: port.hostAddress,
                 reach: isLocal ? .nodes : .everybody,
                 warning: program.map {
-                    "\($0) is open to everybody: publish 127.0.0.1:\(hostPort):\(port.containerPort)"
+                    "\($0) is open to all clients: publish it as 127.0.0.1:\(hostPort):\(port.containerPort)"
                 }, mode: port.mode)
         }
     }

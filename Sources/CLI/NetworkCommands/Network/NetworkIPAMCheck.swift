@@ -7,10 +7,11 @@ internal import Model
 
 struct NetworkIPAMCheck: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "check", abstract: "Compare the addresses in the state with those on every node.",
+        commandName: "check", abstract: "Check allocated IP addresses against every node.",
         discussion: """
-            Names addresses that leaked, are missing, or are there twice. Ends with 1 when
-            there are any.
+            Compares the IP addresses in the cluster state with those in use on the nodes.
+            Reports leaked, missing and duplicate addresses, and exits with code 1 if it
+            finds any.
 
             Example:
               hivemind network ipam check
@@ -31,15 +32,15 @@ struct NetworkIPAMCheck: AsyncParsableCommand {
                 }
             ).rendered(style)
         }
-        for node in view.silent { output.note("note: node `\(node.node)` could not be asked: \(node.why)") }
+        for node in view.silent { output.note("note: cannot query node `\(node.node)`: \(node.why)") }
         if let first = view.findings.first {
-            throw CLIError(.general, "\(view.findings.count) addresses are not as they should be", hint: first.hint)
+            throw CLIError(.general, "found \(plural(view.findings.count, "IP address problem"))", hint: first.hint)
         }
         guard view.healthy else {
             throw CLIError(
-                .general, "\(view.silent.count) nodes could not be asked",
-                hint: "see that their daemons run: hivemind node ls")
+                .general, "cannot query \(plural(view.silent.count, "node"))",
+                hint: "check that the daemon is running on each node: hivemind node ls")
         }
-        output.note("\(view.compared) addresses of containers are where they should be")
+        output.note("checked \(plural(view.compared, "container address", "container addresses")); no problems found")
     }
 }

@@ -8,7 +8,7 @@ internal import Model
 
 struct NetworkInfo: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "info", abstract: "Show one range of addresses, and what each node has of it.",
+        commandName: "info", abstract: "Show a network and each node's subnet in it.",
         discussion: "Example:\n  hivemind network info containers")
 
     @OptionGroup var networks: NamesArgument

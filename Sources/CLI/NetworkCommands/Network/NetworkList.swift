@@ -7,7 +7,7 @@ internal import Model
 
 struct NetworkList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List the ranges of addresses and what they are for.",
+        commandName: "ls", abstract: "List networks and their address ranges.",
         discussion: "Example:\n  hivemind network ls", aliases: ["list"])
 
     @OptionGroup var watch: WatchOption

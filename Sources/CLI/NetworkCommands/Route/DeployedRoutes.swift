@@ -19,7 +19,8 @@ package struct DeployedRoutes: Sendable {
             do throws(Problem) {
                 return ProjectRoute(address: try WebAddress(text), spec: WebRouteSpec(app: app))
             } catch {
-                throw CLIError.usage("--domain: \(error.detail)", hint: error.hint ?? "write it like shop.example.com")
+                throw CLIError.usage(
+                    "invalid --domain: \(error.detail)", hint: error.hint ?? "use a domain such as shop.example.com")
             }
         }
         self.app = app
@@ -58,7 +59,8 @@ package struct DeployedRoutes: Sendable {
                 throw CLIError(
                     .conflict,
                     "domain `\(route.address.domain)` belongs to namespace `\(other.namespace)`\(more): nothing was changed",
-                    hint: "take its routes away there first: hivemind route ls --namespace \(other.namespace)")
+                    hint: "delete its routes in that namespace first: hivemind route ls --namespace "
+                        + "\(other.namespace)")
             }
             if let known = near.first(where: { $0.address == route.address }), known.spec.app != app {
                 throw Self.conflict(route.address, known.spec.app)
@@ -99,8 +101,9 @@ package struct DeployedRoutes: Sendable {
             throw CLIError(
                 .usage, "nothing was deployed: \(error.message)",
                 hint: isDeclared
-                    ? "write it in the file: {domain: \(first.address), port: 8080}"
-                    : "deploy it without --domain, then: hivemind route add \(first.address) --app \(app) --port 8080")
+                    ? "set the port in the Compose file: {domain: \(first.address), port: 8080}"
+                    : "deploy without --domain, then run: hivemind route add \(first.address) --app \(app) --port "
+                        + "8080")
         } catch is CLIError {
             // What else is in the way, the deploy says itself.
         }
@@ -132,8 +135,8 @@ package struct DeployedRoutes: Sendable {
 
     package static func conflict(_ address: WebAddress, _ other: String) -> CLIError {
         CLIError(
-            .conflict, "`\(address)` leads to app `\(other)`: nothing was changed",
-            hint: "take it away there first: hivemind route rm \(address)")
+            .conflict, "`\(address)` already routes to app `\(other)`: nothing was changed",
+            hint: "delete the existing route first: hivemind route rm \(address)")
     }
 
     /// Makes those that are missing, or are not as the file says.
@@ -147,10 +150,12 @@ package struct DeployedRoutes: Sendable {
                 answer = try await client.call(RouteAPI.put, route.address, body: route.spec)
             } catch let error as CLIError {
                 throw CLIError(
-                    .general, "`\(app)` runs, and `\(route.address)` does not lead to it: \(error.message)",
+                    .general,
+                    "app `\(app)` is running, but route `\(route.address)` could not be added: "
+                        + "\(error.message)",
                     hint: "hivemind route add \(route.address) --app \(app) --port PORT")
             }
-            output.note("\(answer.value.url) leads to \(RouteText.goal(answer.value))")
+            output.note("\(answer.value.url) routes to \(RouteText.goal(answer.value))")
         }
         if !changed.isEmpty {
             let there = try await client.call(RouteAPI.list)
@@ -172,7 +177,8 @@ package struct DeployedRoutes: Sendable {
         }
         for other in others.prefix(10) {
             output.note(
-                "note: `\(other.address)` leads to `\(app)` as well; to end that: hivemind route rm \(other.address)")
+                "note: `\(other.address)` also routes to app `\(app)`; to delete that route: hivemind route rm "
+                    + "\(other.address)")
         }
     }
 }

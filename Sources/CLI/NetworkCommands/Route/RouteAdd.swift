@@ -10,17 +10,18 @@ internal import Projects
 
 package struct RouteAdd: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "add", abstract: "Let a domain lead to an app, or change how it does.",
+        commandName: "add", abstract: "Add or update a route from a domain to an app.",
         discussion: """
-            Every node serves it on ports 80 and 443; let the domain lead to any of them at
-            your name server. The app need publish no port. Requests for a path go to the
-            route with the longest path that fits; of several for one path, to the one
-            whose --match-header fits. Of a route that is there, what the flags do not name
-            stays; --reset forgets it.
+            Every node serves the route on ports 80 and 443. Point the domain's DNS record
+            at any node. The app does not need to publish a port. A request uses the route
+            with the longest matching path. If several routes have that path, it uses the
+            one whose --match-header matches. When you update a route, settings that you do
+            not specify stay unchanged, unless you pass --reset.
 
-            A certificate is made at once, by the cluster's own authority. One that
-            browsers believe comes by itself once `hivemind route authority --email YOU`
-            said who is asking, or is given with --certificate.
+            The cluster's own certificate authority (CA) issues a certificate immediately.
+            For a certificate that browsers trust, run
+            `hivemind route authority --email YOU` to get one automatically, or supply your
+            own with --certificate.
 
             Examples:
               hivemind route add shop.example.com --app shop
@@ -32,56 +33,66 @@ package struct RouteAdd: AsyncParsableCommand {
 
     @OptionGroup package var target: RouteArgument
     @Option(
-        help: ArgumentHelp("App that answers (default the one it leads to now).", valueName: "name"),
+        help: ArgumentHelp("App that receives the requests (default: the route's current app).", valueName: "name"),
         completion: .custom(completeAppNames))
     package var app: String?
-    @Option(help: ArgumentHelp("Service of the app (default the one named like it).", valueName: "name"))
+    @Option(
+        help: ArgumentHelp(
+            "Service that receives the requests (default: the service with the app's name).", valueName: "name"))
     package var service: String?
     @Option(
-        help: ArgumentHelp("Port it listens at in its container (default the one it publishes).", valueName: "port"))
+        help: ArgumentHelp(
+            "Container port that receives the requests (default: the one that the service publishes).",
+            valueName: "port"))
     package var port: UInt16?
     @Option(
         help: ArgumentHelp(
-            "Share the requests with other apps: APP, APP/SERVICE or APP:PORT, each with its weight; repeatable.",
+            "Split requests among apps by weight. The target is APP, APP/SERVICE or APP:PORT. Repeatable.",
             valueName: "app=n"))
     var weight: [String] = []
     @Option(
         help: ArgumentHelp(
-            "auto (http leads to https once browsers believe the certificate), only or off.", valueName: "mode"))
+            "HTTPS mode: auto (redirect HTTP to HTTPS once the certificate is trusted by browsers), only or off.",
+            valueName: "mode"))
     var https: WebRouteSpec.HTTPS?
-    @Option(help: ArgumentHelp("Secret with a certificate and its key, PEM.", valueName: "secret"))
+    @Option(
+        help: ArgumentHelp("Secret that contains a TLS certificate and its key in PEM format.", valueName: "secret"))
     package var certificate: String?
-    @Flag(help: "The app sees /users where the client asked for /api/users.")
+    @Flag(help: "Remove the route's path prefix from requests, so that /api/users reaches the app as /users.")
     var stripPath = false
-    @Option(help: ArgumentHelp("Send clients there instead, with their path.", valueName: "url"))
+    @Option(help: ArgumentHelp("Redirect clients to this URL, keeping the request path.", valueName: "url"))
     var redirect: String?
     @Flag(inversion: .prefixedNo, help: "Tell everybody to come back later, or let them in again.")
     var maintenance: Bool?
-    @Option(help: ArgumentHelp("Give up when the app says nothing for so long (default 5m).", valueName: "time"))
+    @Option(help: ArgumentHelp("Maximum time to wait for data from the app (default: 5m).", valueName: "time"))
     package var timeout: String?
-    @Option(help: ArgumentHelp("Refuse larger uploads, as 20m.", valueName: "size"))
+    @Option(help: ArgumentHelp("Maximum size of a request body, such as 20m.", valueName: "size"))
     var maxBody: String?
-    @Option(help: ArgumentHelp("Requests per second of one client; more are refused.", valueName: "n"))
+    @Option(
+        help: ArgumentHelp("Maximum requests per second from one client. Excess requests are rejected.", valueName: "n")
+    )
     var rate: Int?
-    @Option(help: ArgumentHelp("Secret with lines name:hash of those who may come in.", valueName: "secret"))
+    @Option(
+        help: ArgumentHelp(
+            "Require basic authentication, using a secret with one name:hash line per user.", valueName: "secret"))
     var users: String?
-    @Option(help: ArgumentHelp("Only clients from there; repeatable.", valueName: "cidr"))
+    @Option(help: ArgumentHelp("Allow only clients from this address range. Repeatable.", valueName: "cidr"))
     var allow: [String] = []
-    @Flag(help: "A browser stays with the replica that answered it first.")
+    @Flag(help: "Enable sticky sessions: send each browser to the same replica.")
     var sticky = false
-    @Option(help: ArgumentHelp("Which replica a request comes to (default as the service has it).", valueName: "mode"))
+    @Option(help: ArgumentHelp("Load balancing method (default: the service's setting).", valueName: "mode"))
     var balance: WebRouteSpec.Balance?
-    @Option(help: ArgumentHelp("Set a header of requests to the app; repeatable.", valueName: "name: value"))
+    @Option(help: ArgumentHelp("Set a header on requests to the app. Repeatable.", valueName: "name: value"))
     var header: [String] = []
-    @Flag(name: .customLong("http2"), help: "The app speaks HTTP/2 without TLS, as gRPC does.")
+    @Flag(name: .customLong("http2"), help: "Connect to the app with HTTP/2 without TLS (h2c), for example for gRPC.")
     var http2 = false
-    @Flag(help: "Tell the app who asks by the PROXY protocol.")
+    @Flag(help: "Send the client's address to the app with the PROXY protocol.")
     var proxyProtocol = false
     @Flag(
         inversion: .prefixedNo,
-        help: "Keep what stands behind a `?` in `route logs`, or leave it out; it may hold secrets.")
+        help: "Include or omit query strings in `route logs`. They may contain secrets.")
     var logQueries: Bool?
-    @Flag(help: "Begin anew: forget what the route was before, also to which app it led.")
+    @Flag(help: "Discard all existing settings of the route, including its app.")
     var reset = false
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -96,14 +107,15 @@ package struct RouteAdd: AsyncParsableCommand {
         let routes = try await client.call(RouteAPI.list)
         let known: WebRouteSpec? = reset ? nil : routes.value.items.first(where: { $0.address == address })?.spec
         guard let name = app ?? known?.app else {
-            let why: String = reset ? "--reset forgets the app of `\(address)`" : "there is no route `\(address)` yet"
-            throw CLIError.usage("--app is missing: \(why)", hint: "name the app that answers: --app NAME")
+            let why: String =
+                reset ? "--reset clears the app of route `\(address)`" : "route `\(address)` does not exist yet"
+            throw CLIError.usage("--app is required: \(why)", hint: "specify the app with --app NAME")
         }
         if let known, known.app != name { throw DeployedRoutes.conflict(address, known.app) }
         let wanted: WebRouteSpec = try spec(changing: known ?? WebRouteSpec(app: name))
         let answer = try await client.call(RouteAPI.put, address, body: wanted)
         try output.show(json: answer.body, names: [address.description]) { _ in
-            "\(answer.value.url) leads to \(RouteText.goal(answer.value))\n"
+            "\(answer.value.url) routes to \(RouteText.goal(answer.value))\n"
         }
         for reason in [answer.value.reason, answer.value.certificateReason].compactMap(\.self) {
             output.note("note: \(reason.message)")
@@ -123,8 +135,10 @@ package struct RouteAdd: AsyncParsableCommand {
         spec.certificate = certificate ?? spec.certificate
         if let redirect, let sign = redirect.first(where: { $0 == "?" || $0 == "#" || $0 == "%" }) {
             throw .usage(
-                "--redirect `\(redirect)` has a `\(sign)`: it takes no query, fragment or escape",
-                hint: "write it like https://www.example.com/shop; path and query of each request are put behind it")
+                "invalid --redirect `\(redirect)`: `\(sign)` is not allowed; the URL must have no query, fragment or "
+                    + "escape",
+                hint: "use a URL such as https://www.example.com/shop; each request's path and query are appended "
+                    + "to it")
         }
         spec.redirect = redirect ?? spec.redirect
         spec.requestsPerSecond = rate ?? spec.requestsPerSecond
@@ -147,14 +161,16 @@ package struct RouteAdd: AsyncParsableCommand {
         for text in allow {
             guard let subnet = IPSubnet(text) else {
                 throw .usage(
-                    "--allow `\(text)` is no range of addresses", hint: "write it like 10.0.0.0/8 or 2001:db8::/32")
+                    "invalid --allow `\(text)`: expected an address range",
+                    hint: "use CIDR notation, such as 10.0.0.0/8 or 2001:db8::/32")
             }
             spec.allow = (spec.allow ?? []) + [subnet]
         }
         for text in header {
             let parts = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
             guard parts.count == 2 else {
-                throw .usage("--header `\(text)` has no colon", hint: "write it like 'X-Team: shop'")
+                throw .usage(
+                    "invalid --header `\(text)`: expected NAME: VALUE", hint: "use, for example, 'X-Team: shop'")
             }
             let value = parts[1].drop { $0 == " " }
             spec.headers = (spec.headers ?? [:]).merging([String(parts[0]): String(value)]) { $1 }

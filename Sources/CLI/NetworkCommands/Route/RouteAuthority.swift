@@ -8,22 +8,27 @@ internal import Parse
 
 struct RouteAuthority: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "authority", abstract: "Say who makes the certificates of domains.",
+        commandName: "authority", abstract: "Show or set the certificate authority for domains.",
         discussion: """
-            Without options it shows who does. With --email, Let's Encrypt or another
-            authority that speaks its protocol is asked for every domain that others can
-            find, one of your own (--ca) for all; its terms count as agreed to. It must
-            reach port 80 of the nodes under that domain. With --dns-hook the proof is an
-            entry of the domain's name server instead, also for wildcards: the hook is sent
-            {"fqdn", "value"} of a TXT record to URL/present and URL/cleanup, as lego's
-            httpreq does it. All other domains have certificates of the cluster's own
-            authority, which browsers believe when they are given the output of --pem.
+            Without options, shows the current settings. With --email, the cluster requests
+            a certificate for every public domain from Let's Encrypt or another ACME
+            certificate authority (CA). A private ACME CA (--ca) is used for all domains.
+            Setting a CA accepts its terms of service.
 
-            Some authorities require external account binding. Store their HMAC key in a
-            secret, and pass --eab-kid and --eab-secret.
+            The CA must be able to reach port 80 of the nodes through the domain. With
+            --dns-hook, domains are validated with a DNS record instead, which also works
+            for wildcards. The cluster sends the {"fqdn", "value"} of a TXT record to
+            URL/present and URL/cleanup, like lego's httpreq provider.
 
-            What is not named stays as it is; another authority begins without the --ca
-            and the binding of the one before, and another hook without its secret.
+            All other domains get certificates from the cluster's own CA. Browsers trust
+            those after you import the output of --pem.
+
+            Some CAs require external account binding. Store their HMAC key in a secret,
+            and pass --eab-kid and --eab-secret.
+
+            Settings that you do not specify stay unchanged, with two exceptions: a new
+            --directory clears --ca and the account binding, and a new --dns-hook clears
+            --dns-secret.
 
             Examples:
               hivemind route authority --email ops@example.com
@@ -31,30 +36,33 @@ struct RouteAuthority: AsyncParsableCommand {
               hivemind route authority --pem >hivemind.pem
             """)
 
-    @Option(help: ArgumentHelp("Where the authority reaches you.", valueName: "address"))
+    @Option(help: ArgumentHelp("Contact email address for the ACME account.", valueName: "address"))
     var email: String?
-    @Option(help: ArgumentHelp("Directory of the authority (default that of Let's Encrypt).", valueName: "url"))
+    @Option(help: ArgumentHelp("ACME directory URL (default: Let's Encrypt).", valueName: "url"))
     var directory: String?
     @Option(
-        help: ArgumentHelp("Who vouches for the authority's own server, PEM.", valueName: "file"), completion: .file())
+        help: ArgumentHelp("PEM file with the CA certificate that verifies a private ACME server.", valueName: "file"),
+        completion: .file())
     var ca: String?
-    @Option(help: ArgumentHelp("Web service that changes entries of your name server.", valueName: "url"))
+    @Option(help: ArgumentHelp("Webhook that creates and deletes DNS records for DNS-01 validation.", valueName: "url"))
     var dnsHook: String?
-    @Option(help: ArgumentHelp("Secret with user:password, or a token, for it.", valueName: "secret"))
+    @Option(help: ArgumentHelp("Secret that contains user:password or a token for the DNS hook.", valueName: "secret"))
     var dnsSecret: String?
-    @Option(help: ArgumentHelp("Until all name servers have a change (default 10s).", valueName: "time"))
+    @Option(help: ArgumentHelp("Time to wait for a DNS change to propagate (default: 10s).", valueName: "time"))
     var dnsWait: String?
     @Option(help: ArgumentHelp("Key ID for external account binding.", valueName: "id"))
     var eabKid: String?
-    @Option(help: ArgumentHelp("Secret that holds its HMAC key, in base64url.", valueName: "secret"))
+    @Option(
+        help: ArgumentHelp(
+            "Secret that contains the HMAC key for external account binding, in base64url.", valueName: "secret"))
     var eabSecret: String?
-    @Flag(help: "Remove the external account binding settings. The account stays.")
+    @Flag(help: "Remove the external account binding settings, but keep the ACME account.")
     var noEab = false
-    @Flag(help: "Prove domains over http again, without the hook.")
+    @Flag(help: "Remove the DNS hook and validate domains over HTTP.")
     var noDnsHook = false
-    @Flag(help: "Ask no public authority any more; certificates that are there stay.")
+    @Flag(help: "Stop requesting ACME certificates. Existing certificates are kept.")
     var off = false
-    @Flag(help: "Print the certificate of the cluster's own authority.")
+    @Flag(help: "Print the certificate of the cluster's own CA for domains.")
     var pem = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -63,7 +71,7 @@ struct RouteAuthority: AsyncParsableCommand {
         let output = try global.result()
         let client = global.client()
         guard !off || !isChange else {
-            throw CLIError.usage("--off takes everything away: nothing else goes with it", hint: "leave out the others")
+            throw CLIError.usage("cannot use --off with other settings", hint: "remove --off or the other flags")
         }
         if off { _ = try await client.send(RouteAPI.deleteAuthority) }
         var answer = try await client.call(RouteAPI.getAuthority)
@@ -75,16 +83,17 @@ struct RouteAuthority: AsyncParsableCommand {
         if pem {
             guard let text = view.localAuthority else {
                 throw CLIError(
-                    .notFound, "the cluster has signed nothing yet", hint: "hivemind route add DOMAIN --app NAME")
+                    .notFound, "the cluster's CA has not issued any domain certificate yet",
+                    hint: "hivemind route add DOMAIN --app NAME")
             }
             return output.terminal.write(Array("\(text)\n".utf8))
         }
         try output.show(json: answer.body, names: []) { _ in
             let asked = view.acme.map { "\($0.directory)\($0.email.map { " for \($0)" } ?? "")" }
             let binding: String = view.acme?.eabKeyId.map { "external account: \($0)\n" } ?? ""
-            return "public authority: \(asked ?? "none is asked")\n"
-                + (view.acme?.dnsHook.map { "domains are proved by: \($0)\n" } ?? "")
-                + binding + "own authority: \(view.localAuthority == nil ? "has signed nothing yet" : "see --pem")\n"
+            return "public CA: \(asked ?? "none")\n"
+                + (view.acme?.dnsHook.map { "DNS hook: \($0)\n" } ?? "")
+                + binding + "cluster CA: \(view.localAuthority == nil ? "no certificates issued yet" : "see --pem")\n"
         }
         if view.acme == nil { output.next("route authority --email YOU") } else { output.next("route ls") }
     }
@@ -99,10 +108,13 @@ struct RouteAuthority: AsyncParsableCommand {
     ///   - authority: what `--ca` holds.
     private func changed(_ current: ACMESettings?, authority: String?) throws -> ACMESettings {
         guard current != nil || email != nil || directory != nil else {
-            throw CLIError.usage("no public authority is asked yet: which one?", hint: "say so with --email YOU")
+            throw CLIError.usage(
+                "no ACME certificate authority is configured yet", hint: "add --email YOU to use Let's Encrypt")
         }
         guard !noDnsHook || (dnsHook == nil && dnsSecret == nil && dnsWait == nil) else {
-            throw CLIError.usage("--no-dns-hook takes the hook away, and another option is for it", hint: "give one")
+            throw CLIError.usage(
+                "cannot use --no-dns-hook with --dns-hook, --dns-secret or --dns-wait",
+                hint: "remove one of the conflicting flags")
         }
         var settings = current ?? ACMESettings()
         settings.email = email ?? settings.email
@@ -116,7 +128,7 @@ struct RouteAuthority: AsyncParsableCommand {
         if let dnsHook, dnsHook != settings.dnsHook { (settings.dnsHook, settings.dnsSecret) = (dnsHook, nil) }
         if noDnsHook { (settings.dnsHook, settings.dnsSecret, settings.dnsWaitMilliseconds) = (nil, nil, nil) }
         guard settings.dnsHook != nil || (dnsSecret == nil && dnsWait == nil) else {
-            throw CLIError.usage("--dns-secret and --dns-wait are for a hook", hint: "name it with --dns-hook URL")
+            throw CLIError.usage("--dns-secret and --dns-wait require a DNS hook", hint: "add --dns-hook URL")
         }
         settings.dnsSecret = dnsSecret ?? settings.dnsSecret
         if let dnsWait {
@@ -127,7 +139,9 @@ struct RouteAuthority: AsyncParsableCommand {
 
     private func changeBinding(_ settings: inout ACMESettings) throws {
         guard !noEab || (eabKid == nil && eabSecret == nil) else {
-            throw CLIError.usage("--no-eab cannot be combined with --eab-kid or --eab-secret", hint: "give one")
+            throw CLIError.usage(
+                "--no-eab cannot be combined with --eab-kid or --eab-secret",
+                hint: "remove one of the conflicting flags")
         }
         settings.eabKeyId = noEab ? nil : eabKid ?? settings.eabKeyId
         settings.eabSecret = noEab ? nil : eabSecret ?? settings.eabSecret

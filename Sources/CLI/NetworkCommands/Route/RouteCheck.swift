@@ -8,9 +8,9 @@ internal import Model
 
 struct RouteCheck: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "check", abstract: "Try the way of a request, from the domain's name to the app.",
+        commandName: "check", abstract: "Test a route, from its DNS record to the app.",
         discussion: """
-            Ends with 1 when something is in the way.
+            Exits with code 1 if a step fails.
 
             Example:
               hivemind route check shop.example.com

@@ -7,7 +7,7 @@ package struct RouteCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "route", abstract: "Let domains lead to apps, over http and https.",
+        commandName: "route", abstract: "Manage HTTP and HTTPS routes from domains to apps.",
         subcommands: [
             RouteAdd.self, RouteList.self, RouteLogs.self, RouteCheck.self, RouteDelete.self, RouteAuthority.self,
             RouteFronts.self,
@@ -16,11 +16,12 @@ package struct RouteCommand: ParsableCommand {
 
 /// The domain, and path, a verb is about.
 package struct RouteArgument: ParsableArguments {
-    @Argument(help: ArgumentHelp("Domain, with a path if it is for that alone.", valueName: "domain[/path]"))
+    @Argument(help: ArgumentHelp("Domain of the route, with an optional path prefix.", valueName: "domain[/path]"))
     package var route: String
     @Option(
         help: ArgumentHelp(
-            "The route for requests with this header; repeatable. `*` at an end of the value is anything.",
+            "Select the route for requests with this header. A `*` at the start or end of the value is a wildcard. "
+                + "Repeatable.",
             valueName: "name: value"))
     var matchHeader: [String] = []
 
@@ -31,11 +32,11 @@ package struct RouteArgument: ParsableArguments {
         let address = try Self.address(route)
         guard !matchHeader.isEmpty else { return address }
         guard address.match == nil else {
-            throw .usage("`\(route)` names headers already", hint: "leave out --match-header")
+            throw .usage("`\(route)` already includes a header match", hint: "remove --match-header")
         }
         do throws(Problem) {
             return address.matching(try HeaderMatch(matchHeader.map(Self.header)))
-        } catch { throw .usage("--match-header: \(error.detail)", hint: error.hint) }
+        } catch { throw .usage("invalid --match-header: \(error.detail)", hint: error.hint) }
     }
 
     /// A name alone is for whatever the header says.
@@ -46,7 +47,7 @@ package struct RouteArgument: ParsableArguments {
 
     package static func address(_ route: String) throws(CLIError) -> WebAddress {
         do throws(Problem) { return try WebAddress(route) } catch {
-            throw .usage(error.detail, hint: error.hint ?? "write it like shop.example.com/api")
+            throw .usage(error.detail, hint: error.hint ?? "use an address such as shop.example.com/api")
         }
     }
 }

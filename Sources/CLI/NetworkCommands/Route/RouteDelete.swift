@@ -8,11 +8,11 @@ internal import Model
 
 struct RouteDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Let a domain lead nowhere any more.",
+        commandName: "delete", abstract: "Delete routes.",
         discussion: "Example:\n  hivemind route delete shop.example.com/api --yes", aliases: ["rm"])
 
     @OptionGroup var targets: RoutesArgument
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask.")
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
     var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -26,11 +26,11 @@ struct RouteDelete: AsyncParsableCommand {
             _ = try await client.call(RouteAPI.get, address)
         }
         let kind = names.count == 1 ? "route" : "routes"
-        try output.terminal.confirm("take the \(kind) \(EachOf.list(names)) away", yes: yes)
+        try output.terminal.confirm("delete \(kind) \(EachOf.list(names))", yes: yes)
         try await EachOf.run(names) { name in
             guard let address = addresses[name] else { return }
             let reply = try await client.send(RouteAPI.delete, address)
-            try output.show(json: reply.body, names: [address.description]) { _ in "route `\(address)` is gone\n" }
+            try output.show(json: reply.body, names: [address.description]) { _ in "route `\(address)` deleted\n" }
         }
         output.next("route ls")
     }

@@ -7,15 +7,16 @@ internal import Model
 
 struct RouteFronts: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "fronts", abstract: "Say which load balancers before the nodes are believed.",
+        commandName: "fronts", abstract: "Show or set the trusted proxies in front of the nodes.",
         discussion: """
-            Who connects to a node is the client, unless it is a front: that says for whom
-            it asks. Of --trusted-ips the headers X-Forwarded-For and X-Forwarded-Proto are
-            taken; those of everybody else are replaced. Every connection of
-            --proxy-protocol has to begin with the PROXY protocol. Apps, --allow, --rate
-            and `route logs` then see the client's address.
+            A trusted proxy, such as a load balancer, can report the address of the real
+            client. The X-Forwarded-For and X-Forwarded-Proto headers are accepted from
+            --trusted-ips and overwritten for all other senders. Every connection from a
+            --proxy-protocol address must start with a PROXY protocol header. Apps,
+            --allow, --rate and `route logs` then see the real client's address.
 
-            Without options it shows who is believed; what is not named stays as it is.
+            Without options, shows the trusted proxies. Settings that you do not specify
+            stay unchanged.
 
             Examples:
               hivemind route fronts --trusted-ips 10.0.5.0/24
@@ -23,11 +24,13 @@ struct RouteFronts: AsyncParsableCommand {
               hivemind route fronts --off
             """)
 
-    @Option(help: ArgumentHelp("Fronts that set X-Forwarded-For; repeatable.", valueName: "cidr"))
+    @Option(
+        help: ArgumentHelp(
+            "Address range of proxies whose X-Forwarded-For header is trusted. Repeatable.", valueName: "cidr"))
     var trustedIps: [String] = []
-    @Option(help: ArgumentHelp("Fronts that speak the PROXY protocol; repeatable.", valueName: "cidr"))
+    @Option(help: ArgumentHelp("Address range of proxies that use the PROXY protocol. Repeatable.", valueName: "cidr"))
     var proxyProtocol: [String] = []
-    @Flag(help: "Believe nobody any more.")
+    @Flag(help: "Remove all trusted proxies.")
     var off = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -37,7 +40,7 @@ struct RouteFronts: AsyncParsableCommand {
         let client = global.client()
         let isChange = !trustedIps.isEmpty || !proxyProtocol.isEmpty
         guard !off || !isChange else {
-            throw CLIError.usage("--off takes everything away: nothing else goes with it", hint: "leave out the others")
+            throw CLIError.usage("cannot use --off with other settings", hint: "remove --off or the other flags")
         }
         if off { _ = try await client.send(RouteAPI.deleteFronts) }
         var answer = try await client.call(RouteAPI.getFronts)
@@ -50,9 +53,10 @@ struct RouteFronts: AsyncParsableCommand {
         let fronts = answer.value
         try output.show(json: answer.body, names: []) { _ in
             func text(_ ranges: [IPSubnet]?) -> String {
-                ranges?.map(\.description).joined(separator: ", ") ?? "nobody"
+                ranges?.map(\.description).joined(separator: ", ") ?? "none"
             }
-            return "believed headers: \(text(fronts.trustedIps))\nPROXY protocol: \(text(fronts.proxyProtocol))\n"
+            return "X-Forwarded-For trusted from: \(text(fronts.trustedIps))\nPROXY protocol: "
+                + "\(text(fronts.proxyProtocol))\n"
         }
         output.next(fronts.isEmpty ? "route fronts --trusted-ips 10.0.5.0/24" : "route logs -f")
     }
@@ -63,7 +67,8 @@ struct RouteFronts: AsyncParsableCommand {
         for text in texts.flatMap({ $0.split(separator: ",") }) {
             guard let range = IPSubnet(text) else {
                 throw .usage(
-                    "\(flag) `\(text)` is no range of addresses", hint: "write it like 10.0.0.0/8 or 2001:db8::/32")
+                    "invalid \(flag) `\(text)`: expected an address range",
+                    hint: "use CIDR notation, such as 10.0.0.0/8 or 2001:db8::/32")
             }
             ranges.append(range)
         }

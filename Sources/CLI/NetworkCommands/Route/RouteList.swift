@@ -8,11 +8,11 @@ internal import Parse
 
 struct RouteList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List domains and where they lead.",
+        commandName: "ls", abstract: "List routes.",
         discussion: """
-            -o wide also shows what came within the last minute, to all nodes: requests a
-            second, answers with a status of 500 or above, and how long the app took.
-            `hivemind metrics DOMAIN` has the last 30 days.
+            -o wide also shows the last minute of traffic on all nodes: requests per
+            second, responses with status 500 or above, and the app's response time. Run
+            `hivemind metrics DOMAIN` for the last 30 days.
 
             Example:
               hivemind route ls -o wide
@@ -66,7 +66,7 @@ struct RouteList: AsyncParsableCommand {
         let answer = try await client.call(
             MetricsAPI.range, query: [("name", RouteTraffic.names), ("from", from.description), ("step", "10")])
         for silent in answer.value.silent ?? [] {
-            output.note("note: node `\(silent.node)` does not tell what came there: \(silent.why)")
+            output.note("note: cannot get traffic metrics from node `\(silent.node)`: \(silent.why)")
         }
         return RouteTraffic.all(answer.value)
     }

@@ -9,15 +9,15 @@ internal import Parse
 
 struct RouteLogs: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "logs", abstract: "Show who asked what of domains, and which replica answered.",
+        commandName: "logs", abstract: "Show the access log of routes.",
         discussion: """
-            A line has the time the request ended, the client, the user, the method, what
-            was asked for, the status, how long it took, the bytes that were sent, and who
-            answered; `-` where there is none. A last word says what went wrong. What
-            stands behind a `?` is kept only for routes with --log-queries. With -o json
-            each line is one JSON document.
+            Each line shows the time the request finished, the client, user, method,
+            requested URL, status, duration, bytes sent and the replica that responded. `-`
+            marks a missing value. If the request failed, a final word gives the reason.
+            Query strings are logged only for routes with --log-queries. With -o json, each
+            line is a JSON document.
 
-            Each node keeps the last 64 MiB.
+            Each node keeps the last 64 MiB of the log.
 
             Examples:
               hivemind route logs shop.example.com -f
@@ -26,20 +26,23 @@ struct RouteLogs: AsyncParsableCommand {
             """)
 
     @Argument(
-        help: ArgumentHelp("Domain, with a path for what is below it (default all).", valueName: "domain[/path]"),
+        help: ArgumentHelp(
+            "Domain to show, with an optional path prefix (default: all routes).", valueName: "domain[/path]"),
         completion: .custom(completeNames))
     var route: String?
-    @Flag(name: [.customShort("f"), .long], help: "Go on with new requests as they end.")
+    @Flag(name: [.customShort("f"), .long], help: "Follow the log and show new requests as they finish.")
     var follow = false
     @Option(
-        name: [.customShort("n"), .long], help: ArgumentHelp("The last requests only, or all.", valueName: "lines"))
+        name: [.customShort("n"), .long],
+        help: ArgumentHelp("Number of recent requests to show, or `all`.", valueName: "lines"))
     var tail: TailCount?
-    @Option(help: ArgumentHelp("Requests from then on: 10m, 2h, or an RFC 3339 time.", valueName: "when"))
+    @Option(help: ArgumentHelp("Show requests since this time: 10m, 2h or an RFC 3339 timestamp.", valueName: "when"))
     var since: String?
-    @Option(help: ArgumentHelp("Requests up to then.", valueName: "when"))
+    @Option(help: ArgumentHelp("Show requests before this time: 10m, 2h or an RFC 3339 timestamp.", valueName: "when"))
     var until: String?
     @Option(
-        help: ArgumentHelp("Lines that contain this regular expression; (?i) before it ignores case.", valueName: "re"))
+        help: ArgumentHelp(
+            "Show only lines that match this regular expression. Start it with (?i) to ignore case.", valueName: "re"))
     var grep: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
@@ -48,11 +51,11 @@ struct RouteLogs: AsyncParsableCommand {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         guard !follow || until == nil else {
-            throw CLIError.usage("-f goes on, --until has an end", hint: "leave one of them out")
+            throw CLIError.usage("cannot use -f with --until", hint: "remove one of the two flags")
         }
         if let grep {
             do throws(LinePattern.Flaw) { _ = try LinePattern(grep) } catch {
-                throw CLIError.usage("--grep `\(grep)`: \(error.message)", hint: error.hint)
+                throw CLIError.usage("invalid --grep `\(grep)`: \(error.message)", hint: error.hint)
             }
         }
         let now = output.terminal.now()

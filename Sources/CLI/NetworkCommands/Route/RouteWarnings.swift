@@ -40,11 +40,11 @@ enum RouteWarnings {
             if specs[plain]?.users != nil, specs[route]?.users == nil { missing.append("--users") }
             if missing.isEmpty { continue }
             let flags: String = missing.joined(separator: " and ")
-            let who: String = route.match == nil ? "everybody" : "whoever sends the header"
-            warnings.append("`\(route)` lacks the \(flags) of `\(plain)`: \(who) comes in")
+            let who: String = route.match == nil ? "any client" : "any client that sends the header"
+            warnings.append("`\(route)` lacks the \(flags) of `\(plain)`, so \(who) can access it")
         }
         if let redirect = spec.redirect, leadsBack(redirect, to: address, spec, among: addresses) {
-            warnings.append("`\(address)` redirects to itself: browsers may go round in circles")
+            warnings.append("`\(address)` redirects to itself, which may cause a redirect loop")
         }
         return warnings
     }

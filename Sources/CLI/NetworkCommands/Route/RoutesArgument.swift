@@ -7,12 +7,13 @@ internal import Model
 /// The routes a verb is about, one or more.
 struct RoutesArgument: ParsableArguments {
     @Argument(
-        help: ArgumentHelp("Domains, each with a path if it is for that alone.", valueName: "domain[/path]"),
+        help: ArgumentHelp("Domains of the routes, each with an optional path prefix.", valueName: "domain[/path]"),
         completion: .custom(completeNames))
     var routes: [String]
     @Option(
         help: ArgumentHelp(
-            "The route for requests with this header; repeatable. `*` at an end of the value is anything.",
+            "Select the route for requests with this header. A `*` at the start or end of the value is a wildcard. "
+                + "Repeatable.",
             valueName: "name: value"))
     var matchHeader: [String] = []
 

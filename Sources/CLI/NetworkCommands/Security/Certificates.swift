@@ -7,8 +7,8 @@ internal import Model
 internal import Parse
 
 struct CertificateWaiting: ParsableArguments {
-    @Flag(help: "Do not wait.") var noWait = false
-    @Option(help: ArgumentHelp("Give up waiting after this long (2m).", valueName: "time")) var timeout = "2m"
+    @Flag(help: "Do not wait for the nodes to get their new certificates.") var noWait = false
+    @Option(help: ArgumentHelp("Maximum time to wait for the new certificates.", valueName: "time")) var timeout = "2m"
 
     var end: ContinuousClock.Instant {
         get throws { ContinuousClock.now + .milliseconds(try DurationParser.milliseconds(timeout, flag: "--timeout")) }
@@ -36,15 +36,15 @@ enum Certificates {
             })
         try output.show(json: view.body, names: items.map(\.node)) { table.rendered($0) }
         if let exchange = view.value.exchange {
-            output.note("the authority is exchanged: \(text(of: exchange))")
+            output.note("CA rotation in progress: \(text(of: exchange))")
         }
     }
 
     /// What an exchange of the authority does now.
     static func text(of exchange: AuthorityExchangeView) -> String {
-        let nodes = exchange.waitingFor.isEmpty ? "nobody" : exchange.waitingFor.joined(separator: ", ")
+        let nodes = exchange.waitingFor.isEmpty ? "none" : exchange.waitingFor.joined(separator: ", ")
         return exchange.step == "spreading"
-            ? "waiting for nodes to believe the new authority, too: \(nodes)"
-            : "waiting for nodes to get certificates of the new authority: \(nodes)"
+            ? "waiting for nodes to trust the new CA: \(nodes)"
+            : "waiting for nodes to get certificates from the new CA: \(nodes)"
     }
 }

@@ -8,17 +8,18 @@ internal import Model
 
 struct SecurityCertsRenew: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "renew", abstract: "Give nodes new certificates now; their connections go on.",
+        commandName: "renew", abstract: "Renew node certificates now.",
         discussion: """
-            Nodes do it by themselves at half of a certificate's life. One that is down
-            does it when it is back, and is waited for until then.
+            Open connections are not interrupted. Nodes also renew their certificates
+            automatically halfway through their lifetime. A node that is down renews its
+            certificate when it comes back, and the command waits for it.
 
             Examples:
               hivemind security certs renew
               hivemind security certs renew alpha beta
             """)
 
-    @Argument(help: "Names of nodes; without one all of them.", completion: .custom(completeNodeNames))
+    @Argument(help: "Names of the nodes (default: all nodes).", completion: .custom(completeNodeNames))
     var nodes: [String] = []
     @OptionGroup var waiting: CertificateWaiting
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -36,8 +37,11 @@ struct SecurityCertsRenew: AsyncParsableCommand {
             if left.isEmpty { break }
             guard ContinuousClock.now < end else {
                 throw CLIError(
-                    .timeout, "\(left.count) nodes have their old certificates still, `\(left[0].node)` among them",
-                    hint: "a node that is down renews it when it is back: hivemind security certs status")
+                    .timeout,
+                    "timed out waiting for \(plural(left.count, "node")) to renew, including "
+                        + "`\(left[0].node)`",
+                    hint: "a node that is down renews its certificate when it comes back; check with: hivemind "
+                        + "security certs status")
             }
             try await Task.sleep(for: .milliseconds(200))
             view = try await client.call(SecurityAPI.certificates)

@@ -7,18 +7,18 @@ internal import Model
 
 struct SecurityCertsRotateCA: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rotate-ca", abstract: "Put a new authority in the place of the cluster's; connections go on.",
+        commandName: "rotate-ca", abstract: "Replace the cluster's certificate authority (CA).",
         discussion: """
-            First every node believes the new one, too, then each gets a certificate of it,
-            then the old one is dropped. It waits for nodes that are down: bring them back,
-            or remove them. Join tokens made before are void after it. Ctrl-C ends the
-            waiting, not the exchange.
+            Open connections are not interrupted. First every node trusts the new CA, then
+            each node gets a certificate from it, and finally the old CA is removed. The
+            rotation waits for nodes that are down, so start or remove them. Existing join
+            tokens become invalid. Ctrl-C stops the wait, but the rotation continues.
 
             Example:
               hivemind security certs rotate-ca --yes
             """)
 
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask.")
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
     var yes = false
     @OptionGroup var waiting: CertificateWaiting
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -27,7 +27,7 @@ struct SecurityCertsRotateCA: AsyncParsableCommand {
         let output = try global.result()
         let client = global.client()
         let end = try waiting.end
-        try output.terminal.confirm("exchange the cluster's authority; join tokens made before are void", yes: yes)
+        try output.terminal.confirm("replace the cluster's CA and invalidate all existing join tokens", yes: yes)
         var view = try await client.call(SecurityAPI.rotateAuthority)
         var said: AuthorityExchangeView?
         while !waiting.noWait, let exchange = view.value.exchange {
@@ -37,8 +37,9 @@ struct SecurityCertsRotateCA: AsyncParsableCommand {
             }
             guard ContinuousClock.now < end else {
                 throw CLIError(
-                    .timeout, "the exchange is not at its end: \(Certificates.text(of: exchange))",
-                    hint: "it goes on; bring the nodes back or remove them: hivemind security certs status")
+                    .timeout, "the CA rotation has not finished: \(Certificates.text(of: exchange))",
+                    hint: "the rotation continues; start or remove these nodes, then check with: hivemind security "
+                        + "certs status")
             }
             try await Task.sleep(for: .milliseconds(200))
             view = try await client.call(SecurityAPI.certificates, query: [("consistency", "linearizable")])

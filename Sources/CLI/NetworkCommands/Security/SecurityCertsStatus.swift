@@ -7,7 +7,7 @@ internal import Model
 
 struct SecurityCertsStatus: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "status", abstract: "Show the certificate of each node, and when it is renewed.",
+        commandName: "status", abstract: "Show each node's certificate and its renewal time.",
         discussion: "Example:\n  hivemind security certs status")
 
     @OptionGroup(title: "Common") var global: GlobalOptions

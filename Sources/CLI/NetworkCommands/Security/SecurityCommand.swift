@@ -5,13 +5,13 @@ package struct SecurityCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "security", abstract: "Look after what nodes show one another, and who may call whom.",
+        commandName: "security", abstract: "Manage certificates and network policies.",
         subcommands: [SecurityCertsCommand.self, SecurityNetworkPolicyCommand.self])
 }
 
 struct SecurityNetworkPolicyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "network-policy", abstract: "Say which apps may call which.",
+        commandName: "network-policy", abstract: "Manage network policies.",
         subcommands: [
             SecurityNetworkPolicyCreate.self, SecurityNetworkPolicyList.self, SecurityNetworkPolicyDelete.self,
             SecurityNetworkPolicyMatrix.self, SecurityNetworkPolicyDefault.self,
@@ -20,6 +20,6 @@ struct SecurityNetworkPolicyCommand: ParsableCommand {
 
 struct SecurityCertsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "certs", abstract: "Certificates of the nodes, and the authority that signs them.",
+        commandName: "certs", abstract: "Manage node certificates and the cluster's CA.",
         subcommands: [SecurityCertsStatus.self, SecurityCertsRenew.self, SecurityCertsRotateCA.self])
 }

@@ -8,28 +8,29 @@ internal import Model
 
 struct SecurityNetworkPolicyCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "create", abstract: "Say who may call an app, or whom it may call.",
+        commandName: "create", abstract: "Create an ingress or egress network policy.",
         discussion: """
-            Several policies for one app add up. Services of one app hear each other, until
-            a policy names one of them with --to APP/SERVICE: then the others have to be
-            named, too. With a port in --to, that one of the container, its callers reach
-            no other.
+            A policy lists who may connect to an app. Several policies for one app add up.
+            The services of an app can connect to each other, unless a policy targets one
+            of them with --to APP/SERVICE; then the other services must be listed too. If
+            --to includes a container port, the listed callers can reach only that port.
 
-            A range of addresses is for clients outside, who come by published ports:
-            without one, published ports of the app are closed to them, and 0.0.0.0/0 lets
-            all in. Containers are let in by their names alone.
+            An address range allows external clients to connect through published ports.
+            Without a range, the app's published ports are closed to them; 0.0.0.0/0 allows
+            all. Containers are matched only by name, never by address.
 
             A policy only restricts. If the target is on Compose networks, a caller must
             also be on one of them: see --network of `job run` and `cron create`.
 
-            With --egress it is the other way round: the app or service in --from calls
-            what each --to names, and nothing else: apps, services, namespaces, ranges of
-            addresses outside, each with or without a port. Both ends must agree.
+            With --egress, the policy limits outgoing connections: the app or service in
+            --from can connect only to the --to targets. A target is an app, a service, a
+            namespace or an external address range, with an optional port. The policies at
+            both ends must allow a connection.
 
-            Never refused: names (DNS), health checks, and what runs on the nodes
-            themselves. So clients of a domain are let in as its route says
+            DNS, health checks and traffic from the nodes themselves are always allowed.
+            Access through a domain is therefore controlled by its route
             (`hivemind route add --allow`), and containers with `--network host` count as
-            nodes. Connections that are open go on.
+            nodes. Open connections are not interrupted.
 
             Examples:
               hivemind security network-policy create db --to shop/db:5432 --from shop/api namespace:backup
@@ -38,17 +39,18 @@ struct SecurityNetworkPolicyCreate: AsyncParsableCommand {
             """)
 
     @OptionGroup var policy: NameArgument
-    @Flag(help: "Say whom an app may call.")
+    @Flag(help: "Create an egress policy, which limits an app's outgoing connections.")
     var egress = false
     @Option(
         help: ArgumentHelp(
-            "What is guarded: APP[/SERVICE][:PORT[/udp]]; with --egress what may be called, repeatable.",
+            "Target to protect: APP[/SERVICE][:PORT[/udp]]. With --egress, an allowed destination (repeatable).",
             valueName: "target"))
     var to: [String]
     @Option(
         parsing: .upToNextOption,
         help: ArgumentHelp(
-            "Who may call: APP, APP/SERVICE, namespace:NAME or a range of addresses.", valueName: "caller"))
+            "Allowed callers: APP, APP/SERVICE, namespace:NAME or an address range. With --egress, the app or "
+                + "service to restrict.", valueName: "caller"))
     var from: [String]
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -64,8 +66,9 @@ struct SecurityNetworkPolicyCreate: AsyncParsableCommand {
     private func guardApp(_ name: String, _ output: Output) async throws {
         guard to.count == 1, let target = to.first else {
             throw CLIError.usage(
-                "one policy guards one app, and --to names \(to.count)",
-                hint: "create one for each; with --egress, --to names all that an app may call")
+                "a policy protects exactly one app, but --to was specified \(plural(to.count, "time"))",
+                hint: "create one policy per app, or add --egress to list the destinations that an app may connect "
+                    + "to")
         }
         let answer = try await global.client(namespace: scope.namespace).call(
             NetworkPolicyAPI.put, name,
@@ -76,14 +79,15 @@ struct SecurityNetworkPolicyCreate: AsyncParsableCommand {
         try output.show(json: answer.body, names: [name]) { _ in
             admitted.isEmpty
                 ? "policy `\(name)` allows no connections to `\(view.to)`\n"
-                : "`\(view.to)` is called by \(admitted.joined(separator: ", ")) and nobody else, but for other policies\n"
+                : "`\(view.to)` accepts connections only from \(admitted.joined(separator: ", ")), unless other "
+                    + "policies allow more\n"
         }
         if !blocked.isEmpty {
             output.note(
                 "warning: \(EachOf.list(blocked)) cannot connect to `\(view.to)` without a network in common")
             output.note(
-                "hint: add --network NAME to the caller, such as a job or a schedule; `hivemind security network-policy "
-                    + "matrix` shows the networks. A network ends at its namespace")
+                "hint: add --network NAME to the caller, such as a job or a schedule; `hivemind security "
+                    + "network-policy matrix` shows the networks. A network does not span namespaces")
         }
         if let lost = view.shutOut {
             let more: String = lost.count > 10 ? " and \(lost.count - 10) more" : ""
@@ -92,31 +96,37 @@ struct SecurityNetworkPolicyCreate: AsyncParsableCommand {
             output.note(
                 "hint: allow them in another policy, or undo this one: hivemind security network-policy delete \(name)")
         }
-        if view.services == 0 { output.note("note: there is no `\(view.to)` yet; it is guarded from its first moment") }
-        note(view.absent, of: view.from.count, "this policy lets nobody in", output)
+        if view.services == 0 {
+            output.note("note: `\(view.to)` does not exist yet; the policy applies as soon as it is created")
+        }
+        note(view.absent, of: view.from.count, "this policy currently allows no callers", output)
     }
 
     private func limit(_ name: String, _ output: Output) async throws {
         guard from.count == 1, let caller = from.first else {
             throw CLIError.usage(
-                "one policy limits the calls of one app, and --from names \(from.count)", hint: "create one for each")
+                "an egress policy restricts exactly one app, but --from has \(plural(from.count, "value"))",
+                hint: "create one policy per app")
         }
         let answer = try await global.client(namespace: scope.namespace).call(
             NetworkPolicyAPI.putEgress, name,
             body: EgressPolicyRequest(from: caller, to: to))
         let view = answer.value
         try output.show(json: answer.body, names: [name]) { _ in
-            "`\(view.from)` calls \(view.to.joined(separator: ", ")) and nobody else, but for other policies\n"
+            "`\(view.from)` can connect only to \(view.to.joined(separator: ", ")), unless other policies allow "
+                + "more\n"
         }
         if view.services == 0 {
-            output.note("note: there is no `\(view.from)` yet; its calls are limited from its first moment")
+            output.note("note: `\(view.from)` does not exist yet; the policy applies as soon as it is created")
         }
-        note(view.absent, of: view.to.count, "it calls nobody", output)
+        note(view.absent, of: view.to.count, "this policy currently allows no destinations", output)
     }
 
     private func note(_ absent: [String]?, of count: Int, _ outcome: String, _ output: Output) {
         guard let absent, !absent.isEmpty else { return }
-        output.note("note: there is no \(EachOf.list(absent)) yet" + (absent.count == count ? ": \(outcome)" : ""))
+        output.note(
+            "note: \(EachOf.list(absent)) \(absent.count == 1 ? "does" : "do") not exist yet"
+                + (absent.count == count ? ": \(outcome)" : ""))
         output.note("hint: if a name is misspelt, delete the policy and create it again")
     }
 }

@@ -7,22 +7,23 @@ internal import Model
 
 struct SecurityNetworkPolicyDefault: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "default", abstract: "Say what holds for apps of a namespace that no policy names.",
+        commandName: "default", abstract: "Set the default network policy of a namespace.",
         discussion: """
-            With `deny` only their own services, health checks and the nodes call them;
-            published ports are closed to clients outside until a policy names their
-            range. With `allow`, as it is at first, everybody does.
+            The default applies to apps that have no policy. With `deny`, only an app's own
+            services, health checks and the nodes can connect to it. Its published ports
+            are closed to external clients until a policy allows their address range. With
+            `allow`, the initial setting, all connections are allowed.
 
-            With --egress it is about their own calls: with `deny` they reach the other
-            services of their app, names (DNS) and their node, and nothing else.
+            With --egress, the default applies to outgoing connections. With `deny`, a
+            service can then reach only the other services of its app, DNS and its node.
 
             Examples:
               hivemind security network-policy default deny --namespace shop
               hivemind security network-policy default deny --egress --namespace shop
             """)
 
-    @Argument(help: "allow or deny.") var rule: NetworkDefaultRequest.Default
-    @Flag(help: "Say whom they may call.")
+    @Argument(help: "Default action: allow or deny.") var rule: NetworkDefaultRequest.Default
+    @Flag(help: "Set the default for outgoing connections.")
     var egress = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -38,10 +39,10 @@ struct SecurityNetworkPolicyDefault: AsyncParsableCommand {
 
     private var text: String {
         switch (rule, egress) {
-        case (.deny, false): "apps that no policy names are called by their own services alone\n"
-        case (.allow, false): "apps that no policy names are open to everybody\n"
-        case (.deny, true): "apps that no policy names call their own services alone\n"
-        case (.allow, true): "apps that no policy names call whom they like\n"
+        case (.deny, false): "apps without a policy now accept connections only from their own services\n"
+        case (.allow, false): "apps without a policy now accept all connections\n"
+        case (.deny, true): "apps without an egress policy can now connect only to their own services\n"
+        case (.allow, true): "apps without an egress policy can now connect to any destination\n"
         }
     }
 }

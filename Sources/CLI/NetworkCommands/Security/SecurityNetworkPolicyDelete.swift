@@ -8,17 +8,17 @@ internal import Model
 
 struct SecurityNetworkPolicyDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Take a network policy away.",
+        commandName: "delete", abstract: "Delete network policies.",
         discussion: """
-            An app that no other policy names is open to everybody again, or calls whom it
-            likes, unless its namespace denies by default.
+            If an app has no other policy, its connections are no longer restricted, unless
+            the namespace's default is `deny`.
 
             Example:
               hivemind security network-policy delete db --yes
             """, aliases: ["rm"])
 
     @OptionGroup var policies: NamesArgument
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask.")
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
     var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -29,10 +29,10 @@ struct SecurityNetworkPolicyDelete: AsyncParsableCommand {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         let kind = names.count == 1 ? "network policy" : "network policies"
-        try output.terminal.confirm("take \(kind) \(EachOf.list(names)) away", yes: yes)
+        try output.terminal.confirm("delete \(kind) \(EachOf.list(names))", yes: yes)
         try await EachOf.run(names) { name in
             let reply = try await client.send(NetworkPolicyAPI.delete, name)
-            try output.show(json: reply.body, names: [name]) { _ in "network policy `\(name)` is gone\n" }
+            try output.show(json: reply.body, names: [name]) { _ in "network policy `\(name)` deleted\n" }
         }
         output.next("security network-policy matrix")
     }

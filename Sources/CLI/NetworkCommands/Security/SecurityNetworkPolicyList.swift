@@ -9,14 +9,14 @@ struct SecurityNetworkPolicyList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List network policies.",
         discussion: """
-            Those for the calls of apps are in a table of their own. Programs are shown
-            either the one kind or, with --egress, the other.
+            Egress policies are shown in a separate table. Machine-readable output contains
+            only ingress policies, or only egress policies with --egress.
 
             Example:
               hivemind security network-policy ls
             """, aliases: ["list"])
 
-    @Flag(help: "Only those that say whom an app may call.")
+    @Flag(help: "List only egress policies.")
     var egress = false
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions

@@ -7,10 +7,11 @@ internal import Model
 
 struct SecurityNetworkPolicyMatrix: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "matrix", abstract: "Show who may call whom, by policies and networks.",
+        commandName: "matrix", abstract: "Show which services can connect to each other.",
         discussion: """
-            A service always calls itself, and nodes call all. Whom services may call is
-            shown where a policy says something about it.
+            Takes both network policies and Compose networks into account. A service can
+            always connect to itself, and nodes can connect to every service. Outgoing
+            connections are shown only if an egress policy applies.
 
             Examples:
               hivemind security network-policy matrix
@@ -28,7 +29,7 @@ struct SecurityNetworkPolicyMatrix: AsyncParsableCommand {
         let items = matrix.value.items
         let table = Self.table(items)
         try output.show(json: matrix.body, names: items.map { "\($0.app)/\($0.service)" }) {
-            items.isEmpty ? "there are no apps\n" : table.rendered($0)
+            items.isEmpty ? "no apps\n" : table.rendered($0)
         }
         output.next("security network-policy create NAME --to APP --from APP", afterReading: true)
     }
@@ -52,9 +53,9 @@ struct SecurityNetworkPolicyMatrix: AsyncParsableCommand {
     }
 
     private static func names(_ others: [NetworkMatrixView.Caller]?, _ item: NetworkMatrixView.Item) -> String {
-        guard let others else { return "everybody" }
+        guard let others else { return "all" }
         let names = others.map { text($0, item) }
-        return names.isEmpty ? "nobody else" : names.joined(separator: ", ")
+        return names.isEmpty ? "no others" : names.joined(separator: ", ")
     }
 
     private static func text(_ other: NetworkMatrixView.Caller, _ item: NetworkMatrixView.Item) -> String {
@@ -65,14 +66,14 @@ struct SecurityNetworkPolicyMatrix: AsyncParsableCommand {
 
     /// Services and ranges of addresses outside.
     private static func goals(of item: NetworkMatrixView.Item) -> String {
-        guard let calls = item.calls else { return "everybody" }
+        guard let calls = item.calls else { return "all" }
         let names = calls.map { text($0, item) } + (item.reaches ?? [])
-        return names.isEmpty ? "nobody else" : names.joined(separator: ", ")
+        return names.isEmpty ? "no others" : names.joined(separator: ", ")
     }
 
     /// Whom its published ports let in, should it have any.
     static func clients(of item: NetworkMatrixView.Item) -> String {
-        guard let clients = item.clients else { return "everybody" }
-        return clients.isEmpty ? "nobody" : clients.joined(separator: ", ")
+        guard let clients = item.clients else { return "all" }
+        return clients.isEmpty ? "none" : clients.joined(separator: ", ")
     }
 }
