@@ -62,7 +62,10 @@ package struct RouteAdd: AsyncParsableCommand {
     var stripPath = false
     @Option(help: ArgumentHelp("Redirect clients to this URL, keeping the request path.", valueName: "url"))
     var redirect: String?
-    @Flag(inversion: .prefixedNo, help: "Tell everybody to come back later, or let them in again.")
+    @Flag(
+        inversion: .prefixedNo,
+        help:
+            "Turn maintenance mode on or off. In maintenance mode, the route responds to all requests with status 503.")
     var maintenance: Bool?
     @Option(help: ArgumentHelp("Maximum time to wait for data from the app (default: 5m).", valueName: "time"))
     package var timeout: String?

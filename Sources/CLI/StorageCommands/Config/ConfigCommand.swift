@@ -5,6 +5,6 @@ package struct ConfigCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "config", abstract: "Keep small versioned documents.",
+        commandName: "config", abstract: "Manage configs (small versioned files for apps).",
         subcommands: [ConfigSet.self, ConfigGet.self, ConfigList.self, ConfigDelete.self])
 }

@@ -8,13 +8,15 @@ internal import Model
 
 struct ConfigDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Delete a config.",
+        commandName: "delete", abstract: "Delete configs.",
         discussion: "Example:\n  hivemind config delete greeting --yes", aliases: ["rm"])
 
     @OptionGroup var configs: NamesArgument
-    @Option(help: ArgumentHelp("Only when it has this version still.", valueName: "version"))
+    @Option(
+        help: ArgumentHelp(
+            "Delete the config only if its current version ID is this one (see `config ls`).", valueName: "version"))
     var ifVersion: UInt64?
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask.")
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
     var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -29,7 +31,7 @@ struct ConfigDelete: AsyncParsableCommand {
         let headers = ifVersion.map { ["If-Match": "\"\($0)\""] } ?? [:]
         try await EachOf.run(names) { name in
             let reply = try await client.send(ConfigAPI.delete, name, headers: headers)
-            try output.show(json: reply.body, names: [name]) { _ in "config `\(name)` is deleted\n" }
+            try output.show(json: reply.body, names: [name]) { _ in "config `\(name)` deleted\n" }
         }
         output.next("config ls")
     }

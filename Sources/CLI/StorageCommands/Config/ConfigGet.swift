@@ -8,9 +8,9 @@ internal import Model
 
 struct ConfigGet: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "get", abstract: "Print the data of a config and nothing else.",
+        commandName: "get", abstract: "Print the contents of a config.",
         discussion: """
-            With -o json also its version.
+            With -o json, the output includes the config's version ID.
 
             Example:
               hivemind config get nginx/site.conf > site.conf

@@ -10,7 +10,7 @@ struct ConfigList: AsyncParsableCommand {
         commandName: "ls", abstract: "List configs.",
         discussion: "Example:\n  hivemind config ls --prefix nginx/", aliases: ["list"])
 
-    @Option(help: ArgumentHelp("Names that start like this.", valueName: "text"))
+    @Option(help: ArgumentHelp("List only configs whose names start with this prefix.", valueName: "text"))
     var prefix: String?
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions

@@ -8,11 +8,16 @@ internal import Model
 
 struct ConfigSet: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "set", abstract: "Write a config from a value, a file or standard input.",
+        commandName: "set", abstract: "Create or update a config.",
         discussion: """
-            Apps that have it as a file or variable get the new version at once, one task
-            after the other, and go back to the one before when they do not get well with
-            it; then this ends with 8.
+            The contents come from an argument, a file or standard input.
+
+            Apps that use the config as a file or environment variable are updated
+            immediately, one task at a time. If an app becomes unhealthy, it rolls back to
+            the previous version and the command exits with code 8.
+
+            Every write gives the config a new version ID, which `config ls` shows. The ID
+            increases with each write, but it is not a count of versions.
 
             Examples:
               hivemind config set greeting hello
@@ -22,15 +27,17 @@ struct ConfigSet: AsyncParsableCommand {
             """)
 
     @OptionGroup var config: NameArgument
-    @Argument(help: "The data, or - to read it from standard input.")
+    @Argument(help: "Contents of the config, or - to read them from standard input.")
     var value: String?
     @Option(
-        name: [.customShort("f"), .long], help: ArgumentHelp("Read the data from a file.", valueName: "path"),
+        name: [.customShort("f"), .long], help: ArgumentHelp("Read the contents from a file.", valueName: "path"),
         completion: .file())
     var file: String?
-    @Option(help: ArgumentHelp("Only when it has this version still.", valueName: "version"))
+    @Option(
+        help: ArgumentHelp(
+            "Update the config only if its current version ID is this one (see `config ls`).", valueName: "version"))
     var ifVersion: UInt64?
-    @Flag(help: "Only when it does not exist yet.")
+    @Flag(help: "Fail if the config already exists.")
     var createOnly = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -46,7 +53,7 @@ struct ConfigSet: AsyncParsableCommand {
         if let ifVersion { headers["If-Match"] = "\"\(ifVersion)\"" }
         if createOnly { headers["If-None-Match"] = "*" }
         guard headers.count < 2 else {
-            throw CLIError.usage("--if-version and --create-only exclude one another", hint: "give one of them")
+            throw CLIError.usage("cannot use --if-version with --create-only", hint: "use only one of them")
         }
         let client = global.client(namespace: scope.namespace)
         let answer = try await client.call(ConfigAPI.put, name, body: PutConfigRequest(data: data), headers: headers)
@@ -72,29 +79,29 @@ struct ConfigSet: AsyncParsableCommand {
             if value == nil {
                 value = config.name
             } else if name != option {
-                throw CLIError.usage("two names for one config", hint: "give the name once")
+                throw CLIError.usage("two different config names specified", hint: "specify the name only once")
             }
             name = option
         }
         guard let name, !name.isEmpty else {
-            throw CLIError.usage("which config? its name is missing", hint: "write NAME VALUE, or NAME --file PATH")
+            throw CLIError.usage("no config name specified", hint: "specify NAME VALUE, or NAME --file PATH")
         }
         if let file {
             guard value == nil else {
-                throw CLIError.usage("both a value and --file", hint: "give one of them")
+                throw CLIError.usage("cannot use both a value and --file", hint: "use only one of them")
             }
             return (name, try text(file == "-" ? .standardInput : .file(file), terminal))
         }
         if let value, value != "-" { return (name, value) }
         guard value == "-" || !terminal.isInputTTY else {
-            throw CLIError.usage("what is to be written? the value is missing", hint: "give a value, --file PATH, or -")
+            throw CLIError.usage("no value specified", hint: "specify a value, --file PATH, or - for standard input")
         }
         let data = try text(.standardInput, terminal)
         // A script whose input is closed did not mean to empty it.
         guard value == "-" || !data.isEmpty else {
             throw CLIError.usage(
-                "what is to be written? the value is missing, and standard input is empty",
-                hint: "give a value, --file PATH, or '' for an empty one")
+                "no value specified, and standard input is empty",
+                hint: "specify a value, --file PATH, or '' for an empty config")
         }
         return (name, data)
     }
@@ -102,7 +109,8 @@ struct ConfigSet: AsyncParsableCommand {
     private func text(_ source: InputSource, _ terminal: Terminal) throws -> String {
         let bytes = try terminal.readFile(source, for: "a config", bytesMax: Validation.configBytesMax)
         guard let text = String(validating: bytes, as: UTF8.self) else {
-            throw CLIError(.general, "\(source.name) is not UTF-8 text", hint: "encode it, with base64 for instance")
+            throw CLIError(
+                .general, "\(source.name) is not UTF-8 text", hint: "encode it as text, for example with base64")
         }
         return text
     }

@@ -9,11 +9,11 @@ internal import Transfers
 
 package struct BuildCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "build", abstract: "Build an image from a Dockerfile, for every node.",
+        commandName: "build", abstract: "Build an image from a Dockerfile.",
         discussion: """
-            The work is done by docker, podman, buildah or BuildKit's buildctl, the first
-            that this machine has (HIVEMIND_BUILDER names one); the result is brought in,
-            and the other nodes take it from there.
+            The build uses the first of docker, podman, buildah or BuildKit's buildctl that
+            is installed on this machine. Set HIVEMIND_BUILDER to choose one. The image is
+            imported into the cluster, where every node can use it.
 
             Examples:
               hivemind build -t shop:1.4 .
@@ -22,23 +22,26 @@ package struct BuildCommand: AsyncParsableCommand {
 
     @Option(
         name: [.customShort("t"), .long],
-        help: ArgumentHelp("Name of the image (default the directory's); repeatable.", valueName: "name:tag"))
+        help: ArgumentHelp(
+            "Name and tag of the image (default: the directory's name). Repeatable.", valueName: "name:tag"))
     var tag: [String] = []
     @Option(
         name: [.customShort("f"), .long],
-        help: ArgumentHelp("Dockerfile, where it is not in the directory.", valueName: "path"), completion: .file())
+        help: ArgumentHelp("Path of the Dockerfile (default: Dockerfile in the build context).", valueName: "path"),
+        completion: .file())
     package var file: String?
-    @Option(help: ArgumentHelp("Value for an ARG of the Dockerfile; repeatable.", valueName: "name[=value]"))
+    @Option(help: ArgumentHelp("Set a build argument (ARG in the Dockerfile). Repeatable.", valueName: "name[=value]"))
     var buildArg: [String] = []
-    @Option(help: ArgumentHelp("Stage to stop at.", valueName: "name"))
+    @Option(help: ArgumentHelp("Target build stage.", valueName: "name"))
     package var target: String?
-    @Option(help: ArgumentHelp("Label of the image; repeatable.", valueName: "name=value"))
+    @Option(help: ArgumentHelp("Set a label on the image. Repeatable.", valueName: "name=value"))
     var label: [String] = []
-    @Flag(help: "Make every step anew.")
+    @Flag(help: "Do not use the build cache.")
     var noCache = false
-    @Flag(help: "Ask the registry for newer images that it builds on.")
+    @Flag(help: "Always try to pull newer versions of the base images.")
     package var pull = false
-    @Argument(help: "Directory with the Dockerfile and what it copies.", completion: .directory)
+    @Argument(
+        help: "Build context: the directory with the Dockerfile and the files that it copies.", completion: .directory)
     package var context: String = "."
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") var owner: ImageOwnerOption
@@ -68,8 +71,8 @@ package struct BuildCommand: AsyncParsableCommand {
             if isPlain { name.append(character) } else if !name.isEmpty, name.last != "-" { name.append("-") }
         }
         if name.last == "-" { name.removeLast() }
-        guard !name.isEmpty else { throw .usage("which name is the image to have?", hint: "write -t NAME:TAG") }
-        terminal.note("note: the image is named `\(name):latest` after its directory; -t gives it another name")
+        guard !name.isEmpty else { throw .usage("no image name specified", hint: "add -t NAME:TAG") }
+        terminal.note("note: the image is named `\(name):latest` after its directory; use -t to choose another name")
         return "\(name):latest"
     }
 }

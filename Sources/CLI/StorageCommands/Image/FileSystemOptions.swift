@@ -11,13 +11,14 @@ internal import Transfers
 struct FileSystemOptions: ParsableArguments {
     @Option(
         name: [.customShort("c"), .long],
-        help: ArgumentHelp("Line as in a Dockerfile, as USER www-data; repeatable.", valueName: "line"))
+        help: ArgumentHelp(
+            "Apply a Dockerfile instruction to the image, such as USER www-data. Repeatable.", valueName: "line"))
     var change: [String] = []
     @Option(
         name: [.customShort("m"), .long],
-        help: ArgumentHelp("Remark for the image's history.", valueName: "text"))
+        help: ArgumentHelp("Comment to record in the image's history.", valueName: "text"))
     var message: String?
-    @Option(help: ArgumentHelp("What it runs on (default this machine's).", valueName: "os/arch"))
+    @Option(help: ArgumentHelp("Platform of the image (default: this machine's platform).", valueName: "os/arch"))
     var platform: String?
 
     var isEmpty: Bool { change.isEmpty && message == nil && platform == nil }

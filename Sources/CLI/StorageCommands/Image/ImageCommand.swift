@@ -5,7 +5,7 @@ package struct ImageCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "image", abstract: "Fetch, push and remove images of this node, log in to registries.",
+        commandName: "image", abstract: "Manage images and registry logins.",
         subcommands: [
             ImagePull.self, ImageList.self, ImageInspect.self, ImageHistory.self, ImageTag.self, ImagePush.self,
             ImageSave.self, ImageImport.self, ImageRemove.self, ImagePrune.self, ImageLogin.self,

@@ -8,9 +8,10 @@ internal import Model
 
 struct ImageHistory: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "history", abstract: "Show the steps an image of this node was made in.",
+        commandName: "history", abstract: "Show the build history of an image on this node.",
         discussion:
-            "The last step comes first; -o wide shows each as a whole.\n\nExample:\n  hivemind image history nginx:1.27"
+            "Lists the newest step first. -o wide shows each step in full.\n\nExample:\n  hivemind image history "
+            + "nginx:1.27"
     )
 
     @OptionGroup var image: NameArgument

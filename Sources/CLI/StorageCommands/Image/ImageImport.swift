@@ -11,15 +11,17 @@ internal import Transfers
 
 struct ImageImport: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "import", abstract: "Load images from an archive, or make one of a root file system.",
+        commandName: "import", abstract: "Import images from an archive or a root file system.",
         discussion: """
-            The archive is an OCI or docker archive. With a name behind it, it is the tar
-            file of a root file system, as debootstrap makes one, and becomes an image of
-            one layer. --change says what that runs: CMD, ENTRYPOINT, ENV, EXPOSE, LABEL,
-            USER, VOLUME and WORKDIR, as in a Dockerfile.
+            The file is an OCI or Docker image archive. If you also specify an image name
+            as the second argument, the file is a tar archive of a root file system, such
+            as one from debootstrap, and becomes a single-layer image. Use --change to
+            apply the Dockerfile instructions CMD, ENTRYPOINT, ENV, EXPOSE, LABEL, USER,
+            VOLUME and WORKDIR to it.
 
-            Layers that the node has are not sent, unless the archive is packed or comes by
-            a pipe. --from needs none: it takes an image of docker, podman or buildah.
+            Layers that the node already has are not uploaded, unless the archive is
+            compressed or piped. With --from, no archive is needed: the image is read from
+            docker, podman or buildah.
 
             Examples:
               hivemind image import app.tar
@@ -31,17 +33,19 @@ struct ImageImport: AsyncParsableCommand {
             """)
 
     @Argument(
-        help: "The tar file, also compressed with gzip or zstd; - for standard input.",
+        help: "Tar file, optionally compressed with gzip or zstd, or - for standard input.",
         completion: .file(extensions: ["tar", "gz", "tgz", "zst"]))
     var file: String
-    @Argument(help: "Name of the image that a root file system becomes.")
+    @Argument(help: "Name of the image to create from a root file system.")
     var image: String?
-    @Option(help: ArgumentHelp("Name for an image the archive does not name.", valueName: "ref"))
+    @Option(help: ArgumentHelp("Image name to use if the archive contains none.", valueName: "ref"))
     var name: String?
     @Option(
-        help: ArgumentHelp("Program of this machine whose image is named in place of the file.", valueName: "program"))
+        help: ArgumentHelp(
+            "Import an image from this local tool; the first argument is then an image name instead of a file.",
+            valueName: "program"))
     var from: ImageBuild.Builder?
-    @Option(help: ArgumentHelp("Give up after this time (default 30m).", valueName: "duration"))
+    @Option(help: ArgumentHelp("Timeout of the import (default: 30m).", valueName: "duration"))
     var timeout: String?
     @OptionGroup(title: "Root file systems") var system: FileSystemOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -59,11 +63,13 @@ struct ImageImport: AsyncParsableCommand {
         let chosen: String? = image ?? name
         guard image == nil || name == nil, !isSystem || chosen != nil else {
             throw CLIError.usage(
-                "the image of a root file system has one name", hint: "write `hivemind image import FILE NAME`")
+                "importing a root file system requires exactly one image name",
+                hint: "run `hivemind image import FILE NAME`")
         }
         guard from == nil || !isSystem else {
             throw CLIError.usage(
-                "--from takes an image as it is", hint: "write `hivemind image import IMAGE --from docker`")
+                "cannot use --from with a second name, --change, --message or --platform",
+                hint: "run `hivemind image import IMAGE --from docker`")
         }
         let saved = try from.map { _ in try TemporaryFile("image") }
         defer { saved?.remove() }
@@ -71,7 +77,7 @@ struct ImageImport: AsyncParsableCommand {
         // One that is not there is named by whoever reads it.
         if !isInput, from == nil, access(file, F_OK) == 0 {
             let way = isSystem ? "tar -C \(file) -c . | hivemind image import - NAME" : "docker save IMAGE -o FILE"
-            try TarFile.check(file, as: file, directoryHint: "make an archive of the image: \(way)")
+            try TarFile.check(file, as: file, directoryHint: "create an archive first: \(way)")
         }
         let shown = isInput ? InputSource.standardInput.name : file
         var progress = Progress(terminal: output.terminal)
@@ -89,7 +95,7 @@ struct ImageImport: AsyncParsableCommand {
             ) { progress.update([("", "importing \(shown): \($0)")]) }
         } catch var error as CLIError where error.message.hasPrefix("the archive ") {
             if error.message.hasPrefix("the archive has neither ") {
-                error.hint = "of a root file system make an image by naming it: hivemind image import FILE NAME"
+                error.hint = "to import a root file system, add an image name: hivemind image import FILE NAME"
             }
             // The daemon sees a stream and cannot name the file.
             error.message = "\(shown): \(error.message)"

@@ -8,7 +8,7 @@ internal import Model
 
 struct ImageInspect: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "inspect", abstract: "Show what an image of this node is made of and what it runs.",
+        commandName: "inspect", abstract: "Show details of an image on this node.",
         discussion: """
             Examples:
               hivemind image inspect nginx:1.27
@@ -45,7 +45,7 @@ struct ImageInspect: AsyncParsableCommand {
         add("platform", image.platform)
         add("created", image.createdAt.map { "\($0), \(Format.age($0, now: now) ?? "0 s") ago" })
         add("author", image.author)
-        add("size", "\(Format.bytes(image.sizeBytes)) in \(image.layers.count) layers")
+        add("size", "\(Format.bytes(image.sizeBytes)) in \(plural(image.layers.count, "layer"))")
         add("entrypoint", words(image.entrypoint))
         add("command", words(image.command))
         add("user", image.user)

@@ -8,7 +8,7 @@ package import Model
 
 package struct ImageList: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List the images of this node.",
+        commandName: "ls", abstract: "List the images on this node.",
         discussion: "Example:\n  hivemind image ls", aliases: ["list"])
 
     /// Of Docker, which hides some.

@@ -10,9 +10,10 @@ struct ImageLogin: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "login", abstract: "Log the cluster in to a registry.",
         discussion: """
-            The registry is asked first whether it takes the login. Then every node pulls
-            with it; the cluster keeps it sealed, and nobody is shown it again. With
-            --namespace, or a token bound to one, only that namespace uses the login.
+            The credentials are checked with the registry first. Every node then uses them
+            to pull images. The cluster stores them encrypted and never shows them again.
+            With --namespace, or a token restricted to a namespace, only that namespace
+            uses the login.
 
             Examples:
               hivemind image login -u anna
@@ -22,7 +23,8 @@ struct ImageLogin: AsyncParsableCommand {
     @OptionGroup var argument: RegistryArgument
     @Option(
         name: [.customShort("u"), .long],
-        help: ArgumentHelp("User; <token> where the password is an identity token.", valueName: "user"))
+        help: ArgumentHelp(
+            "User name. Use the literal <token> if the password is an identity token.", valueName: "user"))
     var username: String?
     @Flag(help: "Read the password or access token from standard input.") var passwordStdin = false
     /// As Docker takes it.
@@ -45,15 +47,19 @@ struct ImageLogin: AsyncParsableCommand {
         var username = username ?? ""
         if username.isEmpty {
             guard terminal.canAsk, !passwordStdin else {
-                throw .usage("whose login? the user is missing", hint: "add -u USER")
+                throw .usage("no user name specified", hint: "add -u USER")
             }
-            terminal.writeError(Array("user of \(registry): ".utf8))
+            terminal.writeError(Array("user name for \(registry): ".utf8))
             username = terminal.readLine() ?? ""
         }
         var secret: String
         if let password {
-            guard !passwordStdin else { throw .usage("-p and --password-stdin are two passwords", hint: "give one") }
-            terminal.note("warning: others on this machine can see a password in a command: use --password-stdin")
+            guard !passwordStdin else {
+                throw .usage("cannot use -p with --password-stdin", hint: "use only one of them")
+            }
+            terminal.note(
+                "warning: other users of this machine can see a password on the command line; use "
+                    + "--password-stdin")
             secret = password
         } else if passwordStdin {
             let bytes: [UInt8]
@@ -65,13 +71,14 @@ struct ImageLogin: AsyncParsableCommand {
         } else {
             guard terminal.isInputTTY else {
                 throw .usage(
-                    "the password is missing, and there is no terminal to ask on", hint: "add --password-stdin <FILE")
+                    "no password specified, and cannot prompt for one without a terminal",
+                    hint: "add --password-stdin <FILE")
             }
             terminal.writeError(Array("password or access token: ".utf8))
             secret = terminal.readSecret() ?? ""
         }
         guard !username.isEmpty, !secret.isEmpty else {
-            throw .usage("\(username.isEmpty ? "the user" : "the password") is empty", hint: "nothing was changed")
+            throw .usage("\(username.isEmpty ? "the user name" : "the password") is empty", hint: "nothing was changed")
         }
         return RegistryLoginRequest(username: username, password: Secret(secret))
     }

@@ -7,7 +7,7 @@ internal import Model
 
 struct ImageLogins: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "logins", abstract: "List the registries the cluster is logged in to, without the secrets.",
+        commandName: "logins", abstract: "List registry logins, without their passwords.",
         discussion: "Example:\n  hivemind image logins")
 
     @OptionGroup var watch: WatchOption

@@ -7,9 +7,9 @@ internal import Model
 
 struct ImageLogout: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "logout", abstract: "Take the cluster's login for a registry away.",
+        commandName: "logout", abstract: "Log the cluster out of a registry.",
         discussion: """
-            What runs goes on, and nodes still take from one another what one of them has.
+            Running apps are not affected, and nodes can still copy images from each other.
 
             Example:
               hivemind image logout registry.example:5000

@@ -7,7 +7,8 @@ internal import Console
 struct ImageOwnerOption: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "The namespace that owns it (default: the whole cluster, or a bound token's namespace).", valueName: "ns"))
+            "Namespace that owns the image or login (default: the whole cluster, or the token's namespace if it has "
+                + "one).", valueName: "ns"))
     var namespace: String?
 
     func client(_ global: GlobalOptions) -> Client {

@@ -8,18 +8,18 @@ internal import Parse
 
 struct ImagePull: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "pull", abstract: "Fetch images to this node.",
+        commandName: "pull", abstract: "Pull images to this node.",
         discussion: """
-            Where there is a Compose file, its services can be named as well; without a
-            name all of their images are meant.
+            In a directory with a Compose file, you can also specify service names. Without
+            a name, the images of all its services are pulled.
 
             Example:
               hivemind image pull nginx:1.27
             """)
 
-    @Argument(help: "Names of images.", completion: .custom(completeNames)) var images: [String] = []
+    @Argument(help: "Names of the images to pull.", completion: .custom(completeNames)) var images: [String] = []
     @Option(name: .customLong("name"), help: .hidden) var name: String?
-    @Option(help: ArgumentHelp("Give up after this time (default 30m).", valueName: "duration"))
+    @Option(help: ArgumentHelp("Timeout of each pull (default: 30m).", valueName: "duration"))
     var timeout: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var owner: ImageOwnerOption
@@ -34,13 +34,13 @@ struct ImagePull: AsyncParsableCommand {
         let words = images + [name].compactMap(\.self)
         let own = LocalProject.images(output.terminal, ofEveryProfile: !words.isEmpty)
         guard !words.isEmpty || !own.isEmpty else {
-            throw CLIError.usage("which image? its name is missing", hint: "give it as the first argument")
+            throw CLIError.usage("no image specified", hint: "specify the image as the first argument")
         }
         var seen: Set<String> = []
         let named = words.isEmpty ? own.map(\.image) : words
         return named.map { word in
             guard let image = own.first(where: { $0.service == word })?.image else { return word }
-            if image != word { output.note("`\(word)` is a service here, of \(image)") }
+            if image != word { output.note("service `\(word)` in the Compose file uses image \(image)") }
             return image
         }.filter { seen.insert($0).inserted }
     }

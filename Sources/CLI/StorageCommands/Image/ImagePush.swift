@@ -11,16 +11,18 @@ internal import Transfers
 
 struct ImagePush: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "push", abstract: "Send an image to the cluster, or to a registry.",
+        commandName: "push", abstract: "Push an image to the cluster or to a registry.",
         discussion: """
-            A name without a registry's host is an image of this machine's docker, podman
-            or buildah, and goes to the cluster; so does an archive (*.tar, ./FILE or -).
+            If the name has no registry host, the image is read from docker, podman or
+            buildah on this machine and pushed to the cluster. An archive (*.tar, ./FILE or
+            -) is also pushed to the cluster.
 
-            With a host (docker.io for Docker Hub) or a second name, an image of the node
-            goes to that registry, with the cluster's login (`hivemind image login`). Of an
-            image for several platforms it is the one of this node.
+            If the name has a registry host (docker.io for Docker Hub), or you specify a
+            second name, the node's image is pushed to that registry with the cluster's
+            login (`hivemind image login`). For a multi-platform image, only this node's
+            platform is pushed.
 
-            Layers that are there already are not sent.
+            Layers that the destination already has are skipped.
 
             Examples:
               hivemind push app:1.2
@@ -29,12 +31,16 @@ struct ImagePush: AsyncParsableCommand {
               hivemind image push app:1.2 registry:5000/team/app:1.2
             """)
 
-    @Argument(help: "The image, or an archive.", completion: .custom(completeNames)) var image: String
-    @Argument(help: ArgumentHelp("Where to, when its name does not say that.", valueName: "registry/name:tag"))
+    @Argument(help: "Image or archive to push.", completion: .custom(completeNames)) var image: String
+    @Argument(
+        help: ArgumentHelp("Destination in a registry (default: the image's name).", valueName: "registry/name:tag"))
     var target: String?
-    @Option(help: ArgumentHelp("Take it from this program to the cluster, whatever its name.", valueName: "program"))
+    @Option(
+        help: ArgumentHelp(
+            "Read the image from this local tool and push it to the cluster, even if its name has a registry host.",
+            valueName: "program"))
     var from: ImageBuild.Builder?
-    @Option(help: ArgumentHelp("Give up after this time (default 30m).", valueName: "duration"))
+    @Option(help: ArgumentHelp("Timeout of the push (default: 30m).", valueName: "duration"))
     var timeout: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var owner: ImageOwnerOption
@@ -68,7 +74,8 @@ struct ImagePush: AsyncParsableCommand {
     private func bringIn() async throws {
         guard target == nil else {
             throw CLIError.usage(
-                "--from sends to the cluster, a second name to a registry", hint: "leave one of them out")
+                "cannot use --from, which pushes to the cluster, with a destination in a registry",
+                hint: "use only one of them")
         }
         var verb = try await ImageImport.asyncParse(["-"])
         (verb.file, verb.from, verb.timeout, verb.global) = (image, from, timeout, global)
@@ -78,8 +85,10 @@ struct ImagePush: AsyncParsableCommand {
             do throws(CLIError) { verb.from = try ImageBuild.builder(terminal) } catch {
                 throw CLIError(
                     error.exit,
-                    "`\(image)` names no registry, and no docker, podman or buildah is here to take it from",
-                    hint: "push an archive of it; or, for an image of the node: hivemind push \(image) HOST/NAME:TAG")
+                    "cannot push `\(image)`: it has no registry host, and docker, podman or buildah is not installed "
+                        + "on this machine",
+                    hint: "push an archive instead; or, to push an image from the node to a registry: hivemind "
+                        + "push \(image) HOST/NAME:TAG")
             }
         }
         try await verb.run()

@@ -9,7 +9,9 @@ internal import Model
 struct ImageRemove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rm", abstract: "Remove images from this node.",
-        discussion: "Does not ask: an image can be pulled again.\n\nExample:\n  hivemind image rm nginx:1.27",
+        discussion:
+            "Does not ask for confirmation, because an image can be pulled again.\n\nExample:\n  hivemind image "
+            + "rm nginx:1.27",
         aliases: ["delete"])
 
     @OptionGroup var images: NamesArgument
@@ -24,7 +26,7 @@ struct ImageRemove: AsyncParsableCommand {
         let client = owner.client(global)
         try await EachOf.run(names) { name in
             let reply = try await client.send(ImageAPI.delete, query: [("name", name)])
-            try output.show(json: reply.body, names: [name]) { _ in "image `\(name)` is removed\n" }
+            try output.show(json: reply.body, names: [name]) { _ in "image `\(name)` removed\n" }
         }
         output.next("image ls")
     }

@@ -10,10 +10,10 @@ internal import Transfers
 
 struct ImageSave: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "save", abstract: "Write images of this node to an archive.",
+        commandName: "save", abstract: "Save images from this node to an archive.",
         discussion: """
-            An OCI archive, which `hivemind image import` and `docker load` read. Of an
-            image for several platforms it has the one of this node.
+            Writes an OCI archive, which `hivemind image import` and `docker load` can
+            read. For a multi-platform image, only this node's platform is saved.
 
             Examples:
               hivemind image save app:1.2 -o app.tar
@@ -21,27 +21,28 @@ struct ImageSave: AsyncParsableCommand {
               hivemind image save app:1.2 | docker load
             """)
 
-    @Argument(help: "The images.", completion: .custom(completeNames)) var images: [String]
+    @Argument(help: "Names of the images to save.", completion: .custom(completeNames)) var images: [String]
     @Option(
         name: [.customShort("o"), .long],
-        help: ArgumentHelp("File to write (default -, standard output).", valueName: "file"), completion: .file())
+        help: ArgumentHelp("File to write, or - for standard output.", valueName: "file"), completion: .file())
     var output = "-"
-    @Flag(help: "Replace the file when it is there.") var force = false
+    @Flag(help: "Overwrite the file if it exists.") var force = false
     @OptionGroup(title: "Common") var connection: ConnectionOptions
     @OptionGroup(title: "Common") var owner: ImageOwnerOption
 
     func run() async throws {
         let terminal = Terminal.current
         if let name = images.first(where: { $0.isEmpty || $0.contains(",") }) {
-            throw CLIError.usage("`\(name)` is not an image", hint: "part several images by spaces")
+            throw CLIError.usage("invalid image name `\(name)`", hint: "separate images with spaces")
         }
         guard output != "-" || !terminal.isOutputTTY else {
             throw CLIError.usage(
-                "an archive is nothing for a terminal", hint: "name a file with -o, or pass it on with |")
+                "cannot write an archive to a terminal", hint: "specify a file with -o, or redirect the output")
         }
         let path = terminal.absolutePath(output)
         guard force || output == "-" || access(path, F_OK) != 0 else {
-            throw CLIError(.conflict, "`\(path)` is there already", hint: "name another file, or add --force")
+            throw CLIError(
+                .conflict, "`\(path)` already exists", hint: "specify another file, or add --force to overwrite it")
         }
         let client = owner.client(connection.global)
         let write = terminal.writeData
@@ -61,6 +62,6 @@ struct ImageSave: AsyncParsableCommand {
             target?.discard()
             throw error
         }
-        if output != "-" { terminal.note("\(Format.bytes(count)) are in `\(output)`") }
+        if output != "-" { terminal.note("saved \(Format.bytes(count)) to `\(output)`") }
     }
 }

@@ -9,17 +9,17 @@ internal import Transfers
 
 struct ImageTag: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "tag", abstract: "Give an image of this node another name.",
+        commandName: "tag", abstract: "Add a name (tag) to an image on this node.",
         discussion: """
-            From then on the new name means this image in the whole cluster, as after an
-            import: no registry is asked about it.
+            The new name refers to this image in the whole cluster. As with an imported
+            image, the name is not looked up in a registry.
 
             Example:
               hivemind image tag app:1.2 registry:5000/team/app:1.2
             """)
 
-    @Argument(help: "The image.", completion: .custom(completeNames)) var source: String
-    @Argument(help: "Its new name.") var target: String
+    @Argument(help: "Existing name of the image.", completion: .custom(completeNames)) var source: String
+    @Argument(help: "New name for the image.") var target: String
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var owner: ImageOwnerOption
 
@@ -28,7 +28,7 @@ struct ImageTag: AsyncParsableCommand {
         let image = try await owner.client(global).call(
             ImageAPI.tag, body: TagImageRequest(image: source, target: target))
         try output.show(json: image.body, names: [image.value.name]) { _ in
-            "`\(source.printable)` is also `\(image.value.name.printable)`\n"
+            "tagged `\(source.printable)` as `\(image.value.name.printable)`\n"
         }
         output.next(PushWay(target) == .registry ? "image push \(target)" : "app deploy NAME --image \(target)")
     }

@@ -5,7 +5,7 @@ internal import Model
 
 /// The registry a verb is about; Docker Hub where none is named, as for Docker.
 struct RegistryArgument: ParsableArguments {
-    @Argument(help: "Host of the registry, with its port if it has one (default docker.io).")
+    @Argument(help: "Registry host, with an optional port (default: docker.io).")
     var registry: String?
 
     /// Its canonical name.

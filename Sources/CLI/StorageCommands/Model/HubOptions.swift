@@ -6,7 +6,8 @@ internal import Model
 
 /// On verbs that ask a hub of models.
 struct HubOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("Address of the hub (HF_ENDPOINT; default https://huggingface.co).", valueName: "url"))
+    @Option(
+        help: ArgumentHelp("URL of the model hub (default: HF_ENDPOINT, or https://huggingface.co).", valueName: "url"))
     var endpoint: String?
 
     /// Nil leaves it to the daemon.
@@ -28,11 +29,13 @@ struct HubOptions: ParsableArguments {
 struct FileOptions: ParsableArguments {
     @Option(
         parsing: .singleValue,
-        help: ArgumentHelp("Only files like this, `*.safetensors`; may be repeated.", valueName: "glob"))
+        help: ArgumentHelp(
+            "Include only files that match this pattern, such as `*.safetensors`. Repeatable.", valueName: "glob"))
     var include: [String] = []
 
     @Option(
-        parsing: .singleValue, help: ArgumentHelp("No files like this; may be repeated.", valueName: "glob"))
+        parsing: .singleValue,
+        help: ArgumentHelp("Exclude files that match this pattern. Repeatable.", valueName: "glob"))
     var exclude: [String] = []
 
     var included: [String]? { include.isEmpty ? nil : include }

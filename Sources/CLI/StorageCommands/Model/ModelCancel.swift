@@ -8,7 +8,7 @@ internal import Model
 
 struct ModelCancel: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "cancel", abstract: "Stop fetching a model, and remove what is there of it.",
+        commandName: "cancel", abstract: "Cancel a model download and delete its files.",
         discussion: "Example:\n  hivemind model cancel qwen3-0-6b")
 
     @OptionGroup var model: NameArgument
@@ -21,7 +21,7 @@ struct ModelCancel: AsyncParsableCommand {
         let reply = try await global.client(namespace: scope.namespace)
             .send(WeightsAPI.delete, name, query: [("unfinished", "true")])
         try output.show(json: reply.body, names: [name]) { _ in
-            "model `\(name)` is not fetched, its volumes are deleted\n"
+            "download of model `\(name)` cancelled and its volumes deleted\n"
         }
         output.next("model ls")
     }

@@ -5,7 +5,7 @@ package struct ModelCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "model", abstract: "Install models from a hub, and serve them.",
+        commandName: "model", abstract: "Download and serve AI models.",
         subcommands: [
             ModelSearch.self, ModelInfo.self, ModelRefresh.self, ModelInstall.self, ModelList.self, ModelVerify.self,
             ModelUsage.self, ModelCancel.self, ModelRemove.self, ModelPrune.self, ModelServeInit.self,

@@ -8,19 +8,20 @@ internal import Model
 
 struct ModelInfo: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "info", abstract: "Show an installed model, or one of a hub and nodes with room for it.",
+        commandName: "info", abstract: "Show details of an installed model or a hub model.",
         discussion: """
-            A name is that of an installed model, OWNER/NAME is what a hub has. How a
-            served model is says `hivemind model status`.
+            Specify NAME for an installed model, or OWNER/NAME for a model on the hub. For
+            a hub model, the output also shows which nodes have enough disk space and GPU
+            memory. For the state of a served model, run `hivemind model status`.
 
             Examples:
               hivemind model info Qwen/Qwen3-0.6B
               hivemind model info qwen3-0-6b
             """)
 
-    @Argument(help: "OWNER/NAME of a hub, or the name of an installed model.")
+    @Argument(help: "Name of an installed model, or OWNER/NAME of a model on the hub.")
     var model: String?
-    @Option(help: ArgumentHelp("Branch, tag or commit on the hub (default main).", valueName: "revision"))
+    @Option(help: ArgumentHelp("Branch, tag or commit on the hub (default: main).", valueName: "revision"))
     var revision: String?
     @OptionGroup var files: FileOptions
     @OptionGroup var hub: HubOptions
@@ -32,7 +33,7 @@ struct ModelInfo: AsyncParsableCommand {
 
     private func showOnce() async throws {
         guard let model, !model.isEmpty else {
-            throw CLIError.usage("which model? none is given", hint: "write `hivemind model info OWNER/NAME`")
+            throw CLIError.usage("no model specified", hint: "run `hivemind model info OWNER/NAME`")
         }
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
@@ -41,7 +42,7 @@ struct ModelInfo: AsyncParsableCommand {
             || files.excluded != nil
         guard isOfHub else { return try await showInstalled(model, client, output) }
         guard !watch.watch else {
-            throw CLIError.usage("--watch is for an installed model, not one of a hub", hint: "leave it out")
+            throw CLIError.usage("--watch works only with an installed model", hint: "remove --watch")
         }
         let request = HubModelRequest(
             model: model, revision: revision, include: files.included, exclude: files.excluded,
@@ -56,9 +57,9 @@ struct ModelInfo: AsyncParsableCommand {
         var block = Block()
         block.add("model", view.model)
         block.add("revision", "\(view.revision), commit \(view.commit.prefix(12))")
-        block.add("access", view.isGated ? "gated: its owner decides who gets it" : "open")
+        block.add("access", view.isGated ? "gated: requires approval from the model's owner" : "open")
         block.add("license", view.license)
-        block.add("size", "\(Format.bytes(view.sizeBytes)) in \(view.files.count) files")
+        block.add("size", "\(Format.bytes(view.sizeBytes)) in \(plural(view.files.count, "file"))")
         block.add("gpu memory", view.gpuMemoryBytes.map { "about \(Format.bytes($0)), more with a long context" })
         block.add("files", ModelText.files(view.files))
         block.add("nodes", nodes(view))
@@ -85,7 +86,7 @@ struct ModelInfo: AsyncParsableCommand {
     }
 
     private static func verdict(_ isEnough: Bool) -> Cell {
-        isEnough ? Cell("enough", .good) : Cell("too little", .bad)
+        isEnough ? Cell("enough", .good) : Cell("not enough", .bad)
     }
 
     private func showInstalled(_ name: String, _ client: Client, _ output: Output) async throws {
@@ -95,8 +96,8 @@ struct ModelInfo: AsyncParsableCommand {
         {
             throw CLIError(
                 .notFound, error.message,
-                hint: "`hivemind model ls` shows what is installed, `model status` what is served; on a hub write "
-                    + "OWNER/NAME, or add --revision main where it has no owner")
+                hint: "run `hivemind model ls` for installed models, or `model status` for served models; for a "
+                    + "hub model, specify OWNER/NAME, or add --revision main if it has no owner")
         }
         let view = found.value
         try output.show(json: found.body, names: [name]) { style in
@@ -106,7 +107,7 @@ struct ModelInfo: AsyncParsableCommand {
             block.add("model", view.model)
             block.add("revision", "\(view.revision), commit \(view.commit.prefix(12))")
             block.add("hub", view.endpoint)
-            block.add("size", "\(Format.bytes(view.sizeBytes)) in \(view.fileCount) files")
+            block.add("size", "\(Format.bytes(view.sizeBytes)) in \(plural(view.fileCount, "file"))")
             block.add("age", Format.age(view.createdAt, now: output.terminal.now()))
             block.add("volumes", ModelText.volumes(view))
             block.add("files", ModelText.files(view.files ?? []))

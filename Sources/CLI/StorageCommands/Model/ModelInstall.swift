@@ -8,44 +8,49 @@ internal import Model
 
 struct ModelInstall: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "install", abstract: "Bring the files of a model into a volume.",
+        commandName: "install", abstract: "Download a model's files into a volume.",
         discussion: """
-            The volume is called model-NAME, on the node with the most room, or on the one
-            you name. With several nodes there is one on each, model-NAME-1, model-NAME-2…;
-            the first is fetched from the hub and the others are copied from it, and so is
-            what any other volume of the cluster has. What broke off goes on where it was,
-            also after a restart. Ctrl-C ends the waiting, not the fetching. Run again, it
-            fetches what is missing or damaged. It is a job, NAME.install, for
-            `hivemind job ls`, `watch`, `logs`, `cancel` and `retry`.
+            The volume is named model-NAME and is created on the node with the most free
+            disk space, or on the node that you specify. With several nodes, each gets its
+            own volume: model-NAME-1, model-NAME-2 and so on. The first is downloaded from
+            the hub, and the others are copied from it. Files that another volume in the
+            cluster already has are also copied instead of downloaded.
 
-            A model that its owner gives to some people only takes their token in the
-            variable HF_TOKEN. The cluster keeps it, encrypted, until all files are there.
+            An interrupted download resumes, even after a restart. Ctrl-C stops the wait,
+            but the download continues. Run the command again to download missing or
+            damaged files. The download is a job named NAME.install, so you can use
+            `hivemind job ls`, `watch`, `logs`, `cancel` and `retry` on it.
 
-            `hivemind model init --weights NAME` begins to serve it.
+            A gated model requires an access token in the HF_TOKEN environment variable.
+            The cluster stores the token encrypted until the download is complete.
+
+            To serve the model, start with `hivemind model init --weights NAME`.
 
             Examples:
               hivemind model install Qwen/Qwen3-0.6B
               hivemind model install Qwen/Qwen3-0.6B --include '*.safetensors' --include '*.json' --node alpha --node beta
             """)
 
-    @Argument(help: "OWNER/NAME on the hub.")
+    @Argument(help: "Model to download, as OWNER/NAME on the hub.")
     var model: String?
-    @Option(help: ArgumentHelp("Branch, tag or commit (default main).", valueName: "revision"))
+    @Option(help: ArgumentHelp("Branch, tag or commit on the hub (default: main).", valueName: "revision"))
     var revision: String?
     @OptionGroup var files: FileOptions
-    @Option(help: ArgumentHelp("What it is called here (default: like on the hub).", valueName: "name"))
+    @Option(
+        help: ArgumentHelp(
+            "Name of the installed model (default: derived from its name on the hub).", valueName: "name"))
     var name: String?
-    @Option(parsing: .singleValue, help: ArgumentHelp("Where to; may be repeated.", valueName: "node"))
+    @Option(parsing: .singleValue, help: ArgumentHelp("Node to install the model on. Repeatable.", valueName: "node"))
     var node: [String] = []
     @OptionGroup var hub: HubOptions
-    @Flag(help: "Do not wait until all files are there.")
+    @Flag(help: "Do not wait for the download to finish.")
     var noWait = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
         guard let model, !model.isEmpty else {
-            throw CLIError.usage("which model? none is given", hint: "write `hivemind model install OWNER/NAME`")
+            throw CLIError.usage("no model specified", hint: "run `hivemind model install OWNER/NAME`")
         }
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
@@ -60,17 +65,18 @@ struct ModelInstall: AsyncParsableCommand {
             let last = try await watch.follow(first, isOver: { !$0.isUnderWay }, lines: { watch.installing($0) })
             guard let last else {
                 throw CLIError(
-                    .interrupted, "stopped waiting; model `\(first.value.name)` goes on being fetched",
-                    hint: "hivemind model info \(first.value.name) shows how far it is, `model cancel` ends it")
+                    .interrupted, "stopped waiting; the download of model `\(first.value.name)` continues",
+                    hint: "run `hivemind model info \(first.value.name)` to see the progress, or `model cancel` to "
+                        + "cancel the download")
             }
             view = last
             try Self.check(view.value)
         }
         let result = view.value
         try output.show(json: view.body, names: [result.name]) { _ in
-            guard result.isReady else { return "model `\(result.name)` is being fetched\n" }
+            guard result.isReady else { return "model `\(result.name)` is downloading\n" }
             let places = result.volumes.map { "`\($0.volume)` on `\($0.node)`" }.joined(separator: ", ")
-            return "model `\(result.name)` is in volume\(result.volumes.count == 1 ? "" : "s") \(places)\n"
+            return "model `\(result.name)` installed in volume\(result.volumes.count == 1 ? "" : "s") \(places)\n"
         }
         output.next(result.isReady ? ModelText.serve(result) : "model info \(result.name)")
     }
@@ -79,7 +85,7 @@ struct ModelInstall: AsyncParsableCommand {
         guard let failed = view.volumes.first(where: { $0.phase == .failed }) else { return }
         throw CLIError(
             .general,
-            "volume `\(failed.volume)` on `\(failed.node)` did not get all files: \(failed.reason?.message ?? "")",
-            hint: failed.reason?.hint ?? "run it again: what is there stays")
+            "download to volume `\(failed.volume)` on `\(failed.node)` failed: \(failed.reason?.message ?? "")",
+            hint: failed.reason?.hint ?? "run the command again to resume the download")
     }
 }

@@ -8,19 +8,19 @@ internal import Model
 
 struct ModelPrune: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "prune", abstract: "Remove models that failed, and those that no app uses.",
+        commandName: "prune", abstract: "Remove failed and unused models.",
         discussion: """
-            What an app needs to go back to an earlier release stays, and so does what is
-            being fetched. What goes is listed before it asks.
+            Keeps models that an app needs for a rollback and models that are still
+            downloading. Lists the models to remove, then asks for confirmation.
 
             Examples:
               hivemind model prune
               hivemind model prune --dry-run
             """)
 
-    @Flag(help: "Only list what would go.")
+    @Flag(help: "List the models that would be removed, without removing them.")
     var dryRun = false
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask.")
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
     var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
@@ -41,14 +41,14 @@ struct ModelPrune: AsyncParsableCommand {
         guard !unused.isEmpty, !dryRun else {
             let answer = Array(try JSON.encode(ItemList(items: unused, index: found.value.index)))
             return try output.show(json: answer, names: unused.map(\.name)) {
-                unused.isEmpty ? "there is nothing to remove\n" : table.rendered($0)
+                unused.isEmpty ? "nothing to remove\n" : table.rendered($0)
             }
         }
         if !output.format.isForPrograms {
             output.terminal.writeError(Array(table.rendered(Style(usesColor: output.terminal.usesErrorColor)).utf8))
         }
         try output.terminal.confirm(
-            "remove \(unused.count == 1 ? "this model" : "these \(unused.count) models") for ever", yes: yes)
+            "permanently remove \(unused.count == 1 ? "this model" : "these \(unused.count) models")", yes: yes)
         var removed: [WeightsView] = []
         for model in unused {
             do {
@@ -57,7 +57,7 @@ struct ModelPrune: AsyncParsableCommand {
                 removed.append(model)
             } catch let error as CLIError where error.exit == .conflict || error.exit == .notFound {
                 // Used or removed meanwhile.
-                output.note("note: model `\(model.name)` stays: \(error.message.printable)")
+                output.note("note: model `\(model.name)` was not removed: \(error.message.printable)")
             }
         }
         let answer = Array(try JSON.encode(ItemList(items: removed, index: found.value.index)))

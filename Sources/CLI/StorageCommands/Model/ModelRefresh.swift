@@ -7,18 +7,18 @@ internal import Model
 
 struct ModelRefresh: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "refresh", abstract: "Ask a hub again what nodes keep of its answers.",
+        commandName: "refresh", abstract: "Refresh the cached model information from a hub.",
         discussion: """
-            Nodes keep what a hub said last, and `model search` and `model info` show it
-            while the hub is silent. This renews it: of the models named, or of all that
-            the node which answers was asked about.
+            Nodes cache the hub's responses, and `model search` and `model info` use the
+            cache when the hub is unreachable. This command refreshes the specified models,
+            or everything that the connected node has cached.
 
             Examples:
               hivemind model refresh
               hivemind model refresh Qwen/Qwen3-0.6B
             """)
 
-    @Argument(help: "OWNER/NAME on the hub; all that are known when left out.")
+    @Argument(help: "Models to refresh, as OWNER/NAME (default: all cached models).")
     var models: [String] = []
     @OptionGroup var hub: HubOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -41,16 +41,18 @@ struct ModelRefresh: AsyncParsableCommand {
         }
         let shown = table
         try output.show(json: found.body, names: items.map(\.question)) { shown.rendered($0) }
-        if items.isEmpty { output.note("note: no answer of this hub is kept yet") }
+        if items.isEmpty { output.note("note: nothing is cached for this hub yet") }
         let failed = items.filter { $0.reason != nil }
         guard let reason = failed.first?.reason else { return }
         throw CLIError(
-            .general, "\(failed.count) of \(items.count) answers were not renewed: \(reason.message)",
-            hint: reason.hint ?? "run it again")
+            .general,
+            "cannot refresh \(failed.count) of \(plural(items.count, "cache entry", "cache entries")): "
+                + "\(reason.message)",
+            hint: reason.hint ?? "run the command again")
     }
 
     private static func answer(_ item: HubRefreshView) -> Cell {
         if item.reason != nil { return Cell(item.answeredAt == nil ? "none" : "old", .bad) }
-        return Cell(item.isNew ? "new" : "as before", .good)
+        return Cell(item.isNew ? "new" : "unchanged", .good)
     }
 }

@@ -8,16 +8,17 @@ internal import Model
 
 struct ModelRemove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rm", abstract: "Remove an installed model with its volumes.",
+        commandName: "rm", abstract: "Remove an installed model and its volumes.",
         discussion: """
-            One that is served is ended first: `hivemind model delete`.
+            If the model is being served, first stop serving it with
+            `hivemind model delete`.
 
             Example:
               hivemind model rm qwen3-0-6b
             """, aliases: ["uninstall"])
 
     @OptionGroup var model: NameArgument
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask.")
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
     var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
@@ -31,7 +32,8 @@ struct ModelRemove: AsyncParsableCommand {
         if !yes, output.terminal.canAsk {
             let view = try await client.call(WeightsAPI.get, name)
             size =
-                ", \(Format.bytes(view.value.sizeBytes)) in \(view.value.volumes.map { "`\($0.volume)`" }.joined(separator: ", "))"
+                " (\(Format.bytes(view.value.sizeBytes)) in "
+                + "\(view.value.volumes.map { "`\($0.volume)`" }.joined(separator: ", ")))"
         }
         try output.terminal.confirm("remove model `\(name)`\(size)", yes: yes)
         let reply: APIReply
@@ -40,9 +42,10 @@ struct ModelRemove: AsyncParsableCommand {
         {
             throw CLIError(
                 .notFound, error.message,
-                hint: "`hivemind model ls` shows what is installed; a served one ends with `hivemind model delete`")
+                hint: "run `hivemind model ls` to list installed models; to delete a served model, use `hivemind "
+                    + "model delete`")
         }
-        try output.show(json: reply.body, names: [name]) { _ in "model `\(name)` is removed\n" }
+        try output.show(json: reply.body, names: [name]) { _ in "model `\(name)` removed\n" }
         output.next("model ls")
     }
 }

@@ -8,29 +8,30 @@ internal import Model
 
 struct ModelSearch: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "search", abstract: "Search models on a hub, the most used first.",
+        commandName: "search", abstract: "Search for models on a hub, most downloaded first.",
         discussion: """
-            A node asks the hub, so that only nodes have to reach it. While the hub is
-            silent, it shows what a node was told last.
+            The search runs on a node, so only nodes need access to the hub. If the hub is
+            unreachable, cached results are shown.
 
             Examples:
               hivemind model search qwen3
               hivemind model search embedding --limit 50
             """)
 
-    @Argument(help: "Words to look for.")
+    @Argument(help: "Search terms.")
     var query: [String] = []
-    @Option(help: ArgumentHelp("Show so many (default 20, at most 100).", valueName: "number"))
+    @Option(help: ArgumentHelp("Maximum number of results, up to 100 (default: 20).", valueName: "number"))
     var limit: Int?
     @OptionGroup var hub: HubOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
 
     func run() async throws {
         guard !query.isEmpty else {
-            throw CLIError.usage("search for what? no word is given", hint: "write `hivemind model search qwen3`")
+            throw CLIError.usage("no search term specified", hint: "run, for example, `hivemind model search qwen3`")
         }
         guard (1...100).contains(limit ?? 20) else {
-            throw CLIError.usage("--limit \(limit ?? 0) is not within 1 to 100", hint: "search for more words")
+            throw CLIError.usage(
+                "invalid --limit \(limit ?? 0): expected 1 to 100", hint: "add search terms to narrow the results")
         }
         let output = try global.result()
         let request = HubSearchRequest(

@@ -8,7 +8,7 @@ internal import Model
 
 struct ModelServeActivate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "activate", abstract: "Run a model that was deactivated.",
+        commandName: "activate", abstract: "Start a deactivated model.",
         discussion: "Example:\n  hivemind model activate chat")
 
     @OptionGroup var model: NameArgument

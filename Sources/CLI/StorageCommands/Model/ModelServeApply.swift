@@ -8,13 +8,13 @@ internal import Model
 
 struct ModelServeApply: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "apply", abstract: "Serve a model as its definition says.",
+        commandName: "apply", abstract: "Create or update a served model from a definition.",
         discussion: """
-            A changed model comes in beside the one that answers, and takes its place once
-            it is ready; with --canary it gets a share of the requests first, until
-            `hivemind model promote`. One that was deactivated is active again.
+            A new version starts next to the running one and replaces it when it is ready.
+            With --canary, it gets only a share of the requests until you run
+            `hivemind model promote`. A deactivated model is activated again.
 
-            Loading takes as long as it takes: --timeout only ends the waiting.
+            --timeout limits only how long the command waits; the model continues to load.
 
             Examples:
               hivemind model apply -f chat.yaml
@@ -24,7 +24,8 @@ struct ModelServeApply: AsyncParsableCommand {
     @OptionGroup var source: ModelServeFileOption
     @Option(
         help: ArgumentHelp(
-            "So many replicas get the new version until it is promoted: 10% or 2.", valueName: "share"))
+            "Deploy the new version as a canary to this many replicas, such as 10% or 2, until it is promoted.",
+            valueName: "share"))
     var canary: String?
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -58,12 +59,14 @@ struct ModelServeApply: AsyncParsableCommand {
         } catch var error as CLIError {
             // The API advises verbs of apps; what a model has its definition says, and would say again at the next change.
             if canary != nil, model.replicas < 2, error.hint?.contains("app scale") == true {
-                error.hint = "leave --canary out, or write `replicas: 2` into the definition"
+                error.hint = "remove --canary, or set `replicas: 2` in the definition"
             }
             throw await ImageProblem.deployError(error, app: model.name, client: client)
         }
         let outcome = RolloutOutcome(client: client, output: output, app: model.name, verb: "deploy")
         try await outcome.finish(answer, wait: wait, started: started)
-        if !wait.isNotWaiting { output.note("ask it: hivemind model call \(model.name) TEXT\(output.context)") }
+        if !wait.isNotWaiting {
+            output.note("to send a prompt: hivemind model call \(model.name) TEXT\(output.context)")
+        }
     }
 }

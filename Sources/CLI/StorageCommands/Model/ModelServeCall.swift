@@ -9,10 +9,10 @@ internal import Parse
 
 struct ModelServeCall: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "call", abstract: "Ask a model, and print its answer as it comes.",
+        commandName: "call", abstract: "Send a prompt to a model and stream the response.",
         discussion: """
-            Goes the way of all clients: POST /openai/v1/chat/completions of the node, or
-            embeddings with --embed.
+            Uses the same API as other clients: POST /openai/v1/chat/completions on the
+            node, or the embeddings endpoint with --embed.
 
             Examples:
               hivemind model call chat "Why is the sky blue?"
@@ -21,9 +21,9 @@ struct ModelServeCall: AsyncParsableCommand {
             """)
 
     @Argument(help: "Name of the model.") var name: String
-    @Argument(help: "What it is asked, or - for standard input.") var text: String
-    @Option(help: ArgumentHelp("What it is told before.", valueName: "text")) var system: String?
-    @Flag(help: "Print the text as a vector: a list of numbers, from a model of embeddings.") var embed = false
+    @Argument(help: "Prompt to send, or - for standard input.") var text: String
+    @Option(help: ArgumentHelp("System prompt.", valueName: "text")) var system: String?
+    @Flag(help: "Print the embedding vector of the text. Requires an embedding model.") var embed = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
@@ -45,7 +45,7 @@ struct ModelServeCall: AsyncParsableCommand {
         if text == "-" { question = try TextFile.text(try terminal.readFile(.standardInput), name: "standard input") }
         guard !embed || system == nil else {
             throw CLIError.usage(
-                "--embed asks for a vector, and --system is for a model that talks", hint: "leave one out")
+                "cannot use --embed with --system, which is for chat models", hint: "use only one of them")
         }
         if embed { return try await showVector(of: question, client, output) }
         let isWhole = output.format.isForPrograms
@@ -74,7 +74,7 @@ struct ModelServeCall: AsyncParsableCommand {
             }
             return true
         }
-        if ended == nil { throw CLIError(.interrupted, "the answer was broken off") }
+        if ended == nil { throw CLIError(.interrupted, "the response was interrupted") }
     }
 
     private static func request(_ endpoint: Endpoint<RawBody, RawBody>, _ body: some Sequence<UInt8>, _ client: Client)
@@ -99,8 +99,8 @@ struct ModelServeCall: AsyncParsableCommand {
         guard reply.isSuccess else { throw ModelServeAnswer.error(reply.body, status: reply.status, isTalk: false) }
         guard let vector = try? JSON.decode(Vectors.self, from: Data(reply.body)).data.first?.embedding else {
             throw CLIError(
-                .general, "what model `\(name)` answers is no vector",
-                hint: "see it with -o json; models that talk are asked without --embed")
+                .general, "model `\(name)` did not return an embedding vector",
+                hint: "add -o json to see the response; for a chat model, remove --embed")
         }
         try output.show(json: reply.body, names: [name]) { _ in
             "[\(vector.map { "\($0)" }.joined(separator: ", "))]\n"
@@ -138,9 +138,10 @@ struct ModelServeAnswer: Sendable {
         let chunk: Chunk
         do { chunk = try JSON.decode(Chunk.self, from: Data(text.utf8)) } catch {
             throw CLIError(
-                .general, "the model's answer cannot be understood: \(error)", hint: "see `hivemind model status`")
+                .general, "cannot parse the model's response: \(error)",
+                hint: "run `hivemind model status` to check the model")
         }
-        if let failure = chunk.error { throw CLIError(.general, failure.message ?? "the model broke off") }
+        if let failure = chunk.error { throw CLIError(.general, failure.message ?? "the model returned an error") }
         let piece = (chunk.choices ?? []).compactMap { $0.delta?.content ?? $0.message?.content }.joined()
         if let last = piece.last { isLineOpen = last != "\n" }
         guard isSafe else { return piece }
@@ -155,9 +156,10 @@ struct ModelServeAnswer: Sendable {
         let mayEmbed: Bool = isTalk && isMute(body, status: status)
         return CLIError(
             Client.exitStatus(code: nil, status: status),
-            message ?? "the model was asked and answered with status \(status)",
+            message ?? "the model responded with status \(status)",
             hint:
-                "`hivemind model status` says how models are\(mayEmbed ? "; one of embeddings is asked with --embed" : "")"
+                "run `hivemind model status` to check the "
+                + "model\(mayEmbed ? "; for an embedding model, add --embed" : "")"
         )
     }
 

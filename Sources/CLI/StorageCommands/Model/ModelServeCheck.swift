@@ -23,12 +23,13 @@ struct ModelServeCheck: Sendable {
         let model = file.definition
         guard file.faults.isEmpty, let profile = model.profile else { return file.report }
         var items = file.report.items
-        items.append(Item("port", .pass, "\(profile.port), and \(profile.health) tells when it is ready"))
+        items.append(Item("port", .pass, "\(profile.port), with readiness check \(profile.health)"))
         items.append(
             model.context.map { Item("context", .pass, "\($0) tokens") }
                 ?? Item(
-                    "context", .warn, "as long as the model allows, which may take more memory than there is",
-                    hint: "say how many tokens are needed: context: 8192"))
+                    "context", .warn,
+                    "not set: the model's maximum is used, which may need more memory than is available",
+                    hint: "set the context length in tokens, for example context: 8192"))
         items += try await weights(of: model)
         let placed = try await place(model)
         items += placed.items
@@ -41,7 +42,7 @@ struct ModelServeCheck: Sendable {
     /// Each volume that it needs has to be there: one that is not would be made, and be empty.
     func weights(of model: ServedModelDefinition) async throws -> [Item] {
         guard let name = model.volumeName else {
-            return model.fetch.map { [Item("weights", .pass, "the runtime fetches `\($0)` by itself")] } ?? []
+            return model.fetch.map { [Item("weights", .pass, "the runtime downloads `\($0)` automatically")] } ?? []
         }
         let names =
             ReplicaVolumes.isOwn(name)
@@ -62,7 +63,7 @@ struct ModelServeCheck: Sendable {
             let all = missing.prefix(5).map { "`\($0)`" }.joined(separator: ", ")
             return [
                 Item(
-                    "weights", .fail, "there is no volume \(all)\(missing.count > 5 ? " and others" : "")",
+                    "weights", .fail, "no volume \(all)\(missing.count > 5 ? " and others" : "")",
                     hint: Self.advice(model, installed))
             ]
         }
@@ -76,8 +77,10 @@ struct ModelServeCheck: Sendable {
         if let memory = model.memoryBytes, memory < size, model.devices.isEmpty, model.gpus == nil {
             return [
                 Item(
-                    "weights", .warn, "they have \(Format.bytes(size)), and the model may use \(Format.bytes(memory))",
-                    hint: "give it more memory, or weights that are smaller")
+                    "weights", .warn,
+                    "the weights are \(Format.bytes(size)), but the model's memory limit is "
+                        + "\(Format.bytes(memory))",
+                    hint: "raise the memory limit, or use smaller weights")
             ]
         }
         return [Item("weights", .pass, "\(Format.bytes(size)) in volume `\(names[0])` on `\(first.node)`")]
@@ -93,16 +96,17 @@ struct ModelServeCheck: Sendable {
 
     /// What to do where a volume is missing.
     private static func advice(_ model: ServedModelDefinition, _ installed: [WeightsView]) -> String {
-        guard let weights = model.weights else { return "`hivemind volume ls` shows what there is" }
+        guard let weights = model.weights else { return "run `hivemind volume ls` to list the volumes" }
         let end = "-\(ReplicaVolumes.placeholder)"
         let name = weights.hasSuffix(end) ? String(weights.dropLast(end.count)) : weights
         guard let known = installed.first(where: { $0.name == name }) else {
-            return "install them first: hivemind model install OWNER/NAME --name \(name)"
+            return "install the weights first: hivemind model install OWNER/NAME --name \(name)"
         }
         let count = known.volumes.count
         return ModelText.isShared(known)
-            ? "`\(name)` is in one volume: write weights: \(name)"
-            : "`\(name)` is in \(count) volumes, one a replica: write weights: \(name)\(end) and up to replicas: \(count)"
+            ? "`\(name)` is installed in a single volume; use weights: \(name)"
+            : "`\(name)` is installed in \(plural(count, "volume")), one per replica; use weights: \(name)\(end) and "
+                + "at most replicas: \(count)"
     }
 
     /// What an installed model lacks, while it is on its way or for good.
@@ -118,7 +122,7 @@ struct ModelServeCheck: Sendable {
         if let volume = model.volumes.first(where: { $0.phase != .ready && isFound($0, of: model) }) {
             return Item(
                 "weights", .fail, "volume `\(volume.volume)` does not have all files of model `\(model.name)`",
-                hint: "hivemind model info \(model.name) says how far it is, or why not")
+                hint: "run `hivemind model info \(model.name)` to see the download's progress or error")
         }
         guard served.file != nil || served.runtime != ServedModelRuntime.custom else { return nil }
         let whole = try await client.call(WeightsAPI.get, model.name)
@@ -130,7 +134,8 @@ struct ModelServeCheck: Sendable {
         let likely = paths.filter { $0.hasSuffix(".gguf") }
         return Item(
             "weights", .fail, "model `\(model.name)` has no file `\(file)`",
-            hint: "it has \((likely.isEmpty ? paths : likely).prefix(5).joined(separator: ", "))")
+            hint: "use one of its files, such as "
+                + "\((likely.isEmpty ? paths : likely).prefix(5).joined(separator: ", "))")
     }
 
     /// Names tell it. Whoever chose the image or the file may know better, and is only warned.
@@ -142,8 +147,8 @@ struct ModelServeCheck: Sendable {
         let more: String = paths.count > 5 ? " and others" : ""
         let endings: String = WeightsFile.endings.joined(separator: ", ")
         return Item(
-            "weights", verdict, "model `\(name)` has no weights that \(profile.title) reads in \(some)\(more)",
-            hint: "install files that end in one of \(endings); other formats want runtime: custom")
+            "weights", verdict, "model `\(name)` has no weights that \(profile.title) can read among \(some)\(more)",
+            hint: "install files that end in one of \(endings); for other formats, use runtime: custom")
     }
 
     // MARK: - Image and node
@@ -161,7 +166,7 @@ struct ModelServeCheck: Sendable {
             let request = PutAppRequest(services: [try model.service()])
             plan = try await DeployPlan(app: model.name, request: request).ask(client).value
         } catch let error as CLIError where error.exit == .permission {
-            return ([Item("node", .warn, "whoever asks may not plan: \(error.message)", hint: error.hint)], [])
+            return ([Item("node", .warn, "no permission to check placement: \(error.message)", hint: error.hint)], [])
         } catch let error as CLIError where error.exit == .usage || error.exit == .conflict {
             return ([Item("node", .fail, error.message, hint: error.hint)], [])
         }
@@ -177,12 +182,14 @@ struct ModelServeCheck: Sendable {
             items.append(
                 Item(
                     "node", .fail,
-                    "no node for \(service.unplaced) of \(model.replicas)\(service.reason.map { ": \($0.message)" } ?? "")",
+                    "no node is available for \(service.unplaced) of "
+                        + "\(plural(model.replicas, "replica"))\(service.reason.map { ": \($0.message)" } ?? "")",
                     hint: service.reason?.hint
-                        ?? "a new version wants room beside the old one, unless it says order: stop-first"))
+                        ?? "free enough resources to run the new version next to the old one, or set order: "
+                        + "stop-first"))
         } else {
             items.append(
-                Item("node", .pass, nodes.isEmpty ? "none is needed" : "room on \(nodes.joined(separator: ", "))"))
+                Item("node", .pass, nodes.isEmpty ? "no node is needed" : "fits on \(nodes.joined(separator: ", "))"))
         }
         return (items, nodes)
     }
@@ -198,8 +205,8 @@ struct ModelServeCheck: Sendable {
             return profile.wantsDevice && model.gpus == nil
                 ? [
                     Item(
-                        "devices", .warn, "\(profile.title) is made for GPUs, and none is named",
-                        hint: "ask for some: resources: {gpus: 1}")
+                        "devices", .warn, "\(profile.title) is designed for GPUs, but the definition requests none",
+                        hint: "request a GPU with resources: {gpus: 1}")
                 ] : []
         }
         var own: String?
@@ -209,11 +216,11 @@ struct ModelServeCheck: Sendable {
         }
         let others = nodes.filter { $0 != own }
         guard !nodes.isEmpty, others.isEmpty else {
-            let places = others.isEmpty ? "its node" : others.joined(separator: ", ")
+            let places = others.isEmpty ? "the model's node" : others.joined(separator: ", ")
             return [
                 Item(
-                    "devices", .warn, "whether \(places) has them cannot be seen from here",
-                    hint: "validate it on that node, by its socket")
+                    "devices", .warn, "cannot check the devices of \(places) from this machine",
+                    hint: "run the command on that node, using its local socket")
             ]
         }
         let missing = model.devices.filter { !ModelServeDevices(files: files).has(DeviceSpec(source: $0)) }
@@ -222,8 +229,8 @@ struct ModelServeCheck: Sendable {
             Item(
                 "devices", .fail, "this node has no device `\(first)`",
                 hint: DeviceSpec(source: first).isNamed
-                    ? "make its specification: nvidia-ctk cdi generate --output=/etc/cdi/nvidia.yaml"
-                    : "look for it below /dev")
+                    ? "generate its CDI specification: nvidia-ctk cdi generate --output=/etc/cdi/nvidia.yaml"
+                    : "check the device's path under /dev")
         ]
     }
 }

@@ -8,9 +8,9 @@ internal import Model
 
 struct ModelServeDeactivate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "deactivate", abstract: "End the replicas of a model and keep its definition and weights.",
+        commandName: "deactivate", abstract: "Stop a model but keep its definition and weights.",
         discussion: """
-            Its memory and devices are free again once they have ended.
+            The model's memory and devices are released when its replicas have stopped.
 
             Example:
               hivemind model deactivate chat
@@ -34,12 +34,12 @@ struct ModelServeDeactivate: AsyncParsableCommand {
             let watch = RolloutWatch(client: client, app: name, terminal: terminal, timeout: timeout, started: started)
             guard let ended = try await terminal.untilInterrupted({ try await watch.stopped() }) else {
                 throw CLIError(
-                    .interrupted, "stopped waiting; the replicas of `\(name)` go on ending",
+                    .interrupted, "stopped waiting; the replicas of `\(name)` are still stopping",
                     hint: "watch them with `hivemind ps \(name)\(output.context)`")
             }
             answer = ended
         }
-        let result = wait.isNotWaiting ? "is being deactivated" : "is not active"
+        let result = wait.isNotWaiting ? "is being deactivated" : "deactivated"
         try output.show(json: answer.body, names: [name]) { _ in "model `\(name)` \(result)\n" }
         output.next("model activate \(name)")
     }

@@ -8,16 +8,16 @@ internal import Model
 
 struct ModelServeDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Serve a model no more; its weights stay.",
+        commandName: "delete", abstract: "Delete a served model but keep its weights.",
         discussion: """
-            `hivemind model rm` removes installed weights.
+            To remove installed weights, run `hivemind model rm`.
 
             Example:
               hivemind model delete chat --yes
             """)
 
     @OptionGroup var model: NameArgument
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask.")
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
     var yes = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -30,7 +30,7 @@ struct ModelServeDelete: AsyncParsableCommand {
         let client = global.client(namespace: scope.namespace)
         let timeout = try wait.deadline()
         let known = try await ModelServeApp.find(name, client)
-        try terminal.confirm("serve model `\(name)` no more", yes: yes)
+        try terminal.confirm("delete served model `\(name)`", yes: yes)
         let started = terminal.elapsed()
         let reply = try await client.send(AppAPI.delete, name)
         if !wait.isNotWaiting {
@@ -41,14 +41,14 @@ struct ModelServeDelete: AsyncParsableCommand {
             }
             guard isGone == true else {
                 throw CLIError(
-                    .interrupted, "stopped waiting; the removal of `\(name)` goes on",
+                    .interrupted, "stopped waiting; the deletion of `\(name)` continues",
                     hint: "watch it with `hivemind model status\(output.context)`")
             }
         }
-        let result = wait.isNotWaiting ? "is being deleted" : "is deleted"
+        let result = wait.isNotWaiting ? "is being deleted" : "deleted"
         try output.show(json: reply.body, names: [name]) { _ in "model `\(name)` \(result)\n" }
         if let volume = known.label.volume {
-            output.note("its weights stay in volume \(volume); `hivemind model rm` removes installed ones")
+            output.note("its weights remain in volume \(volume); run `hivemind model rm` to remove installed weights")
         }
     }
 }

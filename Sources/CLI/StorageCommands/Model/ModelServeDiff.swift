@@ -8,10 +8,11 @@ internal import Model
 
 struct ModelServeDiff: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "diff", abstract: "Show what `model apply` would change, and change nothing.",
+        commandName: "diff", abstract: "Show the changes that `model apply` would make.",
         discussion: """
-            What of the model differs from the one that is there, where it would run, and
-            whether clients notice. Values of variables are hidden.
+            Shows how the definition differs from the served model, where it would run, and
+            whether clients would be affected. Nothing is changed. Values of environment
+            variables are hidden.
 
             Example:
               hivemind model diff -f chat.yaml

@@ -9,7 +9,7 @@ internal import Model
 
 struct ModelServeInit: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "init", abstract: "Print the definition of a served model, to be changed.",
+        commandName: "init", abstract: "Print a template for a model definition.",
         discussion: """
             Examples:
               hivemind model init > chat.yaml
@@ -18,11 +18,12 @@ struct ModelServeInit: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "What serves it: \(ModelServeInit.names.joined(separator: ", ")) (default llama.cpp).", valueName: "name"))
+            "Inference server: \(ModelServeInit.names.joined(separator: ", ")) (default: llama.cpp).", valueName: "name"
+        ))
     var runtime: String?
-    @Option(help: ArgumentHelp("Installed model, as `hivemind model ls` calls it.", valueName: "name"))
+    @Option(help: ArgumentHelp("Installed model to serve, as listed by `hivemind model ls`.", valueName: "name"))
     var weights: String?
-    @Option(help: ArgumentHelp("The file of it that is meant, for llama.cpp.", valueName: "path"))
+    @Option(help: ArgumentHelp("Weights file to load from the installed model (for llama.cpp).", valueName: "path"))
     var file: String?
     // A command that was suggested has them.
     @OptionGroup(visibility: .hidden) var global: GlobalOptions
@@ -34,12 +35,12 @@ struct ModelServeInit: AsyncParsableCommand {
         let runtime = runtime ?? "llama.cpp"
         guard Self.names.contains(runtime) else {
             throw CLIError.usage(
-                "there is no runtime `\(runtime)`", hint: "use one of \(Self.names.joined(separator: ", "))")
+                "unknown runtime `\(runtime)`", hint: "use one of \(Self.names.joined(separator: ", "))")
         }
         if runtime == "ollama", weights != nil || file != nil {
             throw CLIError.usage(
-                "Ollama fetches its models by itself",
-                hint: "leave out --weights and --file, or use llama.cpp with a GGUF file")
+                "cannot use --weights or --file with Ollama, which downloads its own models",
+                hint: "remove --weights and --file, or use llama.cpp with a GGUF file")
         }
         var chosen: String? = file
         let needsFile: Bool = ServedModelRuntime.all.contains { $0.name == runtime && $0.needsFile }
@@ -56,59 +57,60 @@ struct ModelServeInit: AsyncParsableCommand {
             let found = try await global.client(namespace: scope.namespace)
                 .call(WeightsAPI.get, name)
             if let first = ModelText.ggufFiles(found.value).first { return first }
-            why = "model `\(name)` has no GGUF file, and may want another --runtime"
+            why = "model `\(name)` has no GGUF file and may need another --runtime"
         } catch let error as CLIError {
             why = error.message
         }
-        Terminal.current.note("note: `file` is only an example: \(why.printable)")
+        Terminal.current.note("note: the value of `file` is a placeholder: \(why.printable)")
         return nil
     }
 
     /// A definition that is whole but for the names in it.
     static func text(_ runtime: String, weights: String? = nil, file: String? = nil) -> String {
         let source =
-            "weights: \(yaml(weights ?? "my-model"))  # as `hivemind model ls` calls them; or `volume: NAME`"
+            "weights: \(yaml(weights ?? "my-model"))  # a name from `hivemind model ls`; or use `volume: NAME`"
         let profile = ServedModelRuntime.all.first { $0.name == runtime }
         var lines = [
-            "# A model that Hivemind serves. Check it with `hivemind model validate -f FILE`, run it with `model apply -f FILE`.",
-            "name: chat  # clients ask for it by this name",
+            "# A Hivemind model definition. Check it with `hivemind model validate -f FILE`, run it with `model "
+                + "apply -f FILE`.",
+            "name: chat  # the model name that clients request",
             "runtime: \(runtime)",
         ]
         switch runtime {
         case "ollama":
             lines += [
-                "fetch: llama3.2:3b  # as `ollama pull` knows it",
-                "cache: ollama  # volume that keeps it",
+                "fetch: llama3.2:3b  # the name used by `ollama pull`",
+                "cache: ollama  # volume that stores the download",
             ]
         case ServedModelRuntime.custom:
             lines += [
                 "image: registry.example.com/my-server:1.0",
-                "command: [--model, \"{model}\", --port, \"{port}\"]  # {name} and {context} are known, too",
-                "port: 8080  # of OpenAI's API, below /v1",
-                "health: /health  # answers with 200 once requests are",
+                "command: [--model, \"{model}\", --port, \"{port}\"]  # {name} and {context} are also available",
+                "port: 8080  # port of the OpenAI API, under /v1",
+                "health: /health  # returns 200 when the server is ready",
                 source,
-                "mount: /models  # where they are in the container",
+                "mount: /models  # path of the weights in the container",
             ]
         default:
             lines.append(source)
             if profile?.needsFile == true || file != nil {
-                lines.append("file: \(yaml(file ?? "model.gguf"))  # the one that is meant among them")
+                lines.append("file: \(yaml(file ?? "model.gguf"))  # the weights file to load")
             }
             let example = runtime == "llama.cpp" ? "ggml-org/gemma-3-4b-it-GGUF" : "Qwen/Qwen3-0.6B"
-            lines.append("# fetch: \(example)  # in place of weights: the runtime gets it by itself")
+            lines.append("# fetch: \(example)  # instead of weights: the runtime downloads the model")
         }
         lines += [
-            "context: 8192  # tokens of a conversation",
-            "replicas: 1  # on several nodes each has its own weights: my-model-{replica}",
+            "context: 8192  # context length in tokens",
+            "replicas: 1  # on several nodes, each replica needs its own weights: my-model-{replica}",
             profile?.wantsDevice == true
-                ? "resources: {cpus: 4, memory: 8g, gpus: 1}  # GPUs are its own"
-                : "resources: {cpus: 4, memory: 8g}  # gpus: 1 is one of its own",
-            "# devices: [nvidia.com/gpu=all]  # in place of gpus: shared with others",
-            "# order: stop-first  # where a new version has no room beside the old one",
-            "# load_time: 30m  # so long a replica may take until it answers",
+                ? "resources: {cpus: 4, memory: 8g, gpus: 1}  # GPUs are exclusive to each replica"
+                : "resources: {cpus: 4, memory: 8g}  # add gpus: 1 for an exclusive GPU",
+            "# devices: [nvidia.com/gpu=all]  # instead of gpus: share GPUs with other apps",
+            "# order: stop-first  # if a new version does not fit next to the old one",
+            "# load_time: 30m  # maximum time for a replica to become ready",
             "# env: {LOG_LEVEL: debug}",
-            "# secrets: {HF_TOKEN: hugging-face}  # variable: name of the secret",
-            "# arguments: [--flag, value]  # for the runtime",
+            "# secrets: {HF_TOKEN: hugging-face}  # environment variable: secret name",
+            "# arguments: [--flag, value]  # extra arguments for the runtime",
         ]
         return lines.joined(separator: "\n")
     }

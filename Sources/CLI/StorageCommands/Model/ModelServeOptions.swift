@@ -12,7 +12,7 @@ internal import Projects
 struct ModelServeFileOption: ParsableArguments {
     @Option(
         name: [.customShort("f"), .long],
-        help: ArgumentHelp("Definition of the model, or - for standard input.", valueName: "file"),
+        help: ArgumentHelp("Model definition file, or - for standard input.", valueName: "file"),
         completion: .file(extensions: ["yaml", "yml"]))
     var file: String
 
@@ -57,8 +57,9 @@ struct ModelServeApp: Sendable {
             where error.exit == .notFound
         {
             throw CLIError(
-                .notFound, "no model `\(name)` is served",
-                hint: "`hivemind model status` lists those that are, `hivemind model ls` installed ones")
+                .notFound, "no served model `\(name)`",
+                hint: "run `hivemind model status` to list served models, or `hivemind model ls` to list installed "
+                    + "models")
         }
         guard let model = ModelServeApp(answer.value) else { throw noModel(name) }
         return model
@@ -66,7 +67,7 @@ struct ModelServeApp: Sendable {
 
     static func noModel(_ name: String) -> CLIError {
         CLIError(
-            .conflict, "app `\(name)` is there and is no model",
-            hint: "give the model another name; `hivemind model status` lists models")
+            .conflict, "app `\(name)` exists but is not a model",
+            hint: "use another model name; run `hivemind model status` to list served models")
     }
 }

@@ -8,10 +8,10 @@ internal import Model
 
 struct ModelServePromote: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "promote", abstract: "Bring a new version of a model to all replicas.",
+        commandName: "promote", abstract: "Promote a model's canary to all replicas.",
         discussion: """
-            For one that `model apply --canary` brought to some of them.
-            `hivemind app abort NAME` goes back instead.
+            Completes a rollout started with `model apply --canary`. To roll back instead,
+            run `hivemind app abort NAME`.
 
             Example:
               hivemind model promote chat

@@ -8,9 +8,10 @@ internal import Model
 
 struct ModelServeStatus: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "status", abstract: "Show served models: version, state, replicas, address, and why not.",
+        commandName: "status", abstract: "Show the status of served models.",
         discussion: """
-            Weights that are installed are shown by `hivemind model ls` and `model info`.
+            Shows each model's version, state, replicas and address, and the reason if it
+            is not ready. For installed weights, run `hivemind model ls` or `model info`.
 
             Examples:
               hivemind model status

@@ -7,11 +7,11 @@ internal import Model
 
 struct ModelServeValidate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "validate", abstract: "Check the definition of a model before anything moves.",
+        commandName: "validate", abstract: "Check a model definition without applying it.",
         discussion: """
-            Looks at the file, the weights, the image, devices, and whether a node has
-            room. Ends with 2 when something fails; a warning does not keep a model from
-            running.
+            Checks the file, the weights, the image, the devices, and whether a node has
+            enough resources. Exits with code 2 if a check fails. A warning does not
+            prevent the model from running.
 
             Example:
               hivemind model validate -f chat.yaml

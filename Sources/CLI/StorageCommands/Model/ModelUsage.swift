@@ -7,7 +7,7 @@ internal import Model
 
 struct ModelUsage: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "usage", abstract: "Show what installed models take of the disk of each node.",
+        commandName: "usage", abstract: "Show the disk usage of installed models on each node.",
         discussion: """
             Example:
               hivemind model usage

@@ -8,10 +8,10 @@ internal import Model
 
 struct ModelVerify: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "verify", abstract: "Read all files of a model again and compare their digests.",
+        commandName: "verify", abstract: "Verify the checksums of a model's files.",
         discussion: """
-            On every node that has them. Files that are damaged or gone are fetched by
-            `model install`, once more and by themselves.
+            Reads all files on every node that has them. Run `model install` again to
+            download only the damaged or missing files.
 
             Example:
               hivemind model verify qwen3-0-6b
@@ -41,13 +41,13 @@ struct ModelVerify: AsyncParsableCommand {
         }
         guard let last else {
             throw CLIError(
-                .interrupted, "stopped waiting; the nodes go on checking",
-                hint: "hivemind model info \(name) shows the result")
+                .interrupted, "stopped waiting; the verification continues on the nodes",
+                hint: "run `hivemind model info \(name)` to see the result")
         }
         try Self.check(last.value)
         let checked = last.value.volumes.count { $0.check != nil }
         try output.show(json: last.body, names: [name]) { _ in
-            "all \(last.value.fileCount) files of `\(name)` are as they should be in \(checked) volume\(checked == 1 ? "" : "s")\n"
+            "verified \(plural(last.value.fileCount, "file")) of model `\(name)` in \(plural(checked, "volume"))\n"
         }
     }
 
@@ -57,16 +57,17 @@ struct ModelVerify: AsyncParsableCommand {
             if let damaged = volume.check?.damaged, !damaged.isEmpty {
                 let names = damaged.prefix(5).map { "`\($0)`" }.joined(separator: ", ")
                 throw CLIError(
-                    .general, "\(damaged.count) files in \(place) are damaged or gone: \(names)",
-                    hint: "fetch them again: hivemind model install \(view.model) --name \(view.name)")
+                    .general, "\(place) has \(plural(damaged.count, "damaged or missing file")): \(names)",
+                    hint: "download the files again: hivemind model install \(view.model) --name \(view.name)")
             }
             if let reason = volume.check?.reason {
                 throw CLIError(
-                    .general, "\(place) was not checked: \(reason.message)", hint: reason.hint ?? "run it again")
+                    .general, "cannot verify \(place): \(reason.message)", hint: reason.hint ?? "run the command again")
             }
         }
         guard view.volumes.allSatisfy({ $0.check == nil }) else { return }
         throw CLIError(
-            .general, "no node says what came of the check", hint: "one may have started again; run it again")
+            .general, "no node reported a verification result", hint: "a node may have restarted; run the command again"
+        )
     }
 }

@@ -5,6 +5,6 @@ package struct SecretCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "secret", abstract: "Keep passwords and keys for apps, sealed.",
+        commandName: "secret", abstract: "Manage secrets (encrypted passwords and keys).",
         subcommands: [SecretSet.self, SecretList.self, SecretInfo.self, SecretDelete.self])
 }

@@ -8,11 +8,11 @@ internal import Model
 
 struct SecretDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Delete a secret that no app uses, with all its versions.",
+        commandName: "delete", abstract: "Delete unused secrets with all their versions.",
         discussion: "Example:\n  hivemind secret delete db-password --yes", aliases: ["rm"])
 
     @OptionGroup var secrets: NamesArgument
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask.")
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
     var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -30,7 +30,7 @@ struct SecretDelete: AsyncParsableCommand {
         try output.terminal.confirm("delete \(kind) \(EachOf.list(names))", yes: yes)
         try await EachOf.run(names) { name in
             let reply = try await client.send(SecretAPI.delete, name)
-            try output.show(json: reply.body, names: [name]) { _ in "secret `\(name)` is deleted\n" }
+            try output.show(json: reply.body, names: [name]) { _ in "secret `\(name)` deleted\n" }
         }
         output.next("secret ls")
     }

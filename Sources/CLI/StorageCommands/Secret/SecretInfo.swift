@@ -8,7 +8,7 @@ internal import Model
 
 struct SecretInfo: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "info", abstract: "Show the versions of a secret and which apps have them.",
+        commandName: "info", abstract: "Show a secret's versions and the apps that use them.",
         discussion: "Example:\n  hivemind secret info db-password")
 
     @OptionGroup var secrets: NamesArgument

@@ -7,7 +7,7 @@ internal import Model
 
 struct SecretList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "ls", abstract: "List secrets, without what they say.",
+        commandName: "ls", abstract: "List secrets, without their values.",
         discussion: "Example:\n  hivemind secret ls", aliases: ["list"])
 
     @OptionGroup var watch: WatchOption

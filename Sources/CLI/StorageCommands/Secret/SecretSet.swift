@@ -8,15 +8,16 @@ internal import Model
 
 struct SecretSet: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "set", abstract: "Write a secret from a file, a command, input or the terminal.",
+        commandName: "set", abstract: "Create or update a secret.",
         discussion: """
-            At most 500 KiB of any bytes, kept as they are: the line end that `echo` writes
-            belongs to the secret, the Enter that ends what you type on the terminal does
-            not. Nobody is shown it again.
+            The value comes from a file, a command, standard input or a prompt. It can be
+            up to 500 KiB of any bytes and is stored exactly: the newline that `echo` adds
+            is part of the secret, but the Enter key at the prompt is not. The value is
+            never shown again.
 
-            Apps that use it get the new version at once, one task after the other, and go
-            back to the one before when they do not get well with it; then this ends with
-            8. A value that it has already changes nothing.
+            Apps that use the secret are updated immediately, one task at a time. If an app
+            becomes unhealthy, it rolls back to the previous version and the command exits
+            with code 8. Setting the same value again changes nothing.
 
             Examples:
               hivemind secret set db-password
@@ -29,11 +30,13 @@ struct SecretSet: AsyncParsableCommand {
     /// To refuse it without repeating it.
     @Argument(help: .hidden) var value: [String] = []
     @Option(
-        name: [.customShort("f"), .long], help: ArgumentHelp("Read it from a file.", valueName: "path"),
+        name: [.customShort("f"), .long], help: ArgumentHelp("Read the value from a file.", valueName: "path"),
         completion: .file())
     var file: String?
     @Option(
-        help: ArgumentHelp("Take what a shell command prints on this machine within a minute.", valueName: "command"))
+        help: ArgumentHelp(
+            "Use the output of a shell command as the value. The command runs on this machine and must finish "
+                + "within a minute.", valueName: "command"))
     var fromCommand: String?
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -45,11 +48,11 @@ struct SecretSet: AsyncParsableCommand {
         // Docker's way to say standard input.
         guard value.isEmpty || value == ["-"] else {
             throw CLIError.usage(
-                "a secret is not given as an argument, which others on this machine can see",
-                hint: "leave it out to be asked for it, or use --file or standard input")
+                "cannot pass a secret's value as an argument, because other users of this machine could see it",
+                hint: "omit the value to be prompted for it, or use --file or standard input")
         }
         guard fromCommand == nil || file == nil && value.isEmpty else {
-            throw CLIError.usage("--from-command does not go with --file or `-`", hint: "leave one of them out")
+            throw CLIError.usage("cannot use --from-command with --file or `-`", hint: "use only one of them")
         }
         let name = try secret.required("secret"), timeout = try wait.deadline()
         let output = try global.result(namespace: scope.namespace)

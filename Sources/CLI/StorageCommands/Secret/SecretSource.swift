@@ -15,13 +15,13 @@ struct SecretSource {
     /// What it printed, exactly. Blocks the thread.
     func read() throws(CLIError) -> [UInt8] {
         let pipe: ProgramPipe
-        do { pipe = try ProgramPipe() } catch { throw Self.fault("cannot be run: \(error)") }
+        do { pipe = try ProgramPipe() } catch { throw Self.fault("could not be started: \(error)") }
         // Without a terminal: a question for a password fails at once.
         let start = ProgramStart(
             "/bin/sh", ["-c", command], environment: environment,
             files: [1: .open(pipe.writer), 2: .open(STDERR_FILENO)], company: .session)
         let pid: Int32
-        do throws(ProgramFault) { pid = try start.begin() } catch { throw Self.fault("cannot be run: \(error)") }
+        do throws(ProgramFault) { pid = try start.begin() } catch { throw Self.fault("could not be started: \(error)") }
         pipe.closeWriter()
         let result: (output: [UInt8], code: Int32)
         do throws(CLIError) { result = try follow(pid, pipe) } catch {
@@ -29,7 +29,7 @@ struct SecretSource {
             _ = ProgramStart.wait(for: pid)
             throw error
         }
-        guard result.code == 0 else { throw Self.fault("ended with \(result.code)") }
+        guard result.code == 0 else { throw Self.fault("exited with code \(result.code)") }
         guard result.output.contains(where: { !" \t\r\n".utf8.contains($0) }) else {
             throw Self.fault("printed nothing")
         }
@@ -49,12 +49,13 @@ struct SecretSource {
                 usleep(2_000)
             }
         }
-        throw Self.fault("did not end within \(limit.components.seconds) s", exit: .timeout)
+        throw Self.fault("did not finish within \(limit.components.seconds) s", exit: .timeout)
     }
 
     private static func fault(_ what: String, exit: CLIExitStatus = .general) -> CLIError {
         CLIError(
-            exit, "the command of --from-command \(what)",
-            hint: "nothing was changed; it has to print the secret and end with 0, without asking anything")
+            exit, "the command in --from-command \(what)",
+            hint: "nothing was changed; the command must print the secret and exit with code 0, without prompting "
+                + "for input")
     }
 }

@@ -5,6 +5,6 @@ package struct SystemCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "system", abstract: "See what lies on the disks of nodes, and remove what nobody needs.",
+        commandName: "system", abstract: "Show disk usage and remove unused data.",
         subcommands: [SystemDiskUse.self, SystemPrune.self])
 }

@@ -7,10 +7,11 @@ internal import Model
 
 struct SystemDiskUse: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "df", abstract: "Show what images, containers, volumes and logs take on each node.",
+        commandName: "df", abstract: "Show the disk usage of each node.",
         discussion: """
-            UNUSED is what no app needs, neither as it is nor to go back to an earlier
-            release. Layers that images share count for each of them.
+            Shows the space used by images, containers, volumes and logs. UNUSED counts the
+            items that no app needs, either now or for a rollback. A layer shared by
+            several images is counted once for each image.
 
             Example:
               hivemind system df
@@ -46,7 +47,7 @@ struct SystemDiskUse: AsyncParsableCommand {
             return table.rendered(style)
         }
         for silent in disks.value.silent ?? [] {
-            output.note("note: node `\(silent.node)` does not tell what its disk has: \(silent.why)")
+            output.note("note: cannot get the disk usage of node `\(silent.node)`: \(silent.why)")
         }
         let items = disks.value.items
         if items.contains(where: { $0.volumes.unusedCount > 0 }) {

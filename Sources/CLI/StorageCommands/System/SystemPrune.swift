@@ -8,18 +8,18 @@ internal import Model
 
 struct SystemPrune: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "prune", abstract: "Remove images, and with --volumes data, that nobody needs.",
+        commandName: "prune", abstract: "Remove unused images and, optionally, volumes.",
         discussion: """
-            On every node. What an app needs stays, also to go back to an earlier release;
-            files and logs of containers go by themselves with their tasks. What goes is
-            listed before it asks.
+            Runs on every node. Keeps everything that an app needs, either now or for a
+            rollback. Container files and logs are deleted automatically with their tasks.
+            Lists the items to remove, then asks for confirmation.
 
             Examples:
               hivemind system prune
               hivemind system prune --volumes --dry-run
             """)
 
-    @Flag(help: "Also volumes that no app mounts, with their data.")
+    @Flag(help: "Also delete volumes that no app mounts, including their data.")
     var volumes = false
     @OptionGroup var prune: PruneOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -29,9 +29,9 @@ struct SystemPrune: AsyncParsableCommand {
 
 struct ImagePrune: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "prune", abstract: "Remove images that no app needs, on every node.",
+        commandName: "prune", abstract: "Remove unused images from all nodes.",
         discussion: """
-            Those of earlier releases that an app can go back to stay.
+            Keeps the images that an app needs for a rollback to an earlier release.
 
             Example:
               hivemind image prune
@@ -44,9 +44,9 @@ struct ImagePrune: AsyncParsableCommand {
 }
 
 struct PruneOptions: ParsableArguments {
-    @Flag(help: "Only list what would go.")
+    @Flag(help: "List the items that would be removed, without removing them.")
     var dryRun = false
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask.")
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
     var yes = false
     /// What Docker needs to be told, and this one does anyway.
     @Flag(name: .shortAndLong, help: .hidden) var all = false
@@ -62,12 +62,12 @@ struct PruneOptions: ParsableArguments {
         list.items.removeAll { !isWanted($0) }
         let items = list.items
         for silent in found.value.silent ?? [] {
-            output.note("note: node `\(silent.node)` does not tell what it has, nothing goes there: \(silent.why)")
+            output.note("note: skipping node `\(silent.node)`, which did not report its unused data: \(silent.why)")
         }
         if dryRun || items.isEmpty {
             let isAll = items.count == found.value.items.count
             try output.show(json: isAll ? found.body : Array(JSON.encode(list)), names: items.map(\.name)) {
-                items.isEmpty ? "there is nothing to remove\n" : Self.table(items).rendered($0)
+                items.isEmpty ? "nothing to remove\n" : Self.table(items).rendered($0)
             }
             return
         }
@@ -75,14 +75,16 @@ struct PruneOptions: ParsableArguments {
             output.terminal.writeError(
                 Array(Self.table(items).rendered(Style(usesColor: output.terminal.usesErrorColor)).utf8))
         }
-        try output.terminal.confirm("remove \(Self.summary(items)) for ever", yes: yes)
+        try output.terminal.confirm("permanently remove \(Self.summary(items))", yes: yes)
         let gone = try await client.call(SystemAPI.prune, body: PruneRequest(items: items), timeout: .seconds(1800))
         let removed = gone.value.items.filter { $0.refusal == nil }
         try output.show(json: gone.body, names: removed.map(\.name)) { _ in
             removed.isEmpty ? "nothing was removed\n" : "removed \(Self.summary(removed))\n"
         }
         for item in gone.value.items {
-            if let why = item.refusal { output.note("note: \(item.kind.rawValue) `\(item.name)` stays: \(why)") }
+            if let why = item.refusal {
+                output.note("note: \(item.kind.rawValue) `\(item.name)` was not removed: \(why)")
+            }
         }
     }
 
@@ -105,7 +107,7 @@ struct PruneOptions: ParsableArguments {
                 return [
                     Cell(item.kind.rawValue), Cell(item.node), Cell(Format.bytes(item.sizeBytes)),
                     Cell(isOfDefault ? item.name : "\(item.namespace ?? "")/\(item.name)"),
-                    Cell(item.isImported == true ? "imported: no registry gives it back" : nil),
+                    Cell(item.isImported == true ? "imported: cannot be pulled again" : nil),
                 ]
             })
     }

@@ -17,7 +17,9 @@ struct BackupNow: Sendable {
         let pause = VolumePause(client: client, terminal: output.terminal, volume: volume)
         let (users, size) = try await pause.look()
         if !stops, order.before == nil, let app = users.first?.text {
-            output.note("note: `\(app)` goes on writing to it; --stop stops it meanwhile")
+            output.note(
+                "note: `\(app)` may write to the volume during the backup; add --stop to stop it until the "
+                    + "backup is done")
         }
         let (progress, faults) = (CopyProgress(output, "written", total: size), CopyFaults())
         let code: Int? = try await pause.without(stops ? users : []) { [client, volume] in
@@ -27,12 +29,16 @@ struct BackupNow: Sendable {
         }
         let json = progress.end()
         guard let code else {
-            throw CLIError(.interrupted, "the backup was broken off", hint: "nothing of it is left; run it again")
+            throw CLIError(
+                .interrupted, "the backup was interrupted",
+                hint: "the partial backup was deleted; run the command again")
         }
-        guard code == 0 else { throw faults.error(hint: "no backup was made") }
+        guard code == 0 else { throw faults.error(hint: "no backup was created") }
         let outcome = try progress.result(VolumeBackupOutcome.self, json)
         let file = outcome.file
-        try output.show(json: json, names: [file.path]) { _ in "\(Format.bytes(file.bytes)) are in `\(file.path)`\n" }
+        try output.show(json: json, names: [file.path]) { _ in
+            "backed up \(Format.bytes(file.bytes)) to `\(file.path)`\n"
+        }
         if let reason = outcome.reason { throw CLIError(.general, reason.message, hint: reason.hint) }
         output.next("volume backup \(volume) --test")
     }
@@ -46,7 +52,9 @@ struct BackupNow: Sendable {
                 SessionClient.Streams(output: progress.take, errorOutput: faults.add))
         }
         let json = progress.end()
-        guard let code else { throw CLIError(.interrupted, "the test was broken off", hint: "run it again") }
+        guard let code else {
+            throw CLIError(.interrupted, "the restore test was interrupted", hint: "run the command again")
+        }
         guard code == 0 else { throw faults.error(hint: "try another backup: hivemind volume backup ls \(volume)") }
         let proof = try progress.result(VolumeProof.self, json)
         try output.show(json: json, names: [proof.path]) { _ in
@@ -54,12 +62,13 @@ struct BackupNow: Sendable {
         }
         if let reason = proof.reason {
             throw CLIError(
-                .general, reason.message, hint: reason.hint ?? "try another one: hivemind volume backup ls \(volume)")
+                .general, reason.message, hint: reason.hint ?? "try another backup: hivemind volume backup ls \(volume)"
+            )
         }
     }
 
     static func text(_ proof: VolumeProof) -> String {
-        "\(proof.entries) files and directories, \(Format.bytes(proof.bytes))"
-            + (proof.isCompared ? ", every byte as it was written" : "")
+        "\(plural(proof.entries, "file or directory", "files and directories")), \(Format.bytes(proof.bytes))"
+            + (proof.isCompared ? ", all contents verified" : "")
     }
 }

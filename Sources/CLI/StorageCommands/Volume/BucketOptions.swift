@@ -8,14 +8,17 @@ internal import Model
 /// What opens a bucket or a repository of restic, and where a bucket is. Said once, the cluster knows it for that
 /// place.
 struct BucketOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("Secret with a bucket's keys or a repository's password.", valueName: "secret"))
+    @Option(
+        help: ArgumentHelp(
+            "Secret that contains the bucket's access keys or the restic repository's password.", valueName: "secret"))
     var credentials: String?
     @Option(
         help: ArgumentHelp(
-            "Of MinIO, Ceph, R2, B2 and others, with {bucket} where that is a part of the host (default Amazon's).",
+            "URL of an S3-compatible service such as MinIO, Ceph, R2 or B2 (default: Amazon S3). Use {bucket} if the "
+                + "host name includes the bucket.",
             valueName: "URL"))
     var endpoint: String?
-    @Option(help: ArgumentHelp("Of the bucket (default us-east-1).", valueName: "region"))
+    @Option(help: ArgumentHelp("Region of the bucket (default: us-east-1).", valueName: "region"))
     var region: String?
 
     var isEmpty: Bool { credentials == nil && endpoint == nil && region == nil }
@@ -26,13 +29,15 @@ struct BucketOptions: ParsableArguments {
         if isEmpty { return nil }
         guard place == VolumeRestoreRequest.latest || VolumeBackupOrder.isSealed(place) else {
             throw .usage(
-                "--credentials, --endpoint and --region are for buckets, and `\(place.printable)` is none",
-                hint: "leave them out, or name a bucket, s3://backups/shop, or a repository, restic:/mnt/restic")
+                "cannot use --credentials, --endpoint or --region with `\(place.printable)`: it is not a bucket or a "
+                    + "restic repository",
+                hint: "remove these flags, or specify a bucket (s3://backups/shop) or a repository "
+                    + "(restic:/mnt/restic)")
         }
         guard let credentials else {
             throw .usage(
-                "which secret has the keys? --credentials is missing",
-                hint: "hivemind secret set NAME <~/.aws/credentials, then add --credentials NAME")
+                "--credentials is required: it specifies the secret that contains the keys",
+                hint: "run `hivemind secret set NAME <~/.aws/credentials`, then add --credentials NAME")
         }
         return BucketAccess(credentials: credentials, endpoint: endpoint, region: region)
     }

@@ -9,25 +9,33 @@ internal import Model
 /// Backups that the node of the volume makes, once or by itself.
 struct RegularBackup: ParsableArguments {
     @Option(
-        help: ArgumentHelp("Back it up regularly: minute, hour, day, month, weekday; or off.", valueName: "0 3 * * *"))
+        help: ArgumentHelp(
+            "Back up on a cron schedule (minute, hour, day, month, weekday), or `off` to remove the schedule.",
+            valueName: "0 3 * * *"))
     var schedule: String?
     @Option(
         help: ArgumentHelp(
-            "A directory of the volume's node, s3://bucket/prefix or restic:place.", valueName: "place"))
+            "Backup target: a directory on the volume's node, s3://bucket/prefix or restic:REPOSITORY.",
+            valueName: "place"))
     var to: String?
-    @Flag(name: .customLong("init"), help: "With --to restic:…: make the repository if there is none.")
+    @Flag(name: .customLong("init"), help: "Create the restic repository in --to if it does not exist.")
     var creates = false
-    @Option(help: ArgumentHelp("With --schedule: how many files stay (7).", valueName: "number"))
+    @Option(help: ArgumentHelp("Number of scheduled backups to keep (default: 7).", valueName: "number"))
     var keep: Int?
-    @Option(help: ArgumentHelp("With --schedule: whose clocks count (default UTC).", valueName: "Europe/Berlin"))
+    @Option(help: ArgumentHelp("Time zone of the schedule (default: UTC).", valueName: "Europe/Berlin"))
     var zone: String?
-    @Option(help: ArgumentHelp("With --to: run this in the app's container first.", valueName: "command"))
+    @Option(
+        help: ArgumentHelp(
+            "Command to run in the app's container before the backup. Requires --to.", valueName: "command"))
     var before: String?
-    @Option(help: ArgumentHelp("With --to: run this there afterwards, in any case.", valueName: "command"))
+    @Option(
+        help: ArgumentHelp(
+            "Command to run in the app's container after the backup, even if it failed. Requires --to.",
+            valueName: "command"))
     var after: String?
-    @Flag(help: "With --schedule: also make one at once.")
+    @Flag(help: "Also start a backup immediately. Requires --schedule.")
     var now = false
-    @Flag(help: "With --schedule off: also forget the target and its endpoint. The files stay.")
+    @Flag(help: "With --schedule off, also forget the target and its endpoint. Existing backups are kept.")
     var forget = false
 
     var isEmpty: Bool { given == nil && schedule == nil && to == nil && !creates && before == nil && after == nil }
@@ -43,14 +51,15 @@ struct RegularBackup: ParsableArguments {
         guard let schedule else {
             if let given {
                 throw CLIError.usage(
-                    "\(given) is for regular backups, and there is no --schedule",
-                    hint: "add --schedule \"0 3 * * *\"; one that is made now takes --to alone")
+                    "\(given) requires --schedule",
+                    hint: "add --schedule \"0 3 * * *\"; a one-time backup needs only --to")
             }
             guard let to else {
                 guard before == nil, after == nil, !creates, bucket.isEmpty else {
                     throw CLIError.usage(
-                        "commands, credentials and --init are for backups that the node of the volume makes, and there is no --to",
-                        hint: "say where they go: --to /mnt/backup, --to s3://backups/shop or --to restic:/mnt/restic")
+                        "--before, --after, --init and the bucket options require --to",
+                        hint: "specify a target: --to /mnt/backup, --to s3://backups/shop or --to "
+                            + "restic:/mnt/restic")
                 }
                 return nil
             }
@@ -60,12 +69,12 @@ struct RegularBackup: ParsableArguments {
                     after: after))
         }
         guard schedule != "off" else { return .end(to: to, forgets: forget) }
-        guard !forget else { throw CLIError.usage("--forget needs --schedule off", hint: "leave it out") }
+        guard !forget else { throw CLIError.usage("--forget requires --schedule off", hint: "remove --forget") }
         guard let to else {
             throw CLIError.usage(
-                "where are the backups to go? --to is missing",
-                hint: "name a directory of the volume's node, --to /mnt/backup, a bucket, --to s3://backups/shop, or a "
-                    + "repository of restic, --to restic:/mnt/restic")
+                "--schedule requires --to",
+                hint: "specify a directory on the volume's node (--to /mnt/backup), a bucket (--to "
+                    + "s3://backups/shop) or a restic repository (--to restic:/mnt/restic)")
         }
         return .rule(
             VolumeBackupRule(
@@ -89,7 +98,8 @@ struct RegularBackup: ParsableArguments {
             let reply = try await client.send(
                 VolumeAPI.deleteBackupRule, name, query: [("to", target), ("forget", forgets ? "true" : nil)])
             try output.show(json: reply.body, names: [name]) { _ in
-                "volume `\(name)` is not backed up \(target.map { "to `\($0)`" } ?? "regularly") any more; the files stay\n"
+                "scheduled backups of volume `\(name)`\(target.map { " to `\($0)`" } ?? "") stopped; existing "
+                    + "backups are kept\n"
             }
         case .rule(let rule, let isFirstNow):
             let view = try await client.call(
@@ -97,16 +107,16 @@ struct RegularBackup: ParsableArguments {
                 timeout: .seconds(60))
             let place = view.value.rule?.directory ?? rule.directory
             try output.show(json: view.body, names: [name]) { _ in
-                "volume `\(name)` is backed up to `\(place)`\(place.hasPrefix("/") ? " of its node" : "")"
+                "scheduled backups of volume `\(name)` to `\(place)`\(place.hasPrefix("/") ? " on its node" : "")"
                     + (view.value.nextAt.map { ", next at \($0)" } ?? "") + "\n"
             }
             if let old = view.value.replaced, old.schedule != view.value.rule?.schedule || old.directory != place {
-                output.note("note: this replaces the schedule `\(old.schedule)` to `\(old.directory)`")
+                output.note("note: this replaces the schedule `\(old.schedule)` for `\(old.directory)`")
             }
             for other in view.value.schedules ?? [] where other.rule.directory != place {
                 output.note(
-                    "note: the schedule to `\(other.rule.directory)` stays; remove it with "
-                        + "`--schedule off --to \(other.rule.directory)`")
+                    "note: the schedule for `\(other.rule.directory)` is still active; remove it with `--schedule "
+                        + "off --to \(other.rule.directory)`")
             }
             if rule.before == nil { await noteWriter(of: name, client, output) }
             if isFirstNow, let due = view.value.nextAt {
@@ -121,15 +131,15 @@ struct RegularBackup: ParsableArguments {
         let users = try? await VolumePause(client: client, terminal: output.terminal, volume: name).look().running
         guard let app = users?.first?.text else { return }
         output.note(
-            "note: `\(app)` goes on writing to it during each backup, so the files may be inconsistent; "
-                + "let a database write a dump with --before")
+            "note: `\(app)` may write to the volume during each backup, so the files may be inconsistent; for a "
+                + "database, write a dump with --before")
     }
 
     /// Until the backup that was due then is made.
     private static func wait(
         for due: Timestamp, volume name: String, to place: String, _ client: Client, _ output: Output
     ) async throws {
-        output.note("the first one is being made")
+        output.note("creating the first backup")
         let last: (BackupScheduleView, VolumeBackupFile?)? = try await output.terminal.untilInterrupted {
             while true {
                 let view = try await client.call(VolumeAPI.backups, name).value
@@ -139,19 +149,22 @@ struct RegularBackup: ParsableArguments {
                 }
                 guard schedule?.nextAt == due || schedule?.runningSince != nil else {
                     throw CLIError(
-                        .conflict, "no backup is made now: somebody has changed when volume `\(name)` is backed up",
-                        hint: "ask for it again")
+                        .conflict,
+                        "the backup did not start: the backup schedule of volume `\(name)` was changed in "
+                            + "the meantime",
+                        hint: "run the command again")
                 }
                 try await output.terminal.sleep(.milliseconds(200))
             }
         }
         guard let (schedule, file) = last else {
-            throw CLIError(.interrupted, "the backup goes on", hint: "hivemind volume backup ls \(name)")
+            throw CLIError(
+                .interrupted, "stopped waiting; the backup continues", hint: "hivemind volume backup ls \(name)")
         }
         if let reason = schedule.reason {
-            throw CLIError(.general, "the backup was not made: \(reason.message)", hint: reason.hint)
+            throw CLIError(.general, "the backup failed: \(reason.message)", hint: reason.hint)
         }
-        if let file { output.note("\(Format.bytes(file.bytes)) are in `\(file.path)`") }
+        if let file { output.note("backed up \(Format.bytes(file.bytes)) to `\(file.path)`") }
     }
 
     /// An older node sends its only schedule in the view itself.
@@ -170,7 +183,7 @@ struct RegularBackup: ParsableArguments {
         let view = answer.value, now = output.terminal.now()
         var blocks = [Block()]
         blocks[0].add("volume", view.volume)
-        if view.rule == nil { blocks[0].add("when", "not regularly") }
+        if view.rule == nil { blocks[0].add("when", "not scheduled") }
         for (index, schedule) in schedules(of: view).enumerated() {
             if index > 0 { blocks.append(Block()) }
             let (rule, failed) = (schedule.rule, schedule.reason == nil ? "" : ", failed")
@@ -195,7 +208,7 @@ struct RegularBackup: ParsableArguments {
             blocks.map { $0.rendered(style) + "\n" }.joined() + table.rendered(style)
         }
         for fault in view.faults ?? [] {
-            output.note("note: what should be there is shown: \(fault.message.printable)")
+            output.note("note: showing the recorded backups without checking the target: \(fault.message.printable)")
         }
         if !view.files.isEmpty { output.next("volume restore \(name) --from latest --stop", afterReading: true) }
     }

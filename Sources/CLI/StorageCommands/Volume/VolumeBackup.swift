@@ -11,19 +11,23 @@ internal import Transfers
 struct VolumeBackup: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "backup",
-        abstract: "Write a volume's files to a file, bucket or restic, once or regularly.",
+        abstract: "Back up a volume, once or on a schedule.",
         discussion: """
-            From whichever node the volume is on, with owners, modes and links. What a
-            database writes meanwhile may not fit together: --stop stops the apps that use
-            the volume for that time, or let the database make a copy of its own.
+            Works for a volume on any node, and preserves owners, modes and links. By
+            default, the backup is a tar file on this machine. A backup of a running
+            database may be inconsistent: use --stop to stop the volume's apps during the
+            backup, or have the database write a dump.
 
-            With --to the node that has the volume writes into a directory of its own, into
-            a bucket, s3://BUCKET/PREFIX, or into a repository of restic: restic: and its
-            place as restic has it. With --schedule it does so each time, with or without
-            a terminal or a leader, and an alert tells when one fails or is overdue. A
-            volume has one schedule for each target; `--schedule off --to` removes one.
-            `backup ls NAME` lists what is there. --test restores the latest one, or the
-            one that is named, beside the volume, compares the files and deletes them.
+            With --to, the volume's node writes the backup to one of its directories, to a
+            bucket (s3://BUCKET/PREFIX) or to a restic repository (restic: followed by the
+            repository's location in restic's syntax). With --schedule, the node does this
+            regularly, even when the cluster has no leader, and an alert fires if a backup
+            fails or is overdue. A volume has one schedule per target;
+            `--schedule off --to TARGET` removes it.
+
+            `backup ls NAME` lists the backups. --test restores the latest or the specified
+            backup to a temporary location next to the volume, verifies the files and
+            deletes them.
 
             Examples:
               hivemind volume backup data --stop
@@ -40,15 +44,15 @@ struct VolumeBackup: AsyncParsableCommand {
             """)
 
     @OptionGroup var volume: NameArgument
-    @Argument(help: "Where to, or - (default NAME.tar).", completion: .file())
+    @Argument(help: "File to write, or - for standard output (default: NAME.tar).", completion: .file())
     var file: String?
-    @Flag(help: "Stop the apps that use it, and start them again.")
+    @Flag(help: "Stop the volume's apps during the backup, then start them again.")
     var stop = false
-    @Flag(help: "Replace the file when it is there.")
+    @Flag(help: "Overwrite the file if it exists.")
     var force = false
-    @Flag(help: "Restore a backup beside the volume, to see that it can be.")
+    @Flag(help: "Test a backup by restoring it to a temporary location.")
     var test = false
-    @OptionGroup(title: "By the node of the volume") var regular: RegularBackup
+    @OptionGroup(title: "Targets and schedules") var regular: RegularBackup
     @OptionGroup(title: "Buckets") var bucket: BucketOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
@@ -63,15 +67,15 @@ struct VolumeBackup: AsyncParsableCommand {
             if case .once(let order) = request {
                 guard self.file == nil, !force else {
                     throw CLIError.usage(
-                        "a file and --force are for a backup that comes here, and --to is for one by the node",
-                        hint: "leave one of them out")
+                        "cannot use --to with a file name or --force, which are for a backup to this machine",
+                        hint: "use only one of them")
                 }
                 return try await BackupNow(volume: name, client: client, output: output).make(order, stops: stop)
             }
             guard self.file == nil, !stop, !force else {
                 throw CLIError.usage(
-                    "a file, --stop and --force are for a backup that is made now",
-                    hint: "leave them out, or --schedule")
+                    "cannot use --schedule with a file name, --stop or --force",
+                    hint: "remove them, or remove --schedule for a one-time backup")
             }
             return try await RegularBackup.send(request, volume: name, client, output)
         }
@@ -85,30 +89,35 @@ struct VolumeBackup: AsyncParsableCommand {
         let file = file ?? "\(name).tar"
         guard !VolumeBackupOrder.isSealed(file) else {
             throw CLIError.usage(
-                "a bucket or repository is named with --to",
+                "use --to to back up to a bucket or repository",
                 hint: "hivemind volume backup \(name) --to \(file.printable)")
         }
         let terminal = output.terminal
         guard file != "-" || !terminal.isOutputTTY else {
-            throw CLIError.usage("a tar stream is nothing for a terminal", hint: "name a file, or pass it on with |")
+            throw CLIError.usage(
+                "cannot write a tar stream to a terminal", hint: "specify a file, or redirect the output")
         }
         let path = terminal.absolutePath(file)
         guard force || file == "-" || access(path, F_OK) != 0 else {
-            throw CLIError(.conflict, "`\(path)` is there already", hint: "name another file, or add --force")
+            throw CLIError(
+                .conflict, "`\(path)` already exists", hint: "specify another file, or add --force to overwrite it")
         }
         let pause = VolumePause(client: client, terminal: terminal, volume: name)
         let users = try await pause.look().running
         if !stop, let app = users.first?.text {
-            terminal.note("note: `\(app)` goes on writing to it; --stop stops it meanwhile")
+            terminal.note(
+                "note: `\(app)` may write to the volume during the backup; add --stop to stop it until the "
+                    + "backup is done")
         }
         let done: Int64? = try await pause.without(stop ? users : []) {
             try await Self.copy(name, file, client, terminal)
         }
         guard let done else {
-            throw CLIError(.interrupted, "the backup was broken off", hint: "no file was made; run it again")
+            throw CLIError(
+                .interrupted, "the backup was interrupted", hint: "no file was created; run the command again")
         }
         if file != "-" {
-            terminal.note("\(Format.bytes(done)) are in `\(file)`")
+            terminal.note("backed up \(Format.bytes(done)) to `\(file)`")
             output.next("volume restore NAME \(file)")
         }
     }
@@ -116,7 +125,7 @@ struct VolumeBackup: AsyncParsableCommand {
     private func prove(_ name: String, _ output: Output) async throws {
         guard regular.isEmpty, !stop, !force else {
             throw CLIError.usage(
-                "--test makes no backup, and goes with credentials and the name of one alone",
+                "--test does not create a backup; it accepts only a backup's name and the bucket options",
                 hint: "hivemind volume backup \(name) --test")
         }
         let from = file ?? VolumeRestoreRequest.latest
@@ -140,7 +149,7 @@ struct VolumeBackup: AsyncParsableCommand {
                         count.add(bytes.count)
                         if let target { try target.write(bytes) } else { try write(bytes) }
                     }, errorOutput: faults.add))
-            guard code == 0 else { throw faults.error(hint: "no file was made; look at the volume's node") }
+            guard code == 0 else { throw faults.error(hint: "no file was created; check the volume's node") }
             try target?.finish()
         } catch {
             target?.discard()

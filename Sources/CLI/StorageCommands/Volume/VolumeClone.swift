@@ -9,11 +9,11 @@ internal import Transfers
 
 struct VolumeClone: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "clone", abstract: "Copy a volume into a new one.",
+        commandName: "clone", abstract: "Copy a volume to a new volume.",
         discussion: """
-            On the same node, or on another one with --to; the files go from node to node.
-            What a running database writes meanwhile may not fit together: use --stop,
-            which stops the apps that use the volume for that time.
+            The copy is created on the same node, or on the node in --to; files are
+            transferred directly between the nodes. A copy of a running database may be
+            inconsistent: use --stop to stop the volume's apps during the copy.
 
             Examples:
               hivemind volume clone data data-test --stop
@@ -23,9 +23,9 @@ struct VolumeClone: AsyncParsableCommand {
     @OptionGroup var volume: NameArgument
     @Argument(help: "Name of the new volume.")
     var new: String?
-    @Option(help: ArgumentHelp("The node it is to be on.", valueName: "node"))
+    @Option(help: ArgumentHelp("Node for the new volume (default: the node of the source volume).", valueName: "node"))
     var to: String?
-    @Flag(help: "Stop the apps that use it, and start them again.")
+    @Flag(help: "Stop the volume's apps during the copy, then start them again.")
     var stop = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
@@ -35,7 +35,7 @@ struct VolumeClone: AsyncParsableCommand {
             try volume.required("volume"), global.client(namespace: scope.namespace), Terminal.current)
         guard let new else {
             throw CLIError.usage(
-                "what is the new volume called? no name is given", hint: "write `hivemind volume clone \(name) NEW`")
+                "no name specified for the new volume", hint: "run `hivemind volume clone \(name) NEW`")
         }
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
@@ -43,8 +43,8 @@ struct VolumeClone: AsyncParsableCommand {
         let (users, size) = try await pause.look()
         if !stop, let app = users.first?.text {
             output.note(
-                "note: `\(app)` goes on writing to it. A copy of a running database is like one after a power cut, at best; "
-                    + "--stop stops it meanwhile")
+                "note: `\(app)` may write to the volume during the copy, so a database's copy is crash-consistent at "
+                    + "best; add --stop to stop it until the copy is done")
         }
         let request = VolumeCloneRequest(name: new, to: to)
         let (progress, faults) = (CopyProgress(output, "copied", total: size), CopyFaults())
@@ -55,11 +55,12 @@ struct VolumeClone: AsyncParsableCommand {
         }
         _ = progress.end()
         guard let code else {
-            throw CLIError(.interrupted, "the copy was broken off", hint: "no volume was made; run it again")
+            throw CLIError(
+                .interrupted, "the copy was interrupted", hint: "no volume was created; run the command again")
         }
-        guard code == 0 else { throw faults.error(hint: "no volume was made") }
+        guard code == 0 else { throw faults.error(hint: "no volume was created") }
         let view = try await client.call(VolumeAPI.get, new)
-        try output.show(json: view.body, names: [new]) { _ in "volume `\(new)` is on `\(view.value.node)`\n" }
+        try output.show(json: view.body, names: [new]) { _ in "volume `\(new)` created on node `\(view.value.node)`\n" }
         output.next("app deploy NAME --image IMAGE --volume \(new):/data")
     }
 }

@@ -5,7 +5,7 @@ package struct VolumeCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "volume", abstract: "Keep data beyond the life of a container.",
+        commandName: "volume", abstract: "Manage volumes.",
         subcommands: [
             VolumeCreate.self, VolumeList.self, VolumeInfo.self, VolumeListFiles.self, VolumeBackup.self,
             VolumeRestore.self, VolumeImport.self, VolumeMove.self, VolumeRename.self, VolumeClone.self,

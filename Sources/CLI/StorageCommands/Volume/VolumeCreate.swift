@@ -9,8 +9,9 @@ internal import Parse
 
 struct VolumeCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "create", abstract: "Create a volume; nothing changes when it exists.",
-        discussion: "Example:\n  hivemind volume create data")
+        commandName: "create", abstract: "Create volumes.",
+        discussion:
+            "An existing volume with the same name is left unchanged.\n\nExample:\n  hivemind volume create data")
 
     @OptionGroup var volumes: NamesArgument
     /// Docker's, to say what takes their place.
@@ -23,12 +24,12 @@ struct VolumeCreate: AsyncParsableCommand {
     func run() async throws {
         let names = try volumes.required("volume")
         if let driver, driver != "local" {
-            throw CLIError.usage("there is no volume driver `\(driver)`", hint: "leave --driver out")
+            throw CLIError.usage("unknown volume driver `\(driver)`", hint: "remove --driver")
         }
         if !opt.isEmpty {
             let flag = try DriverOptions(pairs: opt).flag(target: "/data")
             throw CLIError.usage(
-                "an NFS export is not created: the app that mounts it names it",
+                "cannot create a volume for an NFS export; mount the export directly in the app",
                 hint: "hivemind app deploy NAME --image IMAGE --mount \(flag)")
         }
         let output = try global.result(namespace: scope.namespace)
@@ -37,7 +38,7 @@ struct VolumeCreate: AsyncParsableCommand {
             let reply = try await client.send(VolumeAPI.put, name)
             let view: Answer<VolumeView> = try client.decode(reply)
             try output.show(json: view.body, names: [name]) { _ in
-                view.status == 201 ? "volume `\(name)` is created\n" : "volume `\(name)` exists already\n"
+                view.status == 201 ? "volume `\(name)` created\n" : "volume `\(name)` already exists\n"
             }
         }
         output.next("app deploy NAME --image IMAGE --volume \(names[0]):/data", "volume info \(names[0])")

@@ -8,11 +8,11 @@ internal import Model
 
 struct VolumeDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Delete volumes and their data for ever.",
+        commandName: "delete", abstract: "Permanently delete volumes and their data.",
         discussion: "Example:\n  hivemind volume delete data --yes", aliases: ["rm"])
 
     @OptionGroup var volumes: NamesArgument
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask.")
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
     var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -31,7 +31,7 @@ struct VolumeDelete: AsyncParsableCommand {
             names.count == 1 ? "delete volume \(all) and its data" : "delete volumes \(all) and their data", yes: yes)
         try await EachOf.run(names) { name in
             let reply = try await client.send(VolumeAPI.delete, name)
-            try output.show(json: reply.body, names: [name]) { _ in "volume `\(name)` is deleted\n" }
+            try output.show(json: reply.body, names: [name]) { _ in "volume `\(name)` deleted\n" }
         }
         output.next("volume ls")
     }

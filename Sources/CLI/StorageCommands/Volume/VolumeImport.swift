@@ -14,9 +14,9 @@ struct VolumeImport: AsyncParsableCommand {
         commandName: "import", abstract: "Copy a directory or a tar file into a volume.",
         discussion: """
             The volume is created if it does not exist. Its files are replaced in one step
-            after all new ones have arrived; a failed import changes nothing. Owners,
-            modes, times, links, extended attributes and holes are kept. A tar file may be
-            compressed with gzip or zstd.
+            after the upload is complete, so a failed import changes nothing. Owners,
+            modes, times, links, extended attributes and sparse files are preserved. A tar
+            file may be compressed with gzip or zstd.
 
             Examples:
               hivemind volume import shop-data ./data
@@ -25,13 +25,13 @@ struct VolumeImport: AsyncParsableCommand {
             """)
 
     @OptionGroup var volume: NameArgument
-    @Argument(help: "A directory, a tar file, or - for a tar stream on standard input.", completion: .file())
+    @Argument(help: "Directory or tar file to import, or - for a tar stream on standard input.", completion: .file())
     var source: String?
-    @Option(help: ArgumentHelp("The node for a volume that is not on one yet.", valueName: "node"))
+    @Option(help: ArgumentHelp("Node for the volume, if it is not on a node yet.", valueName: "node"))
     var node: String?
-    @Flag(help: "Stop the apps that use it, and start them again.")
+    @Flag(help: "Stop the volume's apps during the import, then start them again.")
     var stop = false
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask before files are replaced.")
+    @Flag(name: [.customShort("y"), .long], help: "Replace the files without asking for confirmation.")
     var yes = false
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
@@ -42,7 +42,7 @@ struct VolumeImport: AsyncParsableCommand {
         let given = try volume.required("volume")
         guard let source else {
             throw CLIError.usage(
-                "no directory or tar file is named", hint: "write `hivemind volume import \(given) DIRECTORY`")
+                "no directory or tar file specified", hint: "run `hivemind volume import \(given) DIRECTORY`")
         }
         let output = try global.result(namespace: scope.namespace)
         let terminal = output.terminal
@@ -57,7 +57,7 @@ struct VolumeImport: AsyncParsableCommand {
         let home = before.flatMap { $0.lost == nil && !$0.node.isEmpty ? $0 : nil }
         guard home != nil || level >= .level6 else {
             throw CLIError(
-                .conflict, "volume `\(name)` is on no node, and not all nodes run version 0.3.0 yet",
+                .conflict, "volume `\(name)` is not on any node, and some nodes run a version older than 0.3.0",
                 hint: "upgrade the nodes, or import into a new volume after `hivemind volume create NAME`")
         }
         if let lost = before?.lost { try terminal.confirm("\(lost.message.printable); replace it", yes: yes) }
@@ -89,7 +89,7 @@ struct VolumeImport: AsyncParsableCommand {
         guard code == 0 else { throw faults.error(hint: Self.unchanged) }
         let after = try await client.call(VolumeAPI.get, name)
         try output.show(json: after.body, names: [name]) { _ in
-            "volume `\(name)` on node `\(after.value.node)` has the files of `\(source.printable)`\n"
+            "imported `\(source.printable)` into volume `\(name)` on node `\(after.value.node)`\n"
         }
         output.next("volume ls-files \(name)")
     }
@@ -101,13 +101,14 @@ struct VolumeImport: AsyncParsableCommand {
         if let node, node != home.node, try await client.call(NodeAPI.get, node).value.name != home.node {
             throw CLIError(
                 .conflict, "volume `\(home.name)` is on node `\(home.node)`",
-                hint: "leave out --node, or move it first: hivemind volume move \(home.name) --to \(node.printable)")
+                hint: "remove --node, or move the volume first: hivemind volume move \(home.name) --to "
+                    + "\(node.printable)")
         }
         let users = try await pause.look().running
         if !stop, let app = users.first?.text {
             throw CLIError(
-                .conflict, "app `\(app)` runs with volume `\(home.name)`",
-                hint: "add --stop, which starts it again afterwards")
+                .conflict, "volume `\(home.name)` is in use by running app `\(app)`",
+                hint: "add --stop to stop the app and start it again afterwards")
         }
         if home.usedBytes ?? 1 > 0 {
             try pause.terminal.confirm("replace all files of volume `\(home.name)`", yes: yes)

@@ -16,7 +16,7 @@ struct VolumeList: AsyncParsableCommand {
               hivemind volume ls --size              the largest first
             """, aliases: ["list"])
 
-    @Flag(help: "How much is in each, which is measured.")
+    @Flag(help: "Measure and show the size of each volume.")
     var size = false
     @OptionGroup var part: ProjectServices
     @OptionGroup var watch: WatchOption
@@ -35,7 +35,8 @@ struct VolumeList: AsyncParsableCommand {
         var volumes = try await client.call(VolumeAPI.list, query: read.query)
         if let use { volumes.value.items = use.volumes(volumes.value.items) }
         for name in named where !volumes.value.items.contains(where: { $0.name == name }) {
-            throw CLIError(.notFound, "volume `\(name)` does not exist", hint: "list what exists: hivemind volume ls")
+            throw CLIError(
+                .notFound, "volume `\(name)` does not exist", hint: "run `hivemind volume ls` to list the volumes")
         }
         if !named.isEmpty { volumes.value.items.removeAll { !named.contains($0.name) } }
         if size { volumes.value.items = try await measured(volumes.value.items) }

@@ -8,10 +8,11 @@ internal import Model
 
 struct VolumeListFiles: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "ls-files", abstract: "List files of a volume, on whichever node it is.",
+        commandName: "ls-files", abstract: "List the files in a volume.",
         discussion: """
-            What is in one directory, by name; the first 1000. Links are shown, and lead
-            nowhere outside the volume.
+            Lists the first 1000 entries of one directory, sorted by name. Works for a
+            volume on any node. Symbolic links are listed but never followed outside the
+            volume.
 
             Examples:
               hivemind volume ls-files data
@@ -19,7 +20,7 @@ struct VolumeListFiles: AsyncParsableCommand {
             """)
 
     @OptionGroup var volume: NameArgument
-    @Argument(help: "A directory or file, from the volume's root.")
+    @Argument(help: "Directory or file to list, relative to the volume's root.")
     var path: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
@@ -42,8 +43,8 @@ struct VolumeListFiles: AsyncParsableCommand {
         try output.show(json: answer.body, names: view.items.map(\.name)) { table.rendered($0) }
         if view.count > view.items.count {
             output.note(
-                "note: \(view.count - view.items.count) more files are in `\(view.path.printable)`; "
-                    + "a container that mounts the volume can list all")
+                "note: \(plural(view.count - view.items.count, "more file")) in `\(view.path.printable)` not shown; "
+                    + "to list all files, use a container that mounts the volume")
         }
     }
 }

@@ -8,14 +8,15 @@ internal import Model
 
 package struct VolumeMove: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "move", abstract: "Move a volume with its data to another node.",
+        commandName: "move", abstract: "Move a volume and its data to another node.",
         discussion: """
-            All files are copied while the apps that use it run. Then those stop for a
-            moment, what has changed meanwhile is copied, and they start on the other node.
-            When they do not get well there, they go back to where they were, with the data
-            as it was when they stopped. Volumes that the same tasks mount go together.
-            Ctrl-C ends the waiting, not the moving: --cancel does that. Sockets are not
-            copied.
+            The files are copied while the volume's apps keep running. The apps then stop
+            briefly, the last changes are copied, and the apps start on the new node. If
+            they do not become healthy there, they return to the old node, with the data as
+            it was when they stopped.
+
+            Volumes that the same tasks mount move together. Sockets are not copied. Ctrl-C
+            stops the wait, but the move continues; use --cancel to cancel it.
 
             Examples:
               hivemind volume move data --to beta
@@ -24,11 +25,11 @@ package struct VolumeMove: AsyncParsableCommand {
             """)
 
     @OptionGroup package var volume: NameArgument
-    @Option(help: ArgumentHelp("The node it is to be on.", valueName: "node"))
+    @Option(help: ArgumentHelp("Node to move the volume to.", valueName: "node"))
     package var to: String?
-    @Flag(help: "Break it off: the volume stays where it was.")
+    @Flag(help: "Cancel the move in progress and keep the volume on its current node.")
     var cancel = false
-    @Flag(help: "Do not wait.") var noWait = false
+    @Flag(help: "Do not wait for the move to finish.") var noWait = false
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
     @OptionGroup(title: "Common") package var scope: NamespaceOption
@@ -39,7 +40,7 @@ package struct VolumeMove: AsyncParsableCommand {
         let name = try await VolumeName.resolve(
             try volume.required("volume"), global.client(namespace: scope.namespace), Terminal.current)
         guard to == nil || !cancel else {
-            throw CLIError.usage("--to begins a move and --cancel ends one", hint: "leave one of them out")
+            throw CLIError.usage("cannot use --to with --cancel", hint: "use only one of them")
         }
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
@@ -52,7 +53,7 @@ package struct VolumeMove: AsyncParsableCommand {
                 let names = others.map { "`\($0)`" }.joined(separator: ", ")
                 output.note(
                     others.count == 1
-                        ? "\(names) goes with it: the same tasks use both"
+                        ? "also moving \(names), which the same tasks use"
                         : "\(names) go with it: the same tasks use them")
             }
         } else if cancel {
@@ -67,15 +68,15 @@ package struct VolumeMove: AsyncParsableCommand {
             }
             guard let last else {
                 throw CLIError(
-                    .interrupted, "volume `\(name)` goes on moving",
-                    hint: "hivemind volume move \(name) follows it, with --cancel it is broken off")
+                    .interrupted, "stopped waiting; the move of volume `\(name)` continues",
+                    hint: "run `hivemind volume move \(name)` to follow the move, or add --cancel to cancel it")
             }
             view = last
         }
         let move = view.value
         if move.phase == .failed, !cancel, let reason = move.reason {
             throw CLIError(
-                .general, "volume `\(name)` is still on `\(move.from)`: \(reason.message)",
+                .general, "the move failed and volume `\(name)` is still on `\(move.from)`: \(reason.message)",
                 hint: reason.hint ?? "hivemind volume info \(name)")
         }
         try output.show(json: view.body, names: [name]) { _ in "\(Self.text(move, name))\n" }
@@ -98,7 +99,7 @@ package struct VolumeMove: AsyncParsableCommand {
                 where EventWatch.mayPass(error)
             {
                 // The node that answers may be one of the two, and start again.
-                output.note("the daemon does not answer: \(error.message.printable)")
+                output.note("the daemon is not responding: \(error.message.printable)")
                 try await Task.sleep(for: .seconds(2))
                 view = try await client.call(VolumeAPI.getMove, name)
             }
@@ -114,18 +115,18 @@ package struct VolumeMove: AsyncParsableCommand {
             // Holes and what is written meanwhile count too: it may come to more than there was.
             let percent = min(99, move.copiedBytes * 100 / total)
             return "copying to `\(move.to)`: \(percent) % of \(Format.bytes(total))"
-        case .finishing: return "its apps stop, and what has changed is copied"
-        case .starting: return "its apps start on `\(move.to)`"
-        case .returning: return "its apps go back to `\(move.from)`: \(move.reason?.message ?? "")"
-        case .cleaning: return "the copy on `\(move.reason == nil ? move.from : move.to)` is deleted"
+        case .finishing: return "stopping the apps and copying the last changes"
+        case .starting: return "starting the apps on `\(move.to)`"
+        case .returning: return "returning the apps to `\(move.from)`: \(move.reason?.message ?? "")"
+        case .cleaning: return "deleting the copy on `\(move.reason == nil ? move.from : move.to)`"
         case .done, .failed: return text(move, move.volumes.first ?? "")
         }
     }
 
     private static func text(_ move: VolumeMoveView, _ name: String) -> String {
         switch move.phase {
-        case .done: "volume `\(name)` is on `\(move.to)`"
-        case .failed: "volume `\(name)` stays on `\(move.from)`"
+        case .done: "volume `\(name)` moved to `\(move.to)`"
+        case .failed: "volume `\(name)` remains on `\(move.from)`"
         default: "volume `\(name)`: \(progress(of: move))"
         }
     }

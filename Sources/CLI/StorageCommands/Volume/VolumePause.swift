@@ -73,8 +73,8 @@ struct VolumePause: Sendable {
             } catch {
                 let why = (error as? CLIError)?.message ?? "\(error)"
                 terminal.note(
-                    "warning: `\(user.text)` does not run again yet: \(why.printable); "
-                        + "see `hivemind why app \(user.app)`")
+                    "warning: `\(user.text)` has not restarted yet: \(why.printable); see `hivemind why app "
+                        + "\(user.app)`")
             }
         }
         return try result.get()

@@ -6,11 +6,11 @@ internal import Model
 
 struct VolumePrune: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "prune", abstract: "Delete volumes that no app mounts, with their data.",
+        commandName: "prune", abstract: "Delete unused volumes and their data.",
         discussion: """
-            On every node, and of all namespaces unless one is given. Those of releases
-            that an app can go back to stay, as do installed models. What goes is listed
-            before it asks.
+            Deletes the volumes that no app mounts, on every node and in all namespaces
+            unless you specify one. Keeps installed models and the volumes that an app
+            needs for a rollback. Lists the volumes to delete, then asks for confirmation.
 
             Examples:
               hivemind volume prune --dry-run

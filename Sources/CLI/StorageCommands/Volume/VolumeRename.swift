@@ -8,17 +8,18 @@ internal import Model
 
 struct VolumeRename: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rename", abstract: "Give a volume another name, while it is in use.",
+        commandName: "rename", abstract: "Rename a volume, even while it is in use.",
         discussion: """
-            Apps that use it run on, and have it under its new name, as do their earlier
-            releases and its backups. A deploy that still has the old name is refused.
+            Apps that use the volume keep running. Their current and earlier releases and
+            the volume's backups refer to the new name. A deploy that still uses the old
+            name is rejected.
 
             Example:
               hivemind volume rename data notes
             """)
 
     @OptionGroup var volume: NameArgument
-    @Argument(help: ArgumentHelp("Its new name.", valueName: "new-name"))
+    @Argument(help: ArgumentHelp("New name of the volume.", valueName: "new-name"))
     var new: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -28,14 +29,16 @@ struct VolumeRename: AsyncParsableCommand {
         let name = try volume.required("volume")
         guard let new else {
             throw CLIError.usage(
-                "what is the volume to be called? no name is given", hint: "write `hivemind volume rename \(name) NEW`")
+                "no new name specified for the volume", hint: "run `hivemind volume rename \(name) NEW`")
         }
         let output = try global.result(namespace: scope.namespace)
         let answer = try await global.client(namespace: scope.namespace).call(
             VolumeAPI.rename, name, body: RenameRequest(name: new))
-        try output.show(json: answer.body, names: [new]) { _ in "volume `\(name)` is called `\(new)` now\n" }
+        try output.show(json: answer.body, names: [new]) { _ in "volume `\(name)` renamed to `\(new)`\n" }
         let users = answer.value.usedBy.map { "`\($0)`" }.joined(separator: ", ")
-        if name != new, !users.isEmpty { output.note("write `\(new)` where the files of \(users) say `\(name)`") }
+        if name != new, !users.isEmpty {
+            output.note("replace `\(name)` with `\(new)` in the files that you use to deploy \(users)")
+        }
         output.next("volume info \(new)")
     }
 }

@@ -9,17 +9,18 @@ internal import Transfers
 
 struct VolumeRestore: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "restore", abstract: "Replace all files of a volume by those of a backup.",
+        commandName: "restore", abstract: "Restore a volume from a backup.",
         discussion: """
-            The files are replaced in one step when all have arrived; a restore that fails
-            changes nothing. The file may be compressed with gzip or zstd. --from reads
-            what `volume backup --to` has written: `latest` is the newest backup in any
-            target of the volume, and a directory, prefix or repository the newest in it.
+            All files of the volume are replaced in one step after the transfer is
+            complete, so a failed restore changes nothing. The file may be compressed with
+            gzip or zstd. --from reads a backup written by `volume backup --to`: `latest`
+            selects the newest backup in any of the volume's targets, and a directory,
+            prefix or repository selects the newest backup in it.
 
             If the volume's node is down or was removed, the volume is restored on another
             node, its apps start there, and its backup schedules continue. A node that
-            comes back keeps its data as volume NAME-old-DATE. A volume that does not
-            exist is created.
+            comes back keeps its data as volume NAME-old-DATE. A volume that does not exist
+            is created.
 
             Examples:
               hivemind volume restore data data.tar --stop
@@ -30,19 +31,20 @@ struct VolumeRestore: AsyncParsableCommand {
             """)
 
     @OptionGroup var volume: NameArgument
-    @Argument(help: "A tar file, or - for standard input.", completion: .file())
+    @Argument(help: "Tar file to restore, or - for standard input.", completion: .file())
     var file: String?
     @Option(
         help: ArgumentHelp(
-            "Instead of a file: latest, a target, or a backup that `volume backup ls` lists.", valueName: "backup"))
+            "Backup to restore instead of a file: `latest`, a backup target, or a backup listed by `volume backup "
+                + "ls`.", valueName: "backup"))
     var from: String?
-    @Option(help: ArgumentHelp("The node for a volume that is lost or new.", valueName: "node"))
+    @Option(help: ArgumentHelp("Node to restore to, if the volume is lost or new.", valueName: "node"))
     var node: String?
-    @Flag(help: "Start a lost volume again without its data.")
+    @Flag(help: "Recreate a lost volume as an empty volume.")
     var empty = false
-    @Flag(help: "Stop the apps that use it, and start them again.")
+    @Flag(help: "Stop the volume's apps during the restore, then start them again.")
     var stop = false
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask before files are replaced.")
+    @Flag(name: [.customShort("y"), .long], help: "Replace the files without asking for confirmation.")
     var yes = false
     @OptionGroup(title: "Buckets") var bucket: BucketOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -68,7 +70,7 @@ struct VolumeRestore: AsyncParsableCommand {
             if let lost = before?.lost {
                 terminal.note("note: \(lost.message.printable)")
                 let question =
-                    empty ? "start volume `\(name)` without its data" : "restore volume `\(name)` on another node"
+                    empty ? "recreate volume `\(name)` without its data" : "restore volume `\(name)` on another node"
                 try terminal.confirm(question, yes: yes)
             }
             do { outcome = try await copy(name, request, client, output, isInPlace: false) } catch let error as CLIError
@@ -79,16 +81,18 @@ struct VolumeRestore: AsyncParsableCommand {
         }
         let after = try await client.call(VolumeAPI.get, name)
         if let skipped = outcome?.skipped {
-            terminal.note("warning: a newer backup, `\(skipped.path.printable)` of \(skipped.at), cannot be read")
+            terminal.note(
+                "warning: skipped the newer backup `\(skipped.path.printable)` from \(skipped.at), which cannot "
+                    + "be read")
         }
         try output.show(json: after.body, names: [name]) { _ in
             let place = after.value.node == before?.node ? "" : " on node `\(after.value.node)`"
-            guard !empty else { return "volume `\(name)` is empty\(place)\n" }
+            guard !empty else { return "volume `\(name)` recreated empty\(place)\n" }
             let made = outcome.flatMap {
                 $0.file.at.milliseconds > 0 ? Format.age($0.file.at, now: terminal.now()) : nil
             }
-            return "volume `\(name)`\(place) has the files of `\(outcome?.file.path ?? file ?? request.from)`"
-                + (made.map { ", a backup of \($0) ago" } ?? "") + "\n"
+            return "volume `\(name)` restored\(place) from `\(outcome?.file.path ?? file ?? request.from)`"
+                + (made.map { ", backed up \($0) ago" } ?? "") + "\n"
         }
         if before?.lost != nil { try await awaitApps(of: after.value, client, terminal) }
         if from != nil, before == nil || before?.lost != nil { await noteSchedules(of: name, client, terminal) }
@@ -98,24 +102,25 @@ struct VolumeRestore: AsyncParsableCommand {
     private func request(_ name: String) throws(CLIError) -> VolumeRestoreRequest {
         guard file != nil || from != nil || empty else {
             throw .usage(
-                "from which file? none is named",
-                hint: "write `hivemind volume restore \(name) FILE`, or --from latest")
+                "no backup specified",
+                hint: "run `hivemind volume restore \(name) FILE`, or add --from latest")
         }
         guard file == nil || from == nil else {
-            throw .usage("a file and --from are two backups", hint: "leave one of them out")
+            throw .usage("cannot use both a file and --from", hint: "use only one of them")
         }
         guard !empty || file == nil && from == nil else {
-            throw .usage("--empty restores no backup", hint: "leave out --empty, or the backup")
+            throw .usage("cannot use --empty with a backup", hint: "remove --empty or the backup")
         }
         if let from {
             guard from != VolumeRestoreRequest.input, from != VolumeRestoreRequest.empty else {
-                throw .usage("--from \(from) names no backup", hint: "write --from latest, or a path or URL")
+                throw .usage(
+                    "invalid --from `\(from)`: not a backup", hint: "use --from latest, or specify a path or URL")
             }
             return VolumeRestoreRequest(from: from, bucket: try bucket.access(to: from), node: node)
         }
         guard bucket.isEmpty, !VolumeBackupOrder.isSealed(file ?? "") else {
             throw .usage(
-                "a backup in a bucket or repository is named with --from",
+                "use --from to restore from a bucket or repository",
                 hint: "hivemind volume restore \(name) --from s3://BUCKET/NAME")
         }
         return VolumeRestoreRequest(from: empty ? VolumeRestoreRequest.empty : VolumeRestoreRequest.input, node: node)
@@ -136,7 +141,7 @@ struct VolumeRestore: AsyncParsableCommand {
             try await terminal.sleep(.milliseconds(500))
         }
         throw CLIError(
-            .conflict, "node `\(first.node)` does not answer for volume `\(name)`, and is not known to be down",
+            .conflict, "node `\(first.node)`, which has volume `\(name)`, is not responding but is not marked down yet",
             hint: "hivemind why node \(first.node)")
     }
 
@@ -148,20 +153,20 @@ struct VolumeRestore: AsyncParsableCommand {
         guard !empty else {
             throw CLIError(
                 .conflict, "volume `\(name)` is not lost: node `\(volume.node)` is up",
-                hint: "to drop its data, delete its app and then the volume")
+                hint: "to discard its data, delete its app and then the volume")
         }
         if let node, node != volume.node, try await client.call(NodeAPI.get, node).value.name != volume.node {
             throw CLIError(
                 .conflict, "volume `\(name)` is on node `\(volume.node)`, which is up",
-                hint: "leave out --node, or move it first: hivemind volume move \(name) --to \(node.printable)")
+                hint: "remove --node, or move the volume first: hivemind volume move \(name) --to \(node.printable)")
         }
         if volume.usedBytes ?? 1 > 0 { try output.terminal.confirm("replace all files of volume `\(name)`", yes: yes) }
         let pause = VolumePause(client: client, terminal: output.terminal, volume: name)
         let users = try await pause.look().running
         if !stop, let app = users.first?.text {
             throw CLIError(
-                .conflict, "app `\(app)` runs with volume `\(name)`",
-                hint: "add --stop, which starts it again afterwards")
+                .conflict, "volume `\(name)` is in use by running app `\(app)`",
+                hint: "add --stop to stop the app and start it again afterwards")
         }
         return try await copy(name, request, client, output, isInPlace: true, pausing: users)
     }
@@ -185,9 +190,9 @@ struct VolumeRestore: AsyncParsableCommand {
         }
         let json = progress.end()
         guard let code else {
-            throw CLIError(.interrupted, "the restore was broken off", hint: "the volume has what it had")
+            throw CLIError(.interrupted, "the restore was interrupted", hint: "the volume was not changed")
         }
-        guard code == 0 else { throw faults.error(hint: "the volume has what it had") }
+        guard code == 0 else { throw faults.error(hint: "the volume was not changed") }
         return json.isEmpty || from == nil ? nil : try progress.result(VolumeRestoreOutcome.self, json)
     }
 
@@ -205,7 +210,8 @@ struct VolumeRestore: AsyncParsableCommand {
         let isNew = try await client.send(VolumeAPI.put, name).status == 201
         do { return try await copy(name, request, client, output, isInPlace: true) } catch {
             if isNew, (try? await client.send(VolumeAPI.delete, name)) == nil {
-                output.terminal.note("warning: the empty volume stays; remove it: hivemind volume delete \(name)")
+                output.terminal.note(
+                    "warning: cannot delete the empty volume; delete it with: hivemind volume delete \(name)")
             }
             throw error
         }
@@ -227,7 +233,7 @@ struct VolumeRestore: AsyncParsableCommand {
             }
             for reason in missing.compactMap(\.lost) {
                 terminal.note(
-                    "warning: app `\(app)` still waits: \(reason.message.printable)\nhint: \(reason.hint ?? "")")
+                    "warning: app `\(app)` is still waiting: \(reason.message.printable)\nhint: \(reason.hint ?? "")")
             }
         }
     }
