@@ -10,6 +10,10 @@ extension Problem {
 
         /// The API has no such path, as opposed to no such object.
         public static let unknownPath = Cause(rawValue: "unknown_path")
+        /// The tar file is neither an OCI nor a Docker image archive.
+        public static let notImageArchive = Cause(rawValue: "not_image_archive")
+        /// A canary needs at least two replicas.
+        public static let tooFewReplicas = Cause(rawValue: "too_few_replicas")
     }
 
     /// An object that a problem refers to.

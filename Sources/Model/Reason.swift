@@ -91,11 +91,14 @@ public protocol ReasonError: Error, CustomStringConvertible {
     var registryWithoutLogin: String? { get }
     /// A registry whose host no name server knows: most often it is mistyped.
     var isHostUnknown: Bool { get }
+    /// The `cause` of the problem that the API reports for this error.
+    var problemCause: Problem.Cause? { get }
 }
 
 extension ReasonError {
     public var registryWithoutLogin: String? { nil }
     public var isHostUnknown: Bool { false }
+    public var problemCause: Problem.Cause? { nil }
     public var description: String { reason.description }
 }
 

@@ -71,7 +71,7 @@ struct PlanFacts: Hashable, Sendable {
                 version == 0
                     ? "the app was deleted"
                     : planned == 0
-                        ? "the app was created" : "the app was changed (version \(planned), now \(version))",
+                        ? "the app was created" : "the app was changed (version ID \(planned), now \(version))",
                 at: 0)
         }
         throw Problem(

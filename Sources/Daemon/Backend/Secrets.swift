@@ -28,7 +28,7 @@ extension NodeBackend {
         // Sealing may make the key of the cluster.
         let sealed = DryRun.current == nil ? try await seal.seal(data.base64) : "unsealed"
         let (index, effect) = try await write(.putSecret(PutSecret(secret: key, sealedData: sealed)))
-        log.notice("secret updated", metadata: ["secret": "\(key)", "version": "\(index)"])
+        log.notice("secret updated", metadata: ["secret": "\(key)", "version id": "\(index)"])
         return Written(value: try await secret(key), created: effect == .created, index: index, operation: nil)
     }
 

@@ -21,7 +21,7 @@ extension NodeBackend {
             (try $0.needsHome(key), try $0.volume(key) != nil, try $0.meta().level)
         }
         // The client then creates the volume first.
-        if !exists, level < .level6 { throw Self.noVolume(key) }
+        if !exists, level < .level6 { throw Self.noVolume(key).about(Problem.Subject(kind: "volume", key)) }
         let node = try await needsHome ? newHome(of: key, request) : presentHome(of: key, request)
         let begin = Change.restoreVolume(RestoreVolume(volume: key, node: node.id, step: .begin))
         if needsHome { try await write(begin) }

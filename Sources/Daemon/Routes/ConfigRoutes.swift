@@ -34,7 +34,10 @@ package enum ConfigRoutes {
                 if let plain { body = plain } else { body = try request.json(for: ConfigAPI.put) }
                 try Validation.configData(body.data)
                 let written = try await backend.putConfig(key, body.data, condition)
-                return JSONReply.encoded(written.value.json, index: written.index, version: written.value.version)
+                // The status is 200 for a new config too, as released clients expect.
+                var config = written.value
+                config.created = written.created
+                return JSONReply.encoded(config.json, index: written.index, version: config.version)
                     .location(written.operation.map { "/v1/operations/\($0)" })
             },
             Route(ConfigAPI.delete, endsByItself: true, takesCondition: true, dryRun: .supported) { request in

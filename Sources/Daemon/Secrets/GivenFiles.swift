@@ -107,7 +107,7 @@ package final class GivenFiles: Sendable {
     private static func gone(_ kind: String, _ name: ObjectKey, _ version: UInt64) -> AgentError {
         AgentError(
             reason: Reason(
-                .secretUnavailable, "version \(version) of \(kind) `\(name)` no longer exists",
+                .secretUnavailable, "version ID \(version) of \(kind) `\(name)` no longer exists",
                 hint: "set it again: hivemind \(kind) set \(name.name)"))
     }
 

@@ -12,6 +12,7 @@ extension Problem {
         self = isAbsent ? Problem(absent, reason.message, hint: reason.hint) : Problem(reason)
         let known = error as? any ReasonError
         registry = known?.registryWithoutLogin
+        cause = known?.problemCause
         // What nobody knows will not answer later either.
         if known?.isHostUnknown == true { status = 422 }
     }

@@ -8,8 +8,14 @@ public struct WhyView: Hashable, Codable, Sendable {
         public var about: String
         /// What holds it up; nil when nothing does.
         public var reason: Reason?
+        /// For a task on a drained node: its id. Nodes before 0.3.0 send neither this nor `runsOnce`.
+        public var task: TaskID?
+        /// For such a task: true if it is a one-shot task, not a job, that stays until it finishes.
+        public var runsOnce: Bool?
 
-        public init(about: String, reason: Reason?) {
+        public init(about: String, reason: Reason?, task: TaskID? = nil, runsOnce: Bool? = nil) {
+            self.task = task
+            self.runsOnce = runsOnce
             self.about = about
             self.reason = reason
         }

@@ -7,6 +7,8 @@ public struct ConfigView: Hashable, Codable, Sendable {
     public var data: String
     /// The unique commit index of the write, also its ETag.
     public var version: UInt64
+    /// Only in the response to a write: whether the config is new. Nodes before 0.3.0 do not send it.
+    public var created: Bool?
 
     public init(name: String, namespace: String, data: String, version: UInt64) {
         self.name = name
@@ -19,7 +21,10 @@ public struct ConfigView: Hashable, Codable, Sendable {
 extension ConfigView {
     /// What `JSON.encode` gives.
     public var json: [UInt8] {
-        var json = JSONWriter("{\"data\":", reserving: 80 + data.utf8.count + name.utf8.count + namespace.utf8.count)
+        var json = JSONWriter("{", reserving: 96 + data.utf8.count + name.utf8.count + namespace.utf8.count)
+        if created == true { json.put("\"created\":true,") }
+        if created == false { json.put("\"created\":false,") }
+        json.put("\"data\":")
         json.put(quoted: data)
         json.put(",\"name\":")
         json.put(quoted: name)

@@ -77,7 +77,7 @@ struct ClusterStatus: AsyncParsableCommand {
         }
         for condition in node.conditions { block.add("condition", condition, .bad) }
         for member in cluster.members {
-            if let refusal = member.refusal { block.add("refusal", "\(member.name): \(refusal)", .bad) }
+            if let refusal = member.refusal { block.add("rejected", "\(member.name): \(refusal)", .bad) }
         }
         block.add("members", members(cluster))
         return block
@@ -98,7 +98,7 @@ struct ClusterStatus: AsyncParsableCommand {
                     Cell(member.address), Cell(member.matchIndex.map { "\($0)" }),
                     Cell(member.lag.map { "\($0)" }, (member.lag ?? 0) > 1000 ? .busy : .plain),
                     isLeader
-                        ? Cell("itself", .dim)
+                        ? Cell("self", .dim)
                         : Cell(contact.map { Format.contact(milliseconds: $0) }, (contact ?? 0) > 2000 ? .bad : .plain),
                 ]
             })

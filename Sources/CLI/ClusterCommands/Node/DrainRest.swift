@@ -11,7 +11,8 @@ struct DrainRest {
     private let count: Int
 
     init(_ items: [WhyView.Item]) {
-        let tasks = items.filter { $0.about.hasPrefix("task ") }
+        // Nodes before 0.3.0 identify a task only in `about`.
+        let tasks = items.filter { $0.task != nil || $0.about.hasPrefix("task ") }
         kept = tasks.filter { item in item.reason.map { $0.code != .nodeDrained } ?? false }
         ending = tasks.filter { $0.reason?.code == .nodeDrained && $0.reason?.hint != nil }
         count = tasks.count
@@ -36,6 +37,7 @@ struct DrainRest {
     private var isSettled: Bool { !ending.isEmpty && kept.count + ending.count == count }
 
     private static func runsOnce(_ item: WhyView.Item) -> Bool {
-        item.reason?.hint?.contains("hivemind app restart ") == true
+        // Nodes before 0.3.0 show it only by their hint.
+        item.runsOnce ?? (item.reason?.hint?.contains("hivemind app restart ") == true)
     }
 }

@@ -203,7 +203,7 @@ package enum AppText {
         for mount in spec.mounts { block.add("mount", Format.mount(mount)) }
         for kind in FileKind.allCases {
             for file in spec[kind] {
-                block.add(kind.rawValue, Format.file(file) + (file.version.map { ", version \($0)" } ?? ""))
+                block.add(kind.rawValue, Format.file(file) + (file.version.map { ", version ID \($0)" } ?? ""))
             }
         }
         block.add("user", spec.user)

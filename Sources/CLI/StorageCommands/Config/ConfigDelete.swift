@@ -14,7 +14,7 @@ struct ConfigDelete: AsyncParsableCommand {
     @OptionGroup var configs: NamesArgument
     @Option(
         help: ArgumentHelp(
-            "Delete the config only if its current version ID is this one (see `config ls`).", valueName: "version"))
+            "Delete the config only if its version ID still has this value (see `config ls`).", valueName: "version"))
     var ifVersion: UInt64?
     @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
     var yes = false

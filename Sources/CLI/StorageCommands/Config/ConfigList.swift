@@ -33,6 +33,7 @@ struct ConfigList: AsyncParsableCommand {
         }
         try output.show(json: configs.body, names: configs.value.items.map(\.name)) { table.rendered($0) }
         guard let first = configs.value.items.first else { return output.next("config set NAME VALUE") }
+        VersionNote.show(output)
         output.next("config get \(first.name)", afterReading: true)
     }
 }

@@ -35,7 +35,7 @@ struct ConfigSet: AsyncParsableCommand {
     var file: String?
     @Option(
         help: ArgumentHelp(
-            "Update the config only if its current version ID is this one (see `config ls`).", valueName: "version"))
+            "Update the config only if its version ID still has this value (see `config ls`).", valueName: "version"))
     var ifVersion: UInt64?
     @Flag(help: "Fail if the config already exists.")
     var createOnly = false
@@ -66,7 +66,8 @@ struct ConfigSet: AsyncParsableCommand {
             }
         }
         try output.show(json: answer.body, names: [name]) { _ in
-            "config `\(name)` has version \(answer.value.version)\n"
+            let verb: String = answer.value.created.map { $0 ? "created" : "updated" } ?? "saved"
+            return "config `\(name)` \(verb) (version ID \(answer.value.version))\n"
         }
         output.next("config get \(name)")
     }

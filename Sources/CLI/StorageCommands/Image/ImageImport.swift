@@ -51,6 +51,9 @@ struct ImageImport: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var owner: ImageOwnerOption
 
+    /// Problems that are about the archive itself.
+    private static let archiveCodes: [String] = [Problem.Code.imageInvalid.rawValue, Problem.Code.noSpace.rawValue]
+
     func run() async throws {
         let output = try global.result()
         let client = owner.client(global)
@@ -93,8 +96,9 @@ struct ImageImport: AsyncParsableCommand {
             reply = try await ImageUpload(client: client).send(
                 made?.path ?? path, name: chosen, timeout: .milliseconds(limit)
             ) { progress.update([("", "importing \(shown): \($0)")]) }
-        } catch var error as CLIError where error.message.hasPrefix("the archive ") {
-            if error.message.hasPrefix("the archive has neither ") {
+        } catch var error as CLIError where Self.archiveCodes.contains(error.code ?? "") {
+            // Released wording: a daemon of 0.2.0 sends no cause.
+            if error.cause == .notImageArchive || error.message.hasPrefix("the archive has neither ") {
                 error.hint = "to import a root file system, add an image name: hivemind image import FILE NAME"
             }
             // The daemon sees a stream and cannot name the file.

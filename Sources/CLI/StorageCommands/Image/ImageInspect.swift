@@ -53,7 +53,7 @@ struct ImageInspect: AsyncParsableCommand {
         add("stop signal", image.stopSignal)
         add("ports", image.ports.joined(separator: ", "))
         add("volumes", image.volumes.joined(separator: ", "))
-        for variable in image.environment { add("variable", variable) }
+        for variable in image.environment { add("env", variable) }
         for (name, value) in image.labels.sorted(by: { $0.key < $1.key }) { add("label", "\(name)=\(value)") }
         return block
     }

@@ -41,6 +41,7 @@ struct SecretInfo: AsyncParsableCommand {
                     ]
                 }))
         try output.show(json: view.body, names: [name]) { block.rendered($0) }
+        VersionNote.show(output)
         output.next("secret set \(name)", afterReading: true)
     }
 }

@@ -33,6 +33,7 @@ struct SecretList: AsyncParsableCommand {
         }
         try output.show(json: secrets.body, names: items.map(\.name)) { table.rendered($0) }
         guard let first = items.first else { return output.next("secret set NAME") }
+        VersionNote.show(output)
         output.next("secret info \(first.name)", afterReading: true)
     }
 }

@@ -63,14 +63,16 @@ struct SecretSet: AsyncParsableCommand {
         let answer = try await client.call(SecretAPI.put, name, body: PutSecretRequest(content))
         let apps = answer.value.versions.first?.usedBy ?? []
         if answer.value.unchanged == true {
-            output.note("it has this value already: nothing was changed")
+            output.note("the secret already has this value: nothing was changed")
         } else if !wait.isNotWaiting {
             let watch = NewVersionWatch(
                 client: client, output: output, timeout: timeout, started: started, kind: "secret")
             for app in apps { try await watch.follow(app, answer.value.version) }
         }
         try output.show(json: answer.body, names: [name]) { _ in
-            "secret `\(name)` has version \(answer.value.version)\n"
+            let verb: String =
+                answer.value.unchanged == true ? "unchanged" : answer.status == 201 ? "created" : "updated"
+            return "secret `\(name)` \(verb)\n"
         }
         if let app = apps.first { return output.next("app info \(app)") }
         if let route = await route(with: answer.value, client) { return output.next("route check \(route)") }

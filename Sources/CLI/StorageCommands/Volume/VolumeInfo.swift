@@ -44,7 +44,7 @@ package struct VolumeInfo: AsyncParsableCommand {
         block.add("used", volume.usedBytes.map { Format.bytes($0) })
         block.add("used by", users.isEmpty ? "no app" : users.joined(separator: ", "))
         block.add(
-            "proof",
+            "restore test",
             volume.proof.map { proof in
                 let age = Format.age(proof.at, now: output.terminal.now()).map { "\($0) ago" } ?? "\(proof.at)"
                 return "\(age), `\(proof.path)` "

@@ -13,7 +13,7 @@ struct VolumeList: AsyncParsableCommand {
         discussion: """
             Examples:
               hivemind volume ls
-              hivemind volume ls --size              the largest first
+              hivemind volume ls --size              list the largest first
             """, aliases: ["list"])
 
     @Flag(help: "Measure and show the size of each volume.")

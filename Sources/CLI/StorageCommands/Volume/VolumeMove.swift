@@ -20,7 +20,7 @@ package struct VolumeMove: AsyncParsableCommand {
 
             Examples:
               hivemind volume move data --to beta
-              hivemind volume move data              follow the move that is under way
+              hivemind volume move data              follow a move in progress
               hivemind volume move data --cancel
             """)
 
@@ -51,10 +51,7 @@ package struct VolumeMove: AsyncParsableCommand {
             let others = view.value.volumes.filter { $0 != name }
             if !others.isEmpty {
                 let names = others.map { "`\($0)`" }.joined(separator: ", ")
-                output.note(
-                    others.count == 1
-                        ? "also moving \(names), which the same tasks use"
-                        : "\(names) go with it: the same tasks use them")
+                output.note("also moving \(names), which the same tasks use")
             }
         } else if cancel {
             view = try await client.call(VolumeAPI.cancelMove, name)

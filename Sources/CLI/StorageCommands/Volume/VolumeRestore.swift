@@ -199,8 +199,10 @@ struct VolumeRestore: AsyncParsableCommand {
     // MARK: - Clusters with older nodes
 
     /// Below feature level 6 a node restores only into a volume that exists, and version 0.2.0 takes `-` for a path.
-    private static func needsExistingVolume(_ error: CLIError) -> Bool {
-        error.exit == .notFound && error.message.hasPrefix("no volume `")
+    static func needsExistingVolume(_ error: CLIError) -> Bool {
+        if let subject = error.subject { return error.exit == .notFound && subject.kind == "volume" }
+        // Released wording: daemons up to 0.2.0 send no subject.
+        return error.exit == .notFound && error.message.hasPrefix("no volume `")
             || error.message.hasSuffix("is not the path of a directory")
     }
 

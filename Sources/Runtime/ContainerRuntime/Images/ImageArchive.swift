@@ -46,7 +46,9 @@ struct ImageArchive: Sendable {
             images = try Self.legacyImages(tar)
         } else {
             // Released wording: `image import` of 0.2.0 looks for "the archive has neither ".
-            throw TarArchive.invalid("has neither index.json (OCI layout) nor manifest.json (docker save)")
+            var error = TarArchive.invalid("has neither index.json (OCI layout) nor manifest.json (docker save)")
+            error.problemCause = .notImageArchive
+            throw error
         }
         guard !images.isEmpty else { throw TarArchive.invalid("contains no image") }
     }

@@ -8,6 +8,7 @@ public struct ImageError: ReasonError, Sendable {
     public var isTransient: Bool
     public internal(set) var registryWithoutLogin: String?
     public internal(set) var isHostUnknown = false
+    public internal(set) var problemCause: Problem.Cause?
     /// How long the registry wishes to be left alone.
     var retryAfterSeconds: Int?
 
