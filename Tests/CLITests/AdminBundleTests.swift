@@ -23,7 +23,7 @@ struct AdminBundleTests {
             let path = directory.file("fault.tar.gz")
             let made = await hivemind("admin", "bundle", path, daemon: Self.daemon)
             #expect(made.status == 0 && made.out == "\(path)\n", "\(made)")
-            #expect(made.err.contains("left out nodes.json") && made.err.contains("left out alerts.json"), "\(made)")
+            #expect(made.err.contains("skipped nodes.json") && made.err.contains("skipped alerts.json"), "\(made)")
             let rights = try FileManager.default.attributesOfItem(atPath: path)[.posixPermissions] as? Int
             #expect(rights == 0o600)
             let content = try await text(path)
@@ -33,7 +33,7 @@ struct AdminBundleTests {
             #expect(!content.contains("\"info\"") && !content.contains("front"), "\(content)")
 
             let again = await hivemind("admin", "bundle", path, daemon: Self.daemon)
-            #expect(again.status == 7 && again.err.contains("is there already"), "\(again)")
+            #expect(again.status == 7 && again.err.contains("already exists"), "\(again)")
             #expect(await hivemind("admin", "bundle", path, "--force", daemon: Self.daemon).status == 0)
             #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path) == ["fault.tar.gz"])
         }

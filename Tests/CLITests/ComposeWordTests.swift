@@ -211,6 +211,6 @@ struct ComposeWordTests {
 
     @Test func `flags that switch something off say so`() {
         let help = Hivemind.helpMessage(for: RouteAdd.self, columns: 200)
-        #expect(help.contains("or let them in again") && help.contains("or leave it out"))
+        #expect(help.contains("maintenance mode on or off") && help.contains("Include or omit query strings"))
     }
 }

@@ -74,18 +74,18 @@ struct ContextTests {
             #expect(foreign.status == 4 && foreign.err.contains("not the expected cluster"), "\(foreign)")
             #expect(seen.allSatisfy { $0.token == nil })
             let cases: [(String, [String], String)] = [
-                ("x", ["--address", "a", "--ca-digest", digest, "--token", "hmj_0"], "to join with"),
+                ("x", ["--address", "a", "--ca-digest", digest, "--token", "hmj_0"], "this is a join token"),
                 ("x", ["--address", "a", "--ca-digest", digest, "--token", String(token.dropLast())], "mistyped"),
-                ("x", ["--address", "a", "--ca-digest", digest], "no terminal to ask on"),
-                ("x", ["--address", "a", "--ca-digest", "abc", "--token", token], "not a digest"),
+                ("x", ["--address", "a", "--ca-digest", digest], "cannot prompt for one"),
+                ("x", ["--address", "a", "--ca-digest", "abc", "--token", token], "invalid --ca-digest"),
                 ("x", ["--address", "a:b:c", "--ca-digest", digest, "--token", token], "invalid address"),
-                ("x", ["--ca-digest", digest, "--token", token], "address is missing"),
+                ("x", ["--ca-digest", digest, "--token", token], "no cluster address"),
                 (
                     "local", ["--address", "a", "--ca-digest", digest, "--token", token],
                     "reserved for the daemon on this machine"
                 ),
                 ("a b", ["--address", "a", "--ca-digest", digest, "--token", token], "invalid context name"),
-                ("x", ["--address", "a", "--token", token], "no terminal to ask on"),
+                ("x", ["--address", "a", "--token", token], "there is no terminal"),
             ]
             for (name, arguments, says) in cases {
                 let (result, contexts) = await add(name, arguments)
@@ -222,7 +222,7 @@ struct AuthTests {
         let daemon = FakeDaemon().on("POST /v1/tokens", .ok(Self.view, status: 201))
             .on("DELETE /v1/tokens/abcdefgh", .empty)
         let result = await hivemind("auth", "token", "create", "--without", "exec,forward", daemon: daemon)
-        #expect(result.status != 0 && result.out.isEmpty && result.err.contains("none was made"), "\(result)")
+        #expect(result.status != 0 && result.out.isEmpty && result.err.contains("no token was created"), "\(result)")
         #expect(daemon.requests.first?.body == .bytes(Array(#"{"without":["exec","forward"]}"#.utf8)))
         #expect(daemon.requests.last?.method == "DELETE")
     }

@@ -100,7 +100,7 @@ struct DailyVerbTests {
             .on("DELETE /v1/volumes/c", .empty).on("DELETE /v1/images?", .empty)
         let result = await hivemind("volume", "rm", "-f", "a", "b", "c", daemon: daemon)
         #expect(result.status == 7 && result.err.contains("`b` is used by"), "\(result)")
-        #expect(result.out == "volume `a` is deleted\nvolume `c` is deleted\n")
+        #expect(result.out == "volume `a` deleted\nvolume `c` deleted\n")
         let images = await hivemind("rmi", "x:1", "y:2", daemon: daemon)
         #expect(images.status == 0 && images.out.split(separator: "\n").count == 2, "\(images)")
     }
@@ -130,8 +130,8 @@ struct DailyVerbTests {
             usedBy: ["web"], createdAt: Timestamp(milliseconds: 0))
         let daemon = FakeDaemon().on("POST /v1/volumes/data/rename", .ok(view))
         let result = await hivemind("volume", "rename", "data", "notes", daemon: daemon)
-        #expect(result.status == 0 && result.out == "volume `data` is called `notes` now\n", "\(result)")
-        #expect(result.err.contains("write `notes` where the files of `web` say `data`"), "\(result)")
+        #expect(result.status == 0 && result.out == "volume `data` renamed to `notes`\n", "\(result)")
+        #expect(result.err.contains("`data` with `notes` in the files that you use to deploy `web`"), "\(result)")
         #expect(await hivemind("volume", "rename", "data").status == 2)
     }
 

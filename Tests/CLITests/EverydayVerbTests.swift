@@ -34,13 +34,13 @@ struct EverydayVerbTests {
         }
     }
 
-    @Test func `what names no registry is pushed to the cluster`() async {
+    @Test func `what has no registry host is pushed to the cluster`() async {
         #expect(["app", "app:1.2", "team/app:1"].allSatisfy { PushWay($0) == .local })
         #expect(["-", "app.tar", "./app", "out.d/app.tar.gz"].allSatisfy { PushWay($0) == .archive })
         #expect(["r:5000/app", "docker.io/team/app:1", "localhost/app"].allSatisfy { PushWay($0) == .registry })
         let daemon = FakeDaemon()
         let none = await hivemind("push", "app:1", daemon: daemon, options: .init(environment: ["PATH": "/nowhere"]))
-        #expect(none.status == 1 && none.err.contains("names no registry") && daemon.log.isEmpty, "\(none)")
+        #expect(none.status == 1 && none.err.contains("has no registry host") && daemon.log.isEmpty, "\(none)")
         #expect(await hivemind("push", "app:1", "r:5000/app:1", "--from", "docker").status == 2)
     }
 
@@ -91,6 +91,20 @@ struct EverydayVerbTests {
         #expect(!DrainRest([once]).canMoveVolumes && !DrainRest([bound, job]).canMoveVolumes)
         #expect(!DrainRest([bound, once, leaving]).canMoveVolumes && DrainRest([once, leaving]).notes.isEmpty)
         #expect(DrainRest([bound]).isAllKept && !DrainRest([]).isAllKept)
+    }
+
+    @Test func `a drain reads the fields of a task, whatever its wording`() {
+        func item(_ code: Reason.Code, hint: String, runsOnce: Bool) -> WhyView.Item {
+            WhyView.Item(
+                about: "shop.1", reason: Reason(code, "stays", hint: hint), task: Sample.task("t1").id,
+                runsOnce: runsOnce)
+        }
+        let bound = item(.volumeElsewhere, hint: "move it", runsOnce: false)
+        let once = item(.nodeDrained, hint: "restart it", runsOnce: true)
+        let job = item(.nodeDrained, hint: "hivemind app restart shop", runsOnce: false)
+        #expect(DrainRest([bound]).isAllKept)
+        #expect(DrainRest([bound, once]).canMoveVolumes)
+        #expect(!DrainRest([bound, job]).canMoveVolumes)
     }
 
     @Test func `why names what was probably meant`() async {

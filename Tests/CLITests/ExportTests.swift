@@ -141,8 +141,8 @@ import Testing
             "network", "exposure", daemon: FakeDaemon().on("GET /v1/apps", .ok(Sample.list(app))))
         let lines = result.out.split(separator: "\n")
         #expect(result.status == 0 && lines.count == 3, "\(result)")
-        #expect(lines[1].contains("PostgreSQL is open to everybody") && lines[1].contains("127.0.0.1:5432:5432"))
-        #expect(lines[2].contains("the nodes alone") && !lines[2].contains("open"))
+        #expect(lines[1].contains("PostgreSQL is open to all clients") && lines[1].contains("127.0.0.1:5432:5432"))
+        #expect(lines[2].contains("nodes only") && !lines[2].contains("open"))
     }
 
     @Test func `domains and apps with the network of their node can be reached, too`() async throws {
@@ -164,7 +164,7 @@ import Testing
         let lines = result.out.split(separator: "\n")
         #expect(result.status == 0 && lines.count == 3, "\(result)")
         #expect(lines.contains { $0.contains("https://shop.example.com") && $0.contains("192.0.2.0/24") }, "\(result)")
-        #expect(lines.contains { $0.contains("PostgreSQL may be open to everybody") }, "\(result)")
+        #expect(lines.contains { $0.contains("PostgreSQL may be open to all clients") }, "\(result)")
     }
 
     @Test func `a database at an unusual port, a port of few nodes and a login are shown as such`() async throws {
@@ -179,9 +179,9 @@ import Testing
         let daemon = FakeDaemon().on("GET /v1/apps", .ok(Sample.list(app)))
             .on("GET /v1/routes", .ok(Sample.list(route)))
         let result = await hivemind("network", "exposure", daemon: daemon)
-        #expect(result.out.contains("PostgreSQL is open to everybody"), "\(result)")
+        #expect(result.out.contains("PostgreSQL is open to all clients"), "\(result)")
         #expect(result.out.contains("a node with a replica"), "\(result)")
-        #expect(result.out.contains("the users of secret `staff`"), "\(result)")
+        #expect(result.out.contains("users listed in secret `staff`"), "\(result)")
         let json = await hivemind("network", "exposure", "-o", "json", daemon: daemon)
         #expect(json.out.contains("\"index\"") && json.out.contains("\"host\""), "\(json)")
     }
@@ -195,10 +195,10 @@ import Testing
         let daemon = FakeDaemon().on("GET /v1/apps", .ok(Sample.list(app)))
             .on("GET /v1/network-matrix", .ok(NetworkMatrixView(closedNamespaces: [], items: [item])))
         let result = await hivemind("network", "exposure", daemon: daemon)
-        #expect(result.out.contains("192.0.2.0/24, by policy `office`"), "\(result)")
+        #expect(result.out.contains("192.0.2.0/24 (restricted by policy `office`)"), "\(result)")
         #expect(!result.out.contains("PostgreSQL"), "\(result)")
         let matrix = await hivemind("security", "network-policy", "matrix", daemon: daemon)
-        #expect(matrix.out.contains("nobody else") && matrix.out.contains("192.0.2.0/24"), "\(matrix)")
+        #expect(matrix.out.contains("no others") && matrix.out.contains("192.0.2.0/24"), "\(matrix)")
     }
 
     @Test func `a check that the node makes is the same when its export is read again`() throws {

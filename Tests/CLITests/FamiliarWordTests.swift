@@ -148,7 +148,7 @@ struct FamiliarWordTests {
             .on("DELETE /v1/secrets/d", .empty).on("DELETE /v1/configs/a", .empty).on("DELETE /v1/configs/b", .empty)
         let result = await hivemind("secret", "rm", "-f", "a", "b", "c", "d", daemon: daemon)
         #expect(result.status == 7 && result.err.contains("`b` is used") && result.err.contains("`c`"), "\(result)")
-        #expect(result.out == "secret `a` is deleted\nsecret `d` is deleted\n")
+        #expect(result.out == "secret `a` deleted\nsecret `d` deleted\n")
         #expect(await hivemind("config", "remove", "a", "b", "--yes", daemon: daemon).status == 0)
         let none = FakeDaemon().fail("DELETE /v1/secrets/a", CLIError(.connection, "the daemon does not run"))
         #expect(await hivemind("secret", "rm", "--yes", "a", "b", daemon: none).status == 3)

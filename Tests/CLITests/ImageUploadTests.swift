@@ -109,6 +109,24 @@ struct ImageUploadTests {
         }
     }
 
+    @Test func `a tar file that is not an image archive is named, with a hint for root file systems`() async throws {
+        try await withTemporaryDirectory("upload") { directory in
+            _ = try await makeArchive(in: directory)
+            let path = directory.file("all.tar")
+            // The second is from a daemon of 0.2.0, which sends no cause.
+            let problems: [Problem] = [
+                Problem(.imageInvalid, "reworded").because(.notImageArchive),
+                Problem(.imageInvalid, "the archive has neither index.json nor manifest.json"),
+            ]
+            for problem in problems {
+                let daemon = FakeDaemon().on("POST /v1/images/import", .problem(problem))
+                let result = await hivemind("image", "import", path, daemon: daemon)
+                #expect(result.err.contains("\(path): \(problem.detail)"), "\(result)")
+                #expect(result.err.contains("hivemind image import FILE NAME"), "\(result)")
+            }
+        }
+    }
+
     @Test func `an image is taken from a program of this machine`() async throws {
         try await withTemporaryDirectory("upload") { directory in
             let script: String = "#!/bin/sh\necho \"$@\" >\"${0%/*}/asked\"\necho image >\"$3\"\n"
@@ -120,7 +138,7 @@ struct ImageUploadTests {
             #expect(result.status == 0 && daemon.log == ["POST /v1/images/import"], "\(result)")
             #expect(try directory.read("asked").hasSuffix(" app:1\n"))
             let system = await hivemind("image", "import", "app:1", "team/app", "--from", "docker", daemon: daemon)
-            #expect(system.status == 2 && system.err.contains("as it is"), "\(system)")
+            #expect(system.status == 2 && system.err.contains("cannot use --from"), "\(system)")
         }
     }
 }

@@ -110,7 +110,7 @@ import Testing
         let known = await model("init", "--weights", "qwen-{replica}", daemon: daemon)
         #expect(known.out.contains("file: q4.gguf"), "\(known)")
         let unknown = await model("init", "--weights", "other", daemon: daemon)
-        #expect(unknown.status == 0 && unknown.err.contains("only an example"), "\(unknown)")
+        #expect(unknown.status == 0 && unknown.err.contains("is a placeholder"), "\(unknown)")
     }
 
     @Test func `weights that are not all there, or lack the file, are said before anything moves`() async {
@@ -147,7 +147,7 @@ import Testing
             .on("GET /v1/volumes/model-qwen", .ok(Self.volume())).on("GET /v1/weights/qwen", .ok(installed))
             .on("GET /v1/weights", .ok(ItemList(items: [installed], index: 5)))
         let result = await model("apply", "-f", "a.yaml", daemon: daemon, files: ["a.yaml": Self.file])
-        #expect(result.status == 6 && result.err.contains("no weights that vLLM reads in README.md"), "\(result)")
+        #expect(result.status == 6 && result.err.contains("no weights that vLLM can read among README.md"), "\(result)")
     }
 
     @Test func `a key that does not exist is named with its line and what was meant`() throws {
@@ -170,7 +170,7 @@ import Testing
         let files = ["a.yaml": Self.file.replacing("devices: [nvidia.com/gpu=all]\n", with: "")]
         let good = await model(
             "validate", "-f", "a.yaml", daemon: daemon(Self.plan(), .ok(Self.volume())), files: files)
-        #expect(good.status == 0 && good.out.contains("room on alpha") && good.out.contains("warn"), "\(good)")
+        #expect(good.status == 0 && good.out.contains("fits on alpha") && good.out.contains("warn"), "\(good)")
         let full = Self.plan {
             ($0.nodes, $0.unplaced, $0.reason) = ([], 1, Reason(.noNode, "no node has 8 GB left"))
         }
@@ -206,12 +206,16 @@ import Testing
             "PUT /v1/apps/web",
             .problem(Problem(.badRequest, "a canary would be all of it", hint: "or: hivemind app scale web 2")))
         let whole = await model("apply", "-f", "a.yaml", "--canary", "1", daemon: single, files: files)
-        #expect(whole.err.contains("all of it") && whole.err.contains("`replicas: 2` into the definition"), "\(whole)")
+        #expect(whole.err.contains("all of it") && whole.err.contains("`replicas: 2` in the definition"), "\(whole)")
         #expect(!whole.err.contains("app scale"), "\(whole)")
+        let few = FakeDaemon().on("GET /v1/volumes/model-qwen", .ok(Self.volume())).on(
+            "PUT /v1/apps/web", .problem(Problem(.badRequest, "too few", hint: "add one").because(.tooFewReplicas)))
+        let byCause = await model("apply", "-f", "a.yaml", "--canary", "1", daemon: few, files: files)
+        #expect(byCause.err.contains("`replicas: 2` in the definition"), "\(byCause)")
 
         let other = FakeDaemon().on("GET /v1/apps/web", .ok(Sample.app()))
         let refused = await model("apply", "-f", "a.yaml", daemon: other, files: files)
-        #expect(refused.status == 7 && refused.err.contains("is no model"), "\(refused)")
+        #expect(refused.status == 7 && refused.err.contains("is not a model"), "\(refused)")
         for verb in ["activate", "deactivate", "promote", "delete"] {
             #expect(await model(verb, "web", daemon: other).status == 7, "\(verb)")
         }

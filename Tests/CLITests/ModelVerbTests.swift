@@ -36,7 +36,7 @@ struct ModelVerbTests {
         let result = await hivemind(
             ["model", "install", "a/M", "--include", "*.bin", "--node", "alpha", "--node", "beta"], daemon: daemon,
             options: .init(environment: Self.hub))
-        #expect(result.status == 0 && result.out == "model `m` is in volume `model-m` on `alpha`\n", "\(result)")
+        #expect(result.status == 0 && result.out == "model `m` installed in volume `model-m` on `alpha`\n", "\(result)")
         #expect(
             result.err.contains("50 % of 4 MiB") && result.err.contains("model init --weights m --runtime vllm"),
             "\(result.err)")
@@ -65,7 +65,7 @@ struct ModelVerbTests {
         let daemon = FakeDaemon().on("POST /v1/hub/model", .ok(view))
             .on("GET /v1/weights/m", .ok(Self.model(Self.volume(.ready, usedBy: ["chat"]))))
         let found = await hivemind("model", "info", "a/M", daemon: daemon)
-        #expect(found.out.contains("gated") && found.out.contains("too little"), "\(found)")
+        #expect(found.out.contains("gated") && found.out.contains("not enough"), "\(found)")
         let installed = await hivemind("model", "info", "m", daemon: daemon)
         #expect(installed.out.contains("model-m") && installed.out.contains("chat"), "\(installed)")
         #expect(daemon.log == ["POST /v1/hub/model", "GET /v1/weights/m"])
@@ -152,7 +152,7 @@ struct ModelVerbTests {
             gpuMemoryBytes: 60 << 30, nodes: [node])
         let found = await hivemind("model", "info", "a/M", daemon: FakeDaemon().on("POST /v1/hub/model", .ok(view)))
         #expect(found.out.contains("about 60 GiB") && found.out.contains("48 GiB"), "\(found)")
-        #expect(found.out.contains("too little"), "\(found)")
+        #expect(found.out.contains("not enough"), "\(found)")
     }
 
     @Test func `an address that is none is refused before anything is asked`() async {

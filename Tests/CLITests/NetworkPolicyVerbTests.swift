@@ -13,7 +13,8 @@ import Testing
         let daemon = FakeDaemon().on("PUT /v1/network-policies/db", .ok(view, status: 201))
         let result = await hivemind(
             "security", "network-policy", "create", "db", "--to", "shop/db", "--from", "shop/apii", daemon: daemon)
-        #expect(result.err.contains("there is no `shop/apii` yet: this policy lets nobody in"), "\(result)")
+        #expect(
+            result.err.contains("`shop/apii` does not exist yet: this policy currently allows no callers"), "\(result)")
     }
 
     @Test func `a policy for calls has one caller and all that it may call`() async throws {
@@ -24,14 +25,16 @@ import Testing
         let create = ["security", "network-policy", "create", "out"]
         let result = await hivemind(
             create + ["--egress", "--from", "shop/api", "--to", "db:5432", "--to", "dbb"], daemon: daemon)
-        #expect(result.out == "`shop/api` calls db:5432, dbb and nobody else, but for other policies\n", "\(result)")
-        #expect(result.err.contains("there is no `dbb` yet\n"), "\(result)")
+        #expect(
+            result.out == "`shop/api` can connect only to db:5432, dbb, unless other policies allow more\n", "\(result)"
+        )
+        #expect(result.err.contains("`dbb` does not exist yet\n"), "\(result)")
         guard case .bytes(let body)? = daemon.requests.first?.body else { throw CLIError(.general, "no body was sent") }
         let sent = try JSON.decode(EgressPolicyRequest.self, from: Data(body))
         #expect(sent == EgressPolicyRequest(from: "shop/api", to: ["db:5432", "dbb"]))
         for words in [["--egress", "--from", "a", "b", "--to", "c"], ["--from", "a", "--to", "b", "--to", "c"]] {
             let refused = await hivemind(create + words, daemon: daemon)
-            #expect(refused.status == 2 && refused.err.contains("one policy"), "\(refused)")
+            #expect(refused.status == 2 && refused.err.contains("exactly one app"), "\(refused)")
         }
     }
 

@@ -77,7 +77,7 @@ struct ProjectBuildTests {
         #expect(named.status == 0 && named.err.contains("`my-shop:latest`"), "\(named)")
         #expect(unnamed.log == ["POST /v1/images/import?name=\(percentEncoded("my-shop:latest"))"])
         let nameless = await hivemind("build", "https://example.com/shop.git", daemon: unnamed, options: options)
-        #expect(nameless.status == 2 && nameless.err.contains("write -t"), "\(nameless)")
+        #expect(nameless.status == 2 && nameless.err.contains("add -t"), "\(nameless)")
     }
 
     @Test(arguments: ["buildah", "podman", "docker"])

@@ -16,7 +16,7 @@ struct PruneTests {
         let asked = await hivemind(
             "system", "prune", "--volumes", daemon: daemon, options: .init(isTTY: true, answers: ["n"]))
         #expect(asked.status == 1 && asked.err.contains("docker.io/library/old:1"), "\(asked)")
-        #expect(asked.err.contains("remove 1 image and 1 volume, 4 MiB for ever? [y/N]"), "\(asked)")
+        #expect(asked.err.contains("permanently remove 1 image and 1 volume, 4 MiB? [y/N]"), "\(asked)")
         #expect(!daemon.log.contains("POST /v1/system/prune"))
         #expect(await hivemind("system", "prune", "--volumes", daemon: daemon).status == 2, "nobody can be asked")
         let done = await hivemind("system", "prune", "--volumes", "--yes", daemon: daemon)
@@ -36,7 +36,7 @@ struct PruneTests {
         let dry = await hivemind("system", "prune", "--dry-run", daemon: daemon)
         #expect(dry.out.contains("3 MiB") && daemon.log.last == "GET /v1/system/prune", "\(dry)")
         let empty = FakeDaemon().on("GET /v1/system/prune", .ok(Self.list()))
-        #expect(await hivemind("system", "prune", daemon: empty).out == "there is nothing to remove\n")
+        #expect(await hivemind("system", "prune", daemon: empty).out == "nothing to remove\n")
     }
 
     @Test func `volumes go without images, and of one namespace where one is given`() async {
@@ -47,7 +47,7 @@ struct PruneTests {
         )
         .on("POST /v1/system/prune", .ok(Self.list(Self.volume, other)))
         let asked = await hivemind("volume", "prune", daemon: daemon, options: .init(isTTY: true, answers: ["n"]))
-        #expect(asked.err.contains("remove 2 volumes, 2 MiB for ever? [y/N]"), "\(asked)")
+        #expect(asked.err.contains("permanently remove 2 volumes, 2 MiB? [y/N]"), "\(asked)")
         let listed = await hivemind("volume", "prune", "--namespace", "team", "--dry-run", daemon: daemon)
         #expect(listed.out.contains("team/rest") && listed.out.split(separator: "\n").count == 2, "\(listed)")
         let json = await hivemind("volume", "prune", "--dry-run", "-o", "jsonpath={.items[*].kind}", daemon: daemon)

@@ -24,7 +24,7 @@ import Testing
         #expect(list.out.contains("1.5/8  3 GiB/16 GiB  1/-   3/5    0/-"), "\(list)")
         let info = await hivemind("quota", "info", "team", daemon: daemon)
         #expect(info.out.contains("shop  web      3      1.5   -"), "\(info)")
-        #expect(info.err.contains("1 service does not say how much it needs"), "\(info)")
+        #expect(info.err.contains("1 service has no CPU or memory reservation"), "\(info)")
     }
 
     @Test func `limits on stored objects are set and listed`() async throws {

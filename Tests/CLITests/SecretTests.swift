@@ -36,7 +36,7 @@ import Testing
         for (words, options, expected) in ways {
             let daemon = FakeDaemon().on(Self.put, .ok(Self.view()))
             let result = await hivemind(["secret", "set", "db"] + words, daemon: daemon, options: options)
-            #expect(result.status == 0 && result.out == "secret `db` has version 7\n", "\(result)")
+            #expect(result.status == 0 && result.out == "secret `db` updated\n", "\(result)")
             #expect(try sent(daemon) == expected && !(result.out + result.err).contains("sesame"))
         }
     }
@@ -46,7 +46,7 @@ import Testing
         same.unchanged = true
         let daemon = FakeDaemon().on(Self.put, .ok(same))
         for (command, text) in [
-            ("printf sesame; exit 3", "ended with 3"), ("echo", "printed nothing"),
+            ("printf sesame; exit 3", "exited with code 3"), ("echo", "printed nothing"),
             ("while :; do printf %1000s sesame; done", "more than 512000"),
         ] {
             let result = await hivemind("secret", "set", "db", "--from-command", command, daemon: daemon)
@@ -81,13 +81,13 @@ import Testing
         #expect(piped.status == 1 && piped.err.contains("--file /dev/null") && present.requests.count == 1, "\(piped)")
         let named = await hivemind(
             "secret", "set", "db", "--file", "pw", daemon: present, options: .init(files: ["pw": ""]))
-        #expect(named.status == 0 && named.out.contains("has version 7"), "\(named)")
+        #expect(named.status == 0 && named.out.contains("secret `db` updated"), "\(named)")
     }
 
     @Test func `what is no secret is refused before anything is sent, and never repeated`() async {
         let daemon = FakeDaemon()
         let argument = await hivemind("secret", "set", "db", "sesame", daemon: daemon)
-        #expect(argument.status == 2 && argument.err.contains("not given as an argument"), "\(argument)")
+        #expect(argument.status == 2 && argument.err.contains("value as an argument"), "\(argument)")
         #expect(!argument.err.contains("sesame"))
         let large = await hivemind(
             "secret", "set", "db", daemon: daemon, options: .init(input: String(repeating: "x", count: 512_001)))
@@ -103,6 +103,41 @@ import Testing
         #expect(daemon.log.isEmpty)
     }
 
+    @Test func `a write reports created, updated or unchanged, and only JSON has the version`() async {
+        var same = Self.view()
+        same.unchanged = true
+        let cases: [(APIReply, String)] = [
+            (.ok(Self.view(), status: 201), "created"), (.ok(Self.view()), "updated"), (.ok(same), "unchanged"),
+        ]
+        for (reply, verb) in cases {
+            let daemon = FakeDaemon().on(Self.put, reply)
+            let result = await hivemind("secret", "set", "db", daemon: daemon, options: .init(input: "x"))
+            #expect(result.status == 0 && result.out == "secret `db` \(verb)\n", "\(result)")
+            let json = await hivemind("secret", "set", "db", "-o", "json", daemon: daemon, options: .init(input: "x"))
+            #expect(json.out.contains("\"version\""), "\(json)")
+        }
+    }
+
+    @Test func `a config reports created or updated, with the version ID for a conditional write`() async {
+        // A node before 0.3.0 does not report which of the two it was.
+        let cases: [(Bool?, String)] = [(true, "created"), (false, "updated"), (nil, "saved")]
+        for (created, verb) in cases {
+            var config = Sample.config
+            config.created = created
+            let daemon = FakeDaemon().on("PUT /v1/configs/c", .ok(config))
+            let result = await hivemind("config", "set", "c", "x", daemon: daemon)
+            #expect(result.out == "config `c` \(verb) (version ID 43)\n", "\(result)")
+        }
+    }
+
+    @Test func `a terminal gets a note that the version is not a count`() async {
+        let daemon = FakeDaemon().on("GET /v1/secrets", .ok(Sample.list(Self.view())))
+        let shown = await hivemind("secret", "ls", daemon: daemon, options: .init(isTTY: true))
+        #expect(shown.err.contains("not a count of changes"), "\(shown)")
+        let piped = await hivemind("secret", "ls", daemon: daemon)
+        #expect(!piped.err.contains("not a count of changes"), "\(piped)")
+    }
+
     @Test func `lists and details name versions and apps`() async {
         let daemon = FakeDaemon().on("GET /v1/secrets", .ok(Sample.list(Self.view(usedBy: ["web"]))))
             .on("GET /v1/secrets/db", .ok(Self.view(usedBy: ["web"]))).on("DELETE /v1/secrets/db", .empty)
@@ -110,7 +145,7 @@ import Testing
         #expect(list.out == "NAME  VERSION  AGE  USED BY\ndb    7        5m   web\n", "\(list)")
         let info = await hivemind("secret", "info", "db", daemon: daemon)
         #expect(info.out.contains("5        5m") && info.out.contains("web"), "\(info)")
-        #expect(await hivemind("secret", "rm", "db", "--yes", daemon: daemon).out == "secret `db` is deleted\n")
+        #expect(await hivemind("secret", "rm", "db", "--yes", daemon: daemon).out == "secret `db` deleted\n")
     }
 
     @Test func `flags of a deploy say where it comes to`() throws {

@@ -285,7 +285,7 @@ struct VerbTests {
         #expect(await hivemind("config", "set", "c", "x", "--no-wait", daemon: quick).status == 0)
         #expect(quick.log == ["PUT /v1/configs/c"])
         let good = await hivemind("config", "set", "c", "x", daemon: daemon(Sample.rollout(.succeeded)))
-        #expect(good.status == 0 && good.out == "config `c` has version 43\n", "\(good)")
+        #expect(good.status == 0 && good.out == "config `c` saved (version ID 43)\n", "\(good)")
     }
 
     @Test func `a config is emptied by who says so, not by an input that is closed`() async {
@@ -342,7 +342,7 @@ struct VerbTests {
         let daemon = FakeDaemon().on("PUT /v1/volumes/data?namespace=blue", .ok(Sample.volume))
         let result = await hivemind("volume", "create", "data", "--namespace", "blue", "--socket", "/s", daemon: daemon)
         #expect(result.err.contains("hivemind volume info data --namespace blue --socket /s"))
-        #expect(result.out == "volume `data` exists already\n")
+        #expect(result.out == "volume `data` already exists\n")
     }
 
     @Test func `lists are drawn again and again on a terminal`() async {

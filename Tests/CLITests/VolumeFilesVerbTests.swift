@@ -12,7 +12,7 @@ import Testing
         let daemon = FakeDaemon().on(
             "GET /v1/volumes/data/files?path=up", .ok(VolumeFilesView(path: "/up", items: files, count: 9)))
         let result = await hivemind("volume", "ls-files", "data", "up", daemon: daemon)
-        #expect(result.status == 0 && result.err.contains("7 more files are in `/up`"), "\(result)")
+        #expect(result.status == 0 && result.err.contains("7 more files in `/up` not shown"), "\(result)")
         for word in ["notes.txt", "directory", "2 KiB"] { #expect(result.out.contains(word), "\(result.out)") }
         let names = await hivemind("volume", "ls-files", "data", "up", "-o", "name", daemon: daemon)
         #expect(names.out == "a\nnotes.txt\n", "\(names)")

@@ -19,8 +19,8 @@ struct VolumeVerbTests {
             .on("GET /v1/volumes/data/move", .ok(Self.move(.starting)), .ok(Self.move(.done)))
         let result = await hivemind("volume", "move", "data", "--to", "beta", daemon: daemon)
         #expect(result.status == 0 && result.out == "volume `data` is on `beta`\n", "\(result)")
-        #expect(result.err.contains("`conf` goes with it") && result.err.contains("50 %"), "\(result.err)")
-        #expect(result.err.contains("start on `beta`"))
+        #expect(result.err.contains("also moving `conf`") && result.err.contains("50 %"), "\(result.err)")
+        #expect(result.err.contains("starting the apps on `beta`"))
     }
 
     @Test func `a volume that only a schedule uses names it`() async {
@@ -96,13 +96,13 @@ struct VolumeVerbTests {
     @Test(
         arguments: [
             (["--keep", "7"], "--schedule"), (["--now"], "--schedule"), (["--schedule", "@daily"], "--to"),
-            (["file.tar", "--schedule", "@daily", "--to", "/b"], "made now"),
-            (["file.tar", "--to", "/b"], "comes here"),
+            (["file.tar", "--schedule", "@daily", "--to", "/b"], "cannot use --schedule"),
+            (["file.tar", "--to", "/b"], "backup to this machine"),
             (["--before", "sync"], "--to"), (["--credentials", "keys"], "--to"), (["s3://b/p"], "--to s3://b/p"),
-            (["--to", "/b", "--credentials", "keys"], "for buckets"),
+            (["--to", "/b", "--credentials", "keys"], "not a bucket"),
             (["--to", "s3://b", "--region", "eu"], "--credentials"),
             (["--test", "--to", "/b"], "--test"),
-            (["--schedule", "@daily", "--to", "/b", "--stop"], "made now"),
+            (["--schedule", "@daily", "--to", "/b", "--stop"], "cannot use --schedule"),
             (["--init"], "--to"), (["--to", "restic:/r", "--endpoint", "https://x"], "--credentials"),
         ] as [([String], String)])
     func `words of one kind of backup are refused with the other`(words: [String], hint: String) async {
@@ -193,7 +193,15 @@ struct VolumeVerbTests {
         let request = daemon.requests.first { $0.method == "POST" }
         #expect(request?.body == .bytes(Array(try JSON.encode(VolumeRestoreRequest(from: "latest")))))
         let both = await hivemind("volume", "restore", "data", "f.tar", "--from", "latest", daemon: FakeDaemon())
-        #expect(both.status == 2 && both.err.contains("two backups"))
+        #expect(both.status == 2 && both.err.contains("both a file and --from"))
+    }
+
+    @Test func `a restore recognizes a missing volume by its subject, or by the words of an older daemon`() {
+        var error = CLIError(.notFound, "reworded")
+        #expect(!VolumeRestore.needsExistingVolume(error))
+        error.subject = Problem.Subject(kind: "volume", name: "data")
+        #expect(VolumeRestore.needsExistingVolume(error))
+        #expect(VolumeRestore.needsExistingVolume(CLIError(.notFound, "no volume `data`")))
     }
 
     @Test func `a copy says how much there is to come`() async {

@@ -19,9 +19,9 @@ extension BlackBox {
                     #expect(try await Shell.run(["stat", "-c", "%a", file]).checked().text == "600")
                 }
                 let status = try await second.cli("cluster", "status").checked().stdout
-                #expect(status.contains("encrypted between nodes, by WireGuard"), "\(status)")
+                #expect(status.contains("encrypted between nodes with WireGuard"), "\(status)")
                 let info = try await first.cli("node", "info", "node2").checked().stdout
-                #expect(info.contains("encrypted by WireGuard, UDP 4486"), "\(info)")
+                #expect(info.contains("encrypted with WireGuard, UDP 4486"), "\(info)")
                 let networks = try await first.ask("/v1/networks").items
                 #expect(networks.first?["encryption"].string == "wireguard")
 

@@ -58,7 +58,7 @@ extension BlackBox {
                     let made = try await first.cli(
                         "volume", "backup", "shop-data", "--schedule", "@yearly", "--to", target, "--now"
                     ).checked()
-                    #expect(made.stderr.contains("`shop/db` goes on writing"), "\(made)")
+                    #expect(made.stderr.contains("`shop/db` may write to the volume"), "\(made)")
                 }
                 let short = try await Shell.run(
                     [Repository.binary, "volume", "backup", "ls", "data", "--socket", first.socket],

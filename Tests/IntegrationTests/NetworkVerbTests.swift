@@ -157,7 +157,7 @@ extension BlackBox {
                     #expect(output.unwrapped.contains(said) && output.stdout.contains("nft insert rule"), "\(output)")
                 }
                 let stopped = try await first.cli("network", "doctor")
-                #expect(stopped.status == 1 && stopped.stderr.contains("on node `node2`"), "\(stopped)")
+                #expect(stopped.status == 1 && stopped.stderr.contains("node `node2`: "), "\(stopped)")
                 try await open(second)
                 try await eventually("nothing stops them") { try await !second.cli("status").stdout.contains(said) }
                 try await first.cli("app", "delete", "hello", "--yes").checked()
@@ -182,7 +182,7 @@ extension BlackBox {
                 try await run(third, "ip", "route", "add", "10.210.7.0/24", "dev", "eth0")
                 #expect(try await check() == (1, ["udp_in", "tcp_out", "ranges"]))
                 let refused = try await third.cli("cluster", "join", token, "--advertise", third.address)
-                #expect(refused.status == 7 && refused.stderr.contains("3 things"), "\(refused)")
+                #expect(refused.status == 7 && refused.stderr.contains("3 problems"), "\(refused)")
                 try await run(third, "ip", "route", "del", "10.210.7.0/24")
                 try await open(second)
                 try await open(third)

@@ -142,7 +142,7 @@ extension BlackBox {
             let unknown = try await node.cli("volume", "move", "notes", "--to", "nowhere")
             #expect(unknown.status == 6, "\(unknown)")
             let moved = try await node.cli("volume", "move", "notes", "--to", target.name).checked()
-            #expect(moved.stdout.contains("is on `\(target.name)`"), "\(moved)")
+            #expect(moved.stdout.contains("moved to `\(target.name)`"), "\(moved)")
             let after = try await node.ask("/v1/volumes/notes")
             #expect(after["node"].string == target.name)
             let found = try await node.cli(

@@ -28,7 +28,8 @@ struct ConfigJSONTests {
                     Self.alphabet.randomElement(using: &random)
                 })
         }
-        let view = ConfigView(name: text(), namespace: text(), data: text(), version: random.next())
+        var view = ConfigView(name: text(), namespace: text(), data: text(), version: random.next())
+        view.created = seed % 3 == 0 ? nil : seed % 3 == 1
         #expect(view.json == Array(try JSON.encode(view)), "seed \(seed)")
     }
 

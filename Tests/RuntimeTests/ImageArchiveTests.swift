@@ -164,6 +164,7 @@ struct ImageArchiveTests {
             let path = try directory.write("\(number).tar", body + TestTar.end)
             let error = #expect(throws: ImageError.self) { _ = try ImageArchive(path: path, platform: amd) }
             #expect(error?.reason.code == .imageInvalid)
+            #expect(error?.problemCause == (number == 0 ? Problem.Cause.notImageArchive : nil))
         }
     }
 }

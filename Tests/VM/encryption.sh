@@ -77,8 +77,8 @@ expect 'status=0 read=0 encrypted=[1-9][0-9]* overlay=0' 'between containers' \
     python3 wire.py hivedevp1 secret-words \
     nsenter --target "$near" --net -- curl -sf --max-time 20 "http://$far:8080/?secret-words"
 
-eventually 120 'the doctor is content' says 'healthy, and encrypted' on 1 network doctor
-eventually 120 'the node tells of its keys' says 'keys agreed on' on 1 node info node2
+eventually 120 'the doctor is content' says 'healthy and encrypted' on 1 network doctor
+eventually 120 'the node tells of its keys' says 'last handshake' on 1 node info node2
 
 # A node that does not encrypt hears such a frame, one that does is deaf to it.
 "$program" dev cluster up --nodes 1 --dir /var/lib/hivemind-plain --prefix plain --network 10.208.0

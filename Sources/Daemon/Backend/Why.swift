@@ -343,7 +343,8 @@ extension NodeBackend {
                 } else {
                     Reason(.nodeDrained, "is waiting for its replacement to be ready")
                 }
-            let runsOnce: Bool = task.goal != .stop && !jobs.contains(task.app) && staying.contains(task.id)
+            let isBound: Bool = task.spec.isBoundToNodes && !task.spec.isGlobal
+            let runsOnce: Bool = task.goal != .stop && !isBound && !jobs.contains(task.app) && staying.contains(task.id)
             // Released wording: `node drain` of 0.2.0 reads the id from `about`, and looks for `hivemind app restart` in the hint.
             let about = "task \(task.id) of app \(task.app.name)"
             items.append(WhyView.Item(about: about, reason: reason, task: task.id, runsOnce: runsOnce))

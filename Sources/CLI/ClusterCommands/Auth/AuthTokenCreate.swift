@@ -31,7 +31,8 @@ struct AuthTokenCreate: AsyncParsableCommand {
     var role: String?
     @Option(help: ArgumentHelp("Restrict the token to one namespace (default: all namespaces).", valueName: "ns"))
     var namespace: String?
-    @Option(help: ArgumentHelp("Permissions to remove from the token: exec, secret, forward.", valueName: "permissions"))
+    @Option(
+        help: ArgumentHelp("Permissions to remove from the token: exec, secret, forward.", valueName: "permissions"))
     var without: String?
     @Option(help: ArgumentHelp("Time until the token expires (default: 90d).", valueName: "duration")) var ttl: String?
     @OptionGroup(title: "Common") var global: GlobalOptions

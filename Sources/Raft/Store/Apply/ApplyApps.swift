@@ -28,14 +28,18 @@ extension Applier {
             version.map {
                 Problem(
                     .preconditionFailed,
-                    worded("\(what) already exists (version \($0))", was: "\(what) exists already (version \($0))"))
+                    worded("\(what) already exists (version ID \($0))", was: "\(what) exists already (version \($0))"))
             }
         case .version(let wanted):
             version == wanted
                 ? nil
                 : Problem(
                     .preconditionFailed,
-                    version.map { "\(what) has version \($0), not \(wanted)" } ?? "\(what) does not exist",
+                    version.map {
+                        worded(
+                            "\(what) has version ID \($0), not \(wanted)",
+                            was: "\(what) has version \($0), not \(wanted)")
+                    } ?? "\(what) does not exist",
                     hint: worded(
                         "read the current version and apply your change to it",
                         was: "read it again and repeat the change on what you find"))

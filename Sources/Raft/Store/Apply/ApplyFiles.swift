@@ -134,7 +134,7 @@ extension Applier {
                             return Problem(
                                 .notFound,
                                 worded(
-                                    "version \(version) of \(kind.rawValue) `\(key)` does not exist or is no longer kept",
+                                    "version ID \(version) of \(kind.rawValue) `\(key)` does not exist or is no longer kept",
                                     was: "\(kind.rawValue) `\(key)` has no version \(version) any more"),
                                 hint: worded(
                                     "omit the version to use the latest", was: "leave the version out for the newest"))

@@ -278,7 +278,8 @@ extension Applier {
                             + "be all of it"),
                     hint: worded(
                         "deploy without a canary, or scale up first: hivemind app scale \(spec.key.name) 2",
-                        was: "leave the canary out, or give it two replicas: hivemind app scale \(spec.key.name) 2"))
+                        was: "leave the canary out, or give it two replicas: hivemind app scale \(spec.key.name) 2")
+                ).because(.tooFewReplicas)
             }
             if let (before, after) = Self.movedPort(old.spec, service) {
                 return Problem(
