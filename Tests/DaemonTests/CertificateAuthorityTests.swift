@@ -69,7 +69,7 @@ import X509
         var mixed = try files(theirs, in: directory, at: now)
         mixed.authority = try directory.write(ours.certificateText, to: "ours.pem")
         let error = await #expect(throws: DaemonError.self) { _ = try await PeerCertificates.load(mixed, name: "n2") }
-        #expect(error?.message.contains("not signed by the authority") == true)
+        #expect(error?.message.contains("not signed by the certificate authority") == true)
     }
 
     @Test func `a request signed with another key is refused`() throws {

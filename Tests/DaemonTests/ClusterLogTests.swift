@@ -204,7 +204,7 @@ import Testing
             JoinFinding(.name, .conflict, "the name is taken", hint: "choose another"),
         ]
         let problem = two.problem
-        #expect(problem?.detail.contains("2 things") == true && problem?.detail.contains("the name is taken") == true)
+        #expect(problem?.detail.contains("2 problems") == true && problem?.detail.contains("the name is taken") == true)
         #expect(problem?.hint == "set it\nchoose another")
         #expect([JoinFinding]().problem == nil)
         #expect([two[0]].problem?.detail == "the clock is wrong")

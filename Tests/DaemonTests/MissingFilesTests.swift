@@ -62,13 +62,15 @@ import Testing
             let log = path + "/log"
             try FileManager.default.moveItem(atPath: log, toPath: directory + "/log")
             let without = try #require(refusal(path))
-            #expect(without.message.contains("the log is missing") && without.message.contains(log), "\(without)")
-            #expect(without.hint?.contains("put it back") == true, "\(without)")
+            #expect(
+                without.message.contains("the Raft log of this node is missing") && without.message.contains(log),
+                "\(without)")
+            #expect(without.hint?.contains("put the original log back") == true, "\(without)")
             for ending in ["", "-wal", "-shm"] {
                 try? FileManager.default.removeItem(atPath: "\(path)/state.sqlite\(ending)")
             }
             let alone = try #require(refusal(path))
-            #expect(alone.message.contains("the log is missing"), "\(alone)")
+            #expect(alone.message.contains("the Raft log of this node is missing"), "\(alone)")
             // Refused, not condemned: with its log it is itself again, and makes the state anew from it.
             try FileManager.default.removeItem(atPath: log)
             try FileManager.default.moveItem(atPath: directory + "/log", toPath: log)
@@ -83,7 +85,7 @@ import Testing
             try NodeFile(id: "nodea", name: "alpha", clusterId: "oldcluster", memberId: 11).write(path)
             _ = try KnownIncarnations(dataDirectory: path)
             let error = try #require(refusal(path))
-            #expect(error.message.contains("the log is missing"), "\(error)")
+            #expect(error.message.contains("the Raft log of this node is missing"), "\(error)")
         }
     }
 
@@ -93,13 +95,13 @@ import Testing
             let log = try LogFile(directory: try POSIXLogDirectory(path: node.path + "/log"), minimumIndex: 0)
             try log.reset(to: LogPosition(index: 100, term: 4))
             let old = try #require(refusal(node.path))
-            #expect(old.message.contains("the state ends at entry 19"), "\(old)")
+            #expect(old.message.contains("the cluster state ends at entry 19"), "\(old)")
             #expect(old.message.contains("\(node.path)/state.sqlite"), "\(old)")
             for ending in ["", "-wal", "-shm"] {
                 try? FileManager.default.removeItem(atPath: "\(node.path)/state.sqlite\(ending)")
             }
             let gone = try #require(refusal(node.path))
-            #expect(gone.message.contains("the state is missing"), "\(gone)")
+            #expect(gone.message.contains("the cluster state is missing"), "\(gone)")
             #expect(!FileManager.default.fileExists(atPath: "\(node.path)/quarantine"))
         }
     }

@@ -98,6 +98,7 @@ import Testing
         #expect(
             try reason(keys[0])
                 == "policy `out` denies all outgoing connections except to `db/db`, 192.0.2.0/24 to 443/tcp")
-        #expect(try reason(keys[1]) == "the egress default of namespace `default` denies all outgoing connections")
+        #expect(
+            try reason(keys[1]) == "the default egress policy of namespace `default` denies all outgoing connections")
     }
 }

@@ -97,7 +97,8 @@ import Testing
     @Test func `a refused, unknown or damaged call is answered with a problem`() async throws {
         let calls = try Self.calls()
         #expect(try await problem(calls, #"{"refuse":{}}"#)?.code == .forbidden)
-        #expect(try await problem(calls, #"{"of_a_later_release":{}}"#)?.detail == "this node does not know that call")
+        #expect(
+            try await problem(calls, #"{"of_a_later_release":{}}"#)?.detail == "this node does not support the request")
         for damaged in [#"{"greet":{"name":1}}"#, #"{"greet":{}}"#, "[]", "{", ""] {
             #expect(try await problem(calls, damaged) != nil, "\(damaged)")
         }

@@ -53,21 +53,21 @@ import Testing
         ),
         (
             #"{"id": 1, "name": "a", "address": "h"}, {"id": 2, "name": "b", "address": "h:4484"}"#,
-            "`a` and `b` both are at h:4484"
+            "`a` and `b` both have the address h:4484"
         ),
         (#"{"id": 1, "name": "a", "address": "h:0"}"#, "invalid address `h:0`"),
         (#"{"id": 1, "name": "a", "address": "h:70000"}"#, "invalid address `h:70000`"),
         (#"{"id": 1, "name": "a", "address": ""}"#, "invalid address ``"),
-        (#"{"id": 1, "name": "a b", "address": "h"}"#, "a name has 1 to 63 letters"),
-        (#"{"id": 1, "name": "b", "address": "h"}"#, "no member is named `a`, as this node is"),
-        (#"{"id": -1, "name": "a", "address": "h"}"#, "cannot be used"),
+        (#"{"id": 1, "name": "a b", "address": "h"}"#, "a name must have 1 to 63 letters"),
+        (#"{"id": 1, "name": "b", "address": "h"}"#, "no member has this node's name, `a`"),
+        (#"{"id": -1, "name": "a", "address": "h"}"#, "invalid peer list"),
         (#"{"id": 1, "address": "h"}"#, "`name` is missing at `members.[0]`"),
         ("", "it has 0 members"),
     ])
     func `what is wrong is named`(_ members: String, _ says: String) {
         let error = #expect(throws: DaemonError.self) { try parse(Self.list(members: members)) }
         #expect(error?.message.contains(says) == true, "\(error?.message ?? "")")
-        #expect(error?.message.hasPrefix("the peer list `/x/peers.json` cannot be used: ") == true)
+        #expect(error?.message.hasPrefix("invalid peer list `/x/peers.json`: ") == true)
     }
 
     @Test(arguments: ["", "[]", "{", "null", "{\"cluster_id\": 1}", "\u{0}"])
@@ -117,7 +117,7 @@ import Testing
             #expect(await error(authority, future)?.message.contains("is not valid before 20") == true)
             #expect(
                 await error(authority, try await rogue.issue("a", as: "foreign"))?.message.contains(
-                    "is not signed by the authority") == true)
+                    "is not signed by the certificate authority") == true)
             #expect(
                 await error(authority, good, name: "b")?.message.contains("names `a`, but this member is `b`") == true)
             let nameless = try await authority.issue("a", dnsNames: [], as: "nameless")
@@ -125,15 +125,17 @@ import Testing
             let oneWay = try await authority.issue("a", usage: "serverAuth", as: "one-way")
             #expect(await error(authority, oneWay)?.hint?.contains("clientAuth") == true)
             #expect(
-                await error(authority, good, key: expired.key)?.message.contains("does not belong to the certificate")
+                await error(authority, good, key: expired.key)?.message.contains("does not match the certificate")
                     == true)
-            #expect(await error(authority, good, key: good.certificate)?.message.contains("no private key") == true)
+            #expect(
+                await error(authority, good, key: good.certificate)?.message.contains("no readable private key") == true
+            )
             #expect(
                 await error(authority, good, key: "/nowhere")?.message
                     == "cannot read `/nowhere`: No such file or directory")
             try directory.write("nothing", to: "empty.pem")
             let empty = TestAuthority.Issued(certificate: directory.file("empty.pem"), key: good.key)
-            #expect(await error(authority, empty)?.message.contains("holds no certificate") == true)
+            #expect(await error(authority, empty)?.message.contains("contains no certificate") == true)
         }
     }
 

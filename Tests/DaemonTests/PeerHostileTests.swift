@@ -42,9 +42,9 @@ struct PeerHostileTests {
 
     @Test(arguments: [
         Bytes(name: "1 GiB hello", bytes: frame(1, length: gibibyte), says: "hello frame of 1073741824 bytes"),
-        Bytes(name: "message before the hello", bytes: frame(16, length: 10), says: "a message frame where none may"),
-        Bytes(name: "kind nobody knows", bytes: frame(200, length: 10), says: "frame of kind 200, unknown"),
-        Bytes(name: "HTTP inside TLS", bytes: Array("GET / HTTP/1.1\r\n\r\n".utf8), says: "unknown to this build"),
+        Bytes(name: "message before the hello", bytes: frame(16, length: 10), says: "unexpected message frame"),
+        Bytes(name: "kind nobody knows", bytes: frame(200, length: 10), says: "unknown frame kind 200"),
+        Bytes(name: "HTTP inside TLS", bytes: Array("GET / HTTP/1.1\r\n\r\n".utf8), says: "unknown frame kind"),
     ])
     func `before the greeting only a hello is read`(_ item: Bytes) async throws {
         try await withPeers { world in
@@ -60,31 +60,33 @@ struct PeerHostileTests {
     @Test(arguments: [
         Bytes(
             name: "1 GiB message", bytes: frame(16, length: gibibyte),
-            says: "message frame of 1073741824 bytes, at most 4194304"),
-        Bytes(name: "second hello", bytes: hello(2, to: 1), says: "a hello frame where none may come"),
+            says: "message frame of 1073741824 bytes exceeds the limit of 4194304"),
+        Bytes(name: "second hello", bytes: hello(2, to: 1), says: "unexpected hello frame"),
         Bytes(name: "no message", bytes: frame(.message) { $0.put(UInt64(9)) }, says: "sent an invalid message"),
         Bytes(
             name: "message of somebody else",
             bytes: frame(.message) { MessageCodec.encode(heartbeat(3, 1), into: &$0) },
-            says: "sends a message from 3 to 1"),
+            says: "sent a misaddressed message, from 3 to 1"),
         Bytes(
             name: "message for somebody else",
             bytes: frame(.message) { MessageCodec.encode(heartbeat(2, 3), into: &$0) },
-            says: "sends a message from 2 to 3"),
-        Bytes(name: "request on the raft stream", bytes: frame(32, length: 12), says: "a request frame where none"),
+            says: "sent a misaddressed message, from 2 to 3"),
+        Bytes(name: "request on the raft stream", bytes: frame(32, length: 12), says: "unexpected request frame"),
         Bytes(
             name: "1 GiB request", bytes: frame(32, length: gibibyte), says: "request frame of 1073741824 bytes",
             stream: .forward),
         Bytes(
-            name: "request without header", bytes: frame(32, length: 4) + [1, 2, 3, 4], says: "without its header",
+            name: "request without header", bytes: frame(32, length: 4) + [1, 2, 3, 4], says: "without a header",
             stream: .forward),
         Bytes(
             name: "1 GiB chunk", bytes: frame(50, length: gibibyte), says: "snapshotChunk frame of 1073741824 bytes",
             stream: .snapshot),
         Bytes(
             name: "chunk without offer", bytes: frame(50, length: 13) + [UInt8](repeating: 0, count: 13),
-            says: "without an offer", stream: .snapshot),
-        Bytes(name: "no offer", bytes: frame(48, length: 3) + [1, 2, 3], says: "cannot be read", stream: .snapshot),
+            says: "has no preceding offer", stream: .snapshot),
+        Bytes(
+            name: "no offer", bytes: frame(48, length: 3) + [1, 2, 3], says: "invalid or duplicate snapshot offer",
+            stream: .snapshot),
     ])
     func `a frame that may not be ends the connection, and that only`(_ item: Bytes) async throws {
         try await withPeers { world in
@@ -117,7 +119,7 @@ struct PeerHostileTests {
                 a.transport.port, RawPeer.Credentials(world.authority, world.authority.issue("b")))
             for raw in [garbage, silent, mute] { try await eventually("it is hung up on") { raw.isClosed } }
             try await eventually("both are in the log") {
-                a.recorder.logged("does not speak TLS") && a.recorder.logged("did not finish its greeting in time")
+                a.recorder.logged("does not use TLS") && a.recorder.logged("did not finish the handshake in time")
             }
         }
     }
@@ -222,7 +224,7 @@ struct PeerHostileTests {
                 raw.push(request)
             }
             try await eventually("it is stopped", within: .seconds(30)) {
-                a.recorder.logged("sends requests and reads no answers")
+                a.recorder.logged("sends requests without reading the responses")
             }
             // The raw side holds what it could not send; of 31 MiB the member kept a few.
             #expect(try resident() < before + 100 << 20)

@@ -50,19 +50,19 @@ struct PeerRefusalTests {
     static let cases = [
         Case(
             name: "another cluster", hello: hello(2, to: 1, clusterID: "other"), code: .otherCluster,
-            says: "cluster `other` speaks to cluster `test`"),
+            says: "cluster `other` connected to cluster `test`"),
         Case(name: "an unknown member", hello: hello(5, to: 1), code: .notMember, says: "member id 5 is not a member"),
-        Case(name: "a removed member", hello: hello(9, to: 1), code: .removed, says: "you were removed"),
+        Case(name: "a removed member", hello: hello(9, to: 1), code: .removed, says: "was removed from cluster"),
         Case(
             name: "a version of the future", hello: hello(2, to: 1, versions: 7...9), code: .version,
-            says: "protocol versions 7 to 9 are offered, this member speaks 1 to 1"),
+            says: "protocol versions 7 to 9 were offered, but this member supports 1 to 1"),
         Case(
             name: "somebody else's certificate", hello: hello(2, to: 1), code: .certificate,
             says: "names `c`, but member id 2 is `b`", certificate: "c"),
-        Case(name: "a wrong address", hello: hello(2, to: 3), code: .notYou, says: "but this is `a`, member id 1"),
+        Case(name: "a wrong address", hello: hello(2, to: 3), code: .notYou, says: "but reached `a` (member id 1)"),
         Case(
             name: "a hello that says nothing", hello: frame(.hello) { $0.put(UInt8(1)) }, code: .malformed,
-            says: "cannot be read"),
+            says: "cannot read the hello frame"),
         Case(
             name: "an unknown stream",
             hello: frame(.hello) {
@@ -70,7 +70,7 @@ struct PeerRefusalTests {
                 $0.put(UInt8(99))
                 for number in [UInt64(2), 1, 77] { $0.put(number) }
                 $0.putShort("test")
-            }, code: .malformed, says: "cannot be read"),
+            }, code: .malformed, says: "cannot read the hello frame"),
     ]
 
     @Test(arguments: cases)
@@ -103,8 +103,8 @@ struct PeerRefusalTests {
             let refusal = try await second.refused("another incarnation")
             #expect(refusal.code == .incarnation)
             #expect(
-                refusal.text == "member id 2 (`b`) came back with an empty data directory: its votes are forgotten; "
-                    + "remove it and add it anew")
+                refusal.text == "`b` (member id 2) reconnected with an empty data directory and has lost its votes; "
+                    + "remove the node and add it again")
             // Over a restart of `a`, too: it is on disk.
             await a.transport.stop()
             let again = try await world.member(1, "a")
@@ -125,9 +125,9 @@ struct PeerRefusalTests {
             for member in [a, b] {
                 try await eventually("`\(member.name)` says so") {
                     member.recorder.log.contains {
-                        $0.hasPrefix("error peer cannot be reached") && $0.contains("cluster")
+                        $0.hasPrefix("error cannot connect to a peer") && $0.contains("cluster")
                     }
-                        && member.recorder.logged("connection is not taken")
+                        && member.recorder.logged("peer connection rejected")
                 }
                 #expect(member.recorder.refused.contains(.otherCluster))
                 #expect(member.transport.status().allSatisfy { !$0.isConnected && !$0.isHeard })
@@ -145,7 +145,7 @@ struct PeerRefusalTests {
             try await eventually("b hears nothing") {
                 b.transport.status().allSatisfy { !$0.isConnected && !$0.isHeard }
             }
-            #expect(b.recorder.logged("you were removed"))
+            #expect(b.recorder.logged("was removed from"))
             #expect(a.transport.status().isEmpty)
         }
     }
@@ -159,11 +159,11 @@ struct PeerRefusalTests {
     }
 
     @Test(arguments: [
-        Certificate(name: "expired", says: ["not accepted", "expired"]),
-        Certificate(name: "not yet valid", says: ["not accepted", "expired"]),
-        Certificate(name: "of another authority", says: ["not accepted", "authority"]),
-        Certificate(name: "not for clients", says: ["not accepted", "made for this use"]),
-        Certificate(name: "absent", says: ["shows no certificate"]),
+        Certificate(name: "expired", says: ["certificate was rejected", "expired"]),
+        Certificate(name: "not yet valid", says: ["certificate was rejected", "expired"]),
+        Certificate(name: "of another authority", says: ["certificate was rejected", "authority"]),
+        Certificate(name: "not for clients", says: ["certificate was rejected", "valid for this purpose"]),
+        Certificate(name: "absent", says: ["presented no certificate"]),
         Certificate(name: "over TLS 1.2", says: ["older TLS"]),
     ])
     func `a certificate that is not good opens nothing`(_ item: Certificate) async throws {
@@ -209,8 +209,9 @@ struct PeerRefusalTests {
                 [Peer(id: 2, name: "b", address: PeerAddress(host: "127.0.0.1", port: port))], removed: [])
             try await eventually("it is in the log") {
                 a.recorder.log.contains {
-                    $0.hasPrefix("error peer cannot be reached")
-                        && $0.contains(kind == "wrong name" ? "names `c`, but member id 2 is `b`" : "not accepted")
+                    $0.hasPrefix("error cannot connect to a peer")
+                        && $0.contains(
+                            kind == "wrong name" ? "names `c`, but member id 2 is `b`" : "certificate was rejected")
                 }
             }
             // No hello: an impostor does not learn who is here.

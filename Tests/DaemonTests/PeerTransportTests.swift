@@ -151,7 +151,7 @@ struct PeerTransportTests {
                 [Peer(id: 2, name: "b", address: PeerAddress(host: "127.0.0.1", port: port))], removed: [])
             try await eventually("it is connected") { a.transport.status()[0].isConnected }
             try await eventually("it is given up") { a.recorder.disconnected.contains(2) }
-            #expect(a.recorder.logged("nothing was heard for 4 pings"))
+            #expect(a.recorder.logged("no response to 4 pings"))
             #expect(raw.frames.contains { $0.kind == .ping })
         }
     }
@@ -350,7 +350,8 @@ struct PeerTransportTests {
             try world.introduce(a, b, c)
             let content = [UInt8](repeating: 3, count: 100_000)
             #expect(
-                try await a.transport.sendSnapshot(.of(content), to: 2) == .refused("this member takes no snapshots"))
+                try await a.transport.sendSnapshot(.of(content), to: 2)
+                    == .refused("this member does not accept snapshots"))
             #expect(try await a.transport.sendSnapshot(.of(content), to: 3) == .refused("the digest is wrong"))
         }
     }

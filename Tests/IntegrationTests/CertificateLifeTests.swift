@@ -77,7 +77,7 @@ extension BlackBox {
                 let late = try await first.cli("security", "certs", "rotate-ca", "--yes", "--timeout", "2s")
                 #expect(late.status == 10 && late.stderr.contains("node4"), "\(late)")
                 let again = try await first.cli("security", "certs", "rotate-ca", "--yes")
-                #expect(again.status == 7 && again.stderr.contains("under way"), "\(again)")
+                #expect(again.status == 7 && again.stderr.contains("in progress"), "\(again)")
                 // Whoever leads now is killed; the others know how far it came.
                 let name = try await first.ask("/v1/status")["leader"].string
                 let leader = try #require(cluster.nodes.first { $0.name == name }, "nobody leads")
@@ -124,7 +124,7 @@ extension BlackBox {
         }
 
         private static func ended(_ log: String) -> [String] {
-            log.split(separator: "\n").filter { $0.contains("connection ended") }.map(String.init)
+            log.split(separator: "\n").filter { $0.contains("connection closed") }.map(String.init)
         }
 
         /// SHA-256 of the certificate a node shows whoever knocks at its port for nodes.

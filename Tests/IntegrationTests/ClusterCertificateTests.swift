@@ -19,7 +19,7 @@ extension Clusters {
                 let copy = "cp '\(renewed.certificate)' '\(files.certificate)' && cp '\(renewed.key)' '\(files.key)'"
                 try await Shell.run(["sh", "-c", copy]).checked()
                 a.signal(SIGHUP)
-                try await eventually("it says so") { a.log.contains("certificates are read again") }
+                try await eventually("it says so") { a.log.contains("certificates reloaded") }
                 let second = try await shown(by: 0, cluster)
                 #expect(first != second && !second.isEmpty, "new connections see the old certificate")
                 #expect(cluster.members.map { ended($0.log) } == lines, "a connection ended")
@@ -30,8 +30,8 @@ extension Clusters {
                 try await Shell.run(["cp", other.key, files.key]).checked()
                 a.signal(SIGHUP)
                 try await eventually("it says what is wrong") {
-                    a.log.contains("certificates cannot be used")
-                        && a.log.contains("does not belong to the certificate")
+                    a.log.contains("cannot reload the certificates")
+                        && a.log.contains("does not match the certificate")
                 }
                 #expect(try await shown(by: 0, cluster) == second)
                 #expect(a.isRunning)
@@ -44,7 +44,7 @@ extension Clusters {
         }
 
         private func ended(_ log: String) -> Int {
-            log.split(separator: "\n").filter { $0.contains("connection ended") }.count
+            log.split(separator: "\n").filter { $0.contains("connection closed") }.count
         }
 
         /// SHA-256 of the certificate a member shows whoever knocks.

@@ -5,7 +5,7 @@ import Testing
 extension Clusters {
     /// A state that became another one, whatever the cause, is noticed and replaced by what the majority has.
     @Suite struct Compare {
-        private static let says = "differs from a majority's"
+        private static let says = "differs from the majority"
 
         /// Wrong from now on, though SQLite finds nothing wrong: the applied index stays.
         private func spoil(_ daemon: TestDaemon) async throws {

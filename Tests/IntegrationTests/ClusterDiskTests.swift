@@ -9,7 +9,7 @@ extension Clusters {
 
         private static func isAboutSpace(_ condition: JSONValue) -> Bool {
             let text = condition.string ?? ""
-            return text.contains("disk") && (text.contains("full") || text.contains("are free"))
+            return text.contains("disk") && (text.contains("full") || text.contains("is free"))
         }
 
         @Test(.enabled(if: TestDisk.isAvailable, "\(TestDisk.needs)"), arguments: [Int64(100 << 20), 0])
@@ -112,7 +112,7 @@ extension Clusters {
                             "PUT", "/v1/configs/\(key)", body: "{\"data\": \"\(value)\"}")
                         guard put.status / 100 == 2 else { throw TestFailure("\(put.status) \(put.body)") }
                         written.append(key)
-                        return daemon.log.contains("the state's disk is full")
+                        return daemon.log.contains("the disk of the cluster state is full; ")
                     }
                     try await eventually("its status says so") {
                         let status = await cluster.status(victim)
@@ -128,7 +128,9 @@ extension Clusters {
                     let current = try await daemon.api("GET", "/v1/configs/probe")
                     #expect(try current.status == 507 && current.json()["code"].string == "no_space", "\(current)")
                     #expect(daemon.isRunning)
-                    let said = daemon.log.split(separator: "\n").filter { $0.contains("the state's disk is full") }
+                    let said = daemon.log.split(separator: "\n").filter {
+                        $0.contains("the disk of the cluster state is full; ")
+                    }
                     #expect(said.count == 1, "\(said)")
 
                     try await disk.free()
@@ -179,7 +181,7 @@ extension Clusters {
                     let traced = try await tracer.wait(within: .seconds(10))
                     #expect(traced != nil)
                     #expect(
-                        cluster.members[victim].logTail().contains("cannot be written"),
+                        cluster.members[victim].logTail().contains("cannot write the"),
                         "\(cluster.members[victim].logTail(10))")
                     try await load.waitProgress(50)
                     try await cluster.start([victim])

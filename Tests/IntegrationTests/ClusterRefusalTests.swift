@@ -14,7 +14,7 @@ extension Clusters {
                 let real = try await own.issue("c", as: "again")
                 let cases = [
                     (
-                        "a foreign certificate", "not of this cluster's authority",
+                        "a foreign certificate", "not signed by this cluster's certificate authority",
                         TestCluster.peerList(own: "c", nodes: 3, authority: foreign.certificate, certificate: other)
                     ),
                     (
@@ -23,7 +23,7 @@ extension Clusters {
                             own: "c", nodes: 3, clusterID: "other", authority: own.certificate, certificate: real)
                     ),
                     (
-                        "an empty data directory", "came back with an empty data directory",
+                        "an empty data directory", "reconnected with an empty data directory",
                         TestCluster.peerList(own: "c", nodes: 3, authority: own.certificate, certificate: real)
                     ),
                 ]
@@ -49,7 +49,7 @@ extension Clusters {
                     }
                     if name == "an empty data directory" {
                         // Told by two members on several streams each, it says so once.
-                        let said = "the cluster does not take this member any more"
+                        let said = "the cluster no longer accepts this member"
                         try await eventually("the stranger knows") { stranger.log.contains(said) }
                         #expect(stranger.log.split(separator: "\n").filter { $0.contains(said) }.count == 1)
                     }
@@ -93,9 +93,9 @@ extension Clusters {
                     let grown = try memory(cluster.members[member]) - bytes
                     #expect(grown < 64 << 20, "\(TestCluster.name(member)) grew by \(grown >> 20) MiB")
                     let log = cluster.members[member].log
-                    #expect(log.contains("connection is not taken"))
+                    #expect(log.contains("peer connection rejected"))
                     // Each kind of nonsense is said once, not every time.
-                    let lines = log.split(separator: "\n").filter { $0.contains("connection is not taken") }
+                    let lines = log.split(separator: "\n").filter { $0.contains("peer connection rejected") }
                     #expect(lines.count <= 4, "\(lines.joined(separator: "\n"))")
                 }
                 try await cluster.start([2])
@@ -138,11 +138,11 @@ extension Clusters {
                 func shell(_ command: String) async throws { try await Shell.run(["sh", "-c", command]).checked() }
 
                 try await shell("mv '\(data)/log' '\(data)/away'")
-                try await refused(c, "the log is missing")
+                try await refused(c, "the Raft log of this node is missing")
                 // Nor without anything it has applied.
                 try await shell("mkdir '\(data)/held' && mv '\(data)'/state.sqlite* '\(data)/held'")
-                try await refused(c, "the log is missing")
-                try await refused(c, "hint: put it back")
+                try await refused(c, "the Raft log of this node is missing")
+                try await refused(c, "hint: check that its disk is mounted and put the original log back")
                 try await cluster.waitWritable(through: [0, 1])
 
                 // The log is enough: the state is made anew from it.

@@ -230,7 +230,7 @@ extension BlackBox {
                 try await eventually("one of two finds a node, and the other says why not") {
                     let why = try await node.cli("why", "app", "second").unwrapped
                     return try await node.json("ps", "second")["items"].array.count == 1
-                        && why.contains("port 9000/tcp is taken by service `first` of `first`")
+                        && why.contains("port 9000/tcp is in use by service `first` of app `first`")
                 }
                 let all = try await node.cli(
                     "app", "deploy", "third", "--image", "nginx:1.27", "--port", "9000:80")

@@ -99,7 +99,7 @@ extension BlackBox {
                 #expect(try await daemon.inContainer(task, "cat", "/tmp/hooks").stdout == "start\n")
                 try await daemon.inContainer(task, "rm", "/tmp/ready").checked()
                 try await eventually("it is not ready") {
-                    try await daemon.cli("ps", "web", "-o", "json").stdout.contains("its readiness probe fails")
+                    try await daemon.cli("ps", "web", "-o", "json").stdout.contains("its readiness probe is failing")
                 }
                 #expect(try await daemon.inContainer(task, "wget", "-qO-", "http://web:8080/alive").status != 0)
                 #expect(try await daemon.runningTasks("web").map(\.pid) == [task.pid])

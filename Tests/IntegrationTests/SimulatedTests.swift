@@ -51,7 +51,7 @@ struct SimulatedRuntime {
             // A script that reloads every service of the machine means no harm.
             daemon.signal(SIGHUP)
             try await eventually("it says that there is nothing to read") {
-                try directory.read("log").contains("no certificates to read again")
+                try directory.read("log").contains("no certificates to reload")
             }
             do {
                 let deploy = ["app", "deploy", "web", "--image", "example/web:1", "--replicas", "3"]

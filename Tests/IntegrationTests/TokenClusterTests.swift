@@ -254,7 +254,9 @@ extension BlackBox {
                     ] {
                         try await eventually("\(node.name) says so") {
                             let shown = try await node.cli(words).checked()
-                            guard shown.unwrapped.contains("has 1 of it already") else { throw TestFailure("\(shown)") }
+                            guard shown.unwrapped.contains("already runs 1 replica of this service") else {
+                                throw TestFailure("\(shown)")
+                            }
                             return true
                         }
                     }
@@ -356,7 +358,7 @@ extension BlackBox {
                 let set = try await home.json("cluster", "set", "--down-after", "4s")
                 #expect(set["down_after"].string == "4s")
                 let refused = try await home.cli("cluster", "set", "--down-after", "1s")
-                #expect(refused.status == 2 && refused.stderr.contains("between 3 seconds and an hour"), "\(refused)")
+                #expect(refused.status == 2 && refused.stderr.contains("between 3 seconds and 1 hour"), "\(refused)")
                 try await cluster.pause(behind, true)
                 try await home.cli("app", "scale", "web", "1", "--no-wait").checked()
                 try await cluster.waitState("down", of: behind, seenBy: home)

@@ -245,7 +245,10 @@ extension BlackBox {
             try await Shell.run(["python3", "-c", change]).checked()
             try await cluster.start(node, program: program)
             try await eventually("\(node.name) gets the state anew") {
-                guard cluster.log(of: node).contains("differs from a majority's") else { return false }
+                // Released programs log the second text.
+                let log = cluster.log(of: node)
+                guard ["differs from the majority", "differs from a majority's"].contains(where: { log.contains($0) })
+                else { return false }
                 return try await node.cli("config", "get", "damaged", "--consistency", "local").text == "no"
             }
             try await ready(cluster, node)

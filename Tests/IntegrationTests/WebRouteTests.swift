@@ -88,9 +88,9 @@ extension BlackBox {
                 try await daemon.ask("/v1/apps/shop")["replicas"]["desired"].int == 4
             }
             let told = try await daemon.cli("app", "autoscale", "shop", "--command", "echo many").checked()
-            #expect(told.stderr.contains("which is no number"), "\(told)")
+            #expect(told.stderr.contains("expected a number"), "\(told)")
             try await eventually("it is said why nothing follows it", within: .seconds(60)) {
-                try await daemon.cli("why", "app", "shop").checked().unwrapped.contains("which is no number")
+                try await daemon.cli("why", "app", "shop").checked().unwrapped.contains("expected a number")
             }
             #expect(try await daemon.ask("/v1/apps/shop")["replicas"]["desired"].int == 4)
             try await daemon.cli("app", "autoscale", "shop", "--off").checked()

@@ -55,7 +55,9 @@ import Testing
         #expect(after.tasks.filter { $0.goal == .run }.allSatisfy { $0.spec.image == "web:1" })
         #expect(after.rollout?.state == .rolledBack)
         let reason = after.rollout?.reason?.message ?? ""
-        #expect(reason.contains("answered 100 % of 50 requests with an error of its own, the release before 0 %"))
+        #expect(
+            reason.contains(
+                "returned a server error for 100 % of 50 requests, compared with 0 % for the previous release"))
     }
 
     @Test func `few requests, or errors that both releases have, say nothing against it`() throws {

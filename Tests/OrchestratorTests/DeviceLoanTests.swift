@@ -28,7 +28,9 @@ import Testing
         let job = try cluster.begin("train")
         try cluster.run()
         #expect(try cluster.tasks(chat).map(\.goal) == [.stop] && cluster.tasks(job).isEmpty, "it ends first")
-        #expect(cluster.refusals[job]?.message == "it borrows a device of model `chat`, which has yet to end there")
+        #expect(
+            cluster.refusals[job]?.message
+                == "it borrows a device from model `chat`, which has not stopped on that node yet")
         cluster.areStubborn = false
         try cluster.changeLeader()
         try cluster.run()

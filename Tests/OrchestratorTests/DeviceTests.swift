@@ -52,18 +52,18 @@ import Testing
         (DeviceReservation(kind: gpu, count: 2), ["\(gpu)=0", "\(gpu)=2"], nil),
         (
             DeviceReservation(kind: gpu, count: 3), [],
-            "lacks devices: 3 of nvidia.com/gpu wanted, 2 of 3 free"
+            "not enough nvidia.com/gpu devices: 3 requested, 2 of 3 free"
         ),
-        (DeviceReservation(kind: gpu), [], "lacks devices: all of nvidia.com/gpu wanted, 2 of 3 free"),
+        (DeviceReservation(kind: gpu), [], "not enough nvidia.com/gpu devices: all requested, 2 of 3 free"),
         (DeviceReservation(kind: gpu, names: ["2"]), ["\(gpu)=2"], nil),
         (DeviceReservation(kind: gpu, names: ["GPU-2a", "0"]), ["\(gpu)=0", "\(gpu)=2"], nil),
         (DeviceReservation(kind: gpu, names: ["2", "GPU-2a"]), ["\(gpu)=2"], nil),
         (
             DeviceReservation(kind: gpu, names: ["GPU-1a"]), [],
-            "device nvidia.com/gpu=GPU-1a is taken by service `other` of `other`"
+            "device nvidia.com/gpu=GPU-1a is in use by service `other` of app `other`"
         ),
         (DeviceReservation(kind: gpu, names: ["7"]), [], "has no device nvidia.com/gpu=7"),
-        (DeviceReservation(kind: "intel.com/npu", count: 1), [], "has no device of intel.com/npu"),
+        (DeviceReservation(kind: "intel.com/npu", count: 1), [], "has no intel.com/npu device"),
     ]
 
     @Test(arguments: wishes.indices)
@@ -153,7 +153,7 @@ import Testing
         _ = try ground.settle(key)
         #expect(try wanted(ground).map(\.id) == [task.id])
         try ground.apply(.scaleService(ScaleService(app: key, service: "train", replicas: 2)))
-        #expect(try ground.settle(key).refusal?.message == "node `node-1`: has no device of nvidia.com/gpu")
+        #expect(try ground.settle(key).refusal?.message == "node `node-1`: has no nvidia.com/gpu device")
         // Back again, it is still the first one's.
         try ground.apply(Self.record(1, on: "n1"))
         #expect(try ground.state.read { try $0.goneDevices() } == [])

@@ -104,7 +104,7 @@ import Testing
         for outcome in [ProbeResult.Outcome.failed, .passed, .failed] { #expect(look(outcome) == true) }
         #expect(look(.failed) == false)
         #expect(node.report()?.health == .unhealthy)
-        #expect(node.report()?.status.reason?.message == "nothing listens at port 80/tcp any more")
+        #expect(node.report()?.status.reason?.message == "it stopped listening on port 80/tcp")
         for _ in 0..<100 { #expect(look(.failed) == false) }
         #expect(look(.passed) == false)
         #expect(look(.passed) == true)
@@ -158,7 +158,7 @@ import Testing
         var pauses: [Int64] = []
         for _ in 0..<7 { pauses.append(try flap()) }
         #expect(pauses == [atOnce, 5, 10, 20, 40, 60, 60])
-        #expect(reasons.contains("it answers again, but has failed 3 times lately: it is left out for 10 s"))
+        #expect(reasons.contains("healthy again, but it failed 3 times recently, so it receives no traffic for 10 s"))
         let calm = node.now + 120_000
         while node.now < calm { _ = try answer(.passed) }
         let afterwards = try flap()

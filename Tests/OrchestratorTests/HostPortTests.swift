@@ -31,12 +31,12 @@ import Testing
         let seen = try ground.settle(edge, check: onePerNode)
         #expect(try ground.places(edge) == ["n1", "n2"])
         #expect(seen.refusal?.code == .portInUse)
-        #expect(seen.refusal?.message.contains("port 443/tcp is taken by another task of it") == true)
+        #expect(seen.refusal?.message.contains("port 443/tcp is in use by another task of this service") == true)
         let other = ObjectKey(name: "other")
         try ground.deploy(other, [service("other")])
         let refused = try ground.settle(other, check: onePerNode)
-        #expect(refused.refusal?.message.contains("port 443/tcp is taken by service `edge` of `edge`") == true)
-        #expect(refused.refusal?.hint == "choose another port, or: hivemind app info edge")
+        #expect(refused.refusal?.message.contains("port 443/tcp is in use by service `edge` of app `edge`") == true)
+        #expect(refused.refusal?.hint == "choose another port, or inspect that app: hivemind app info edge")
         // Another port, and the same one of the other protocol, are free.
         var udp = service("udp")
         udp.ports[0].protocol = .udp
@@ -58,7 +58,7 @@ import Testing
         try ground.deploy(edge, [spec])
         let seen = try ground.settle(edge, check: onePerNode)
         #expect(try ground.places(edge) == ["n1"])
-        #expect(seen.refusal?.message.contains("port \(port)/\(transport) is the daemon's own") == true)
+        #expect(seen.refusal?.message.contains("port \(port)/\(transport) is in use by the hivemind daemon") == true)
     }
 
     @Test func `the port the overlay moved to is taken, the one it left is free`() throws {

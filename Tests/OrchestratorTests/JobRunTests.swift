@@ -145,7 +145,7 @@ import Testing
         try run.step()
         let job: JobRow = try #require(try run.job())
         #expect(job.state == .failed && job.exitCode == 4)
-        #expect(job.reason?.message == "it ended with exit code 4; copy 2 was tried 2 times")
+        #expect(job.reason?.message == "exited with code 4; copy 2 was attempted 2 times")
     }
 
     @Test func `a copy that is lost with its node has failed, but one with a volume is waited for`() throws {

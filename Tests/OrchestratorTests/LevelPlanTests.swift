@@ -41,8 +41,8 @@ import Testing
         let nodes = [Self.node(1, "0.2.0"), Self.node(2, "0.1.0"), Self.node(3, "0.2.0", .down)]
         let both = LevelPlan.gap(to: .level5, meta, nodes).problem
         #expect(both.code == .conflict)
-        #expect(both.detail.hasSuffix("`node2` runs 0.1.0, `node3` does not answer"))
-        #expect(both.hint?.contains("install 0.2.0") == true)
+        #expect(both.detail.hasSuffix("`node2` runs 0.1.0, `node3` is not responding"))
+        #expect(both.hint?.contains("upgrade those nodes to 0.2.0") == true)
         let away = LevelPlan.gap(to: .level5, meta, [nodes[0], nodes[2]]).problem
         #expect(away.hint?.contains("hivemind node remove node3") == true)
         let gap = LevelPlan.gap(to: .level5, meta, [nodes[0]])

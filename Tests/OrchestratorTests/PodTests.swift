@@ -147,7 +147,7 @@ private struct PodNode {
         node.exit("prep", 3)
         #expect(node.running.isEmpty && node.row.status.restarts == 2)
         #expect(node.row.status.reason?.message.hasPrefix("init container `prep`: exited with code 3") == true)
-        #expect(node.row.status.reason?.hint == "see its log: hivemind logs x/prep")
+        #expect(node.row.status.reason?.hint == "check its logs: hivemind logs x/prep")
         node.wait(seconds: 1)
         node.exit("prep", 0)
         #expect(node.running == ["main"] && node.row.status.restarts == 0 && node.row.status.ready)

@@ -138,10 +138,10 @@ import Testing
         var ground = try updating()
         _ = try ground.settle(key)
         let task = try #require(try commands(ground).last)
-        let end = Reason(.killed, "it ended with the machine")
+        let end = Reason(.killed, "it stopped when the machine shut down")
         try report(&ground, task, TaskStatus(state: .failed, reason: end, startedAt: ground.now))
         _ = try ground.settle(key)
-        #expect(try rollout(ground).reason?.message.contains("nobody knows how far it got") == true)
+        #expect(try rollout(ground).reason?.message.contains("its progress is unknown") == true)
         #expect(try commands(ground).count == 2)
 
         try ground.deploy(key, [spec("web:2")])
@@ -227,9 +227,9 @@ import Testing
             let picture = try #require(try ground.state.read { try AppPicture($0, key) })
             return Rollout.awaited(picture)?.message ?? ""
         }
-        #expect(try awaited().contains("`migrate` of service `web` has to run before release 2"))
+        #expect(try awaited().contains("`migrate` of service `web` must run before release 2"))
         _ = try ground.settle(key, steps: 2)
-        #expect(try awaited().contains("has to end well before release 2 begins"))
+        #expect(try awaited().contains("must succeed before release 2 starts"))
         try run(&ground)
         _ = try ground.settle(key)
         #expect(try awaited().isEmpty)

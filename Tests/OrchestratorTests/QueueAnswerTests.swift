@@ -41,7 +41,8 @@ import Testing
     @Test func `a command that fails is told with its last words, whatever it printed before`() {
         let reason = Self.fault(
             .output(Array("5\n".utf8)), .errorOutput(Array("x\nno such \u{1B}[1mqueue\n".utf8)), .ended(code: 3))
-        #expect(reason?.message.hasSuffix("ended with 3: no such [1mqueue") == true, "\(String(describing: reason))")
+        #expect(
+            reason?.message.hasSuffix("exited with code 3: no such [1mqueue") == true, "\(String(describing: reason))")
     }
 
     @Test func `who prints without an end is not listened to`() {

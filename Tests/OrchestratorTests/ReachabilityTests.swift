@@ -128,7 +128,7 @@ import Testing
         #expect(Self.callers(of: "ops/agent/agent", rules) == nil)
         let reachability = Reachability(Self.all, rules)
         #expect(reachability.clients(of: Self.member("shop/db")) == [])
-        #expect(reachability.refusals(of: Self.member("shop/db")) == ["the default of namespace `default`"])
+        #expect(reachability.refusals(of: Self.member("shop/db")) == ["the default policy of namespace `default`"])
     }
 
     @Test func `services hear each other on a network they share, of one namespace`() {
@@ -208,7 +208,9 @@ import Testing
         let reachability = Reachability(Self.all, rules)
         #expect(reachability.ranges(of: Self.member("shop/db")) == [])
         #expect(
-            reachability.egressRefusals(of: Self.member("shop/db")) == ["the egress default of namespace `default`"])
+            reachability.egressRefusals(of: Self.member("shop/db")) == [
+                "the default egress policy of namespace `default`"
+            ])
     }
 
     @Test func `outside are ranges and external services with an address, the widest first`() throws {

@@ -205,7 +205,7 @@ import Testing
         try ground.apply(scale(3))
         let refusal = try #require(try ground.settle(key, check: oneEach).refusal)
         #expect(try numbers(ground) == [1, 3])
-        #expect(refusal.code == .nodeDown && refusal.message.hasPrefix("replica 2 waits for node `node-"))
+        #expect(refusal.code == .nodeDown && refusal.message.hasPrefix("replica 2 is waiting for node `node-"))
         #expect(refusal.message.contains("`data-2` (is down)"), "\(refusal)")
         // Back again, its old task has yet to end.
         try ground.apply(liveness(.ready, of: away))

@@ -79,10 +79,10 @@ private func perNode(_ placed: Scheduler.Assigned) -> [String: Int] {
     let placed = place(service(resources: Resources(reservedMemoryBytes: 512 << 20)), 1, on: nodes)
     #expect(placed.tasks.isEmpty)
     #expect(placed.refusals.map(\.reason.code) == [.memoryShort, .nodeCordoned, .nodeDown, .nodeTainted])
-    #expect(placed.refusals[0].reason.message == "lacks memory: 512 MiB wanted, 300 MiB of 300 MiB free")
+    #expect(placed.refusals[0].reason.message == "not enough memory: 512 MiB requested, 300 MiB of 300 MiB free")
     #expect(placed.refusals[1].reason.hint == "hivemind node uncordon node-002")
     #expect(placed.refusal?.code == .noNode)
-    #expect(placed.refusal?.message.hasPrefix("none of 4 nodes fits: `node-001`: lacks memory") == true)
+    #expect(placed.refusal?.message.hasPrefix("none of the 4 nodes can run it: `node-001`: not enough memory") == true)
 }
 
 @Test func `many nodes that say the same are told together`() {
@@ -90,8 +90,8 @@ private func perNode(_ placed: Scheduler.Assigned) -> [String: Int] {
     let placed = place(service(resources: Resources(reservedCpuMillis: 1500)), 1, on: nodes)
     #expect(
         placed.refusal?.message
-            == "none of 21 nodes fits: `node-001`, `node-002` and 18 more: lacks processor: 1.5 cores wanted, 1 of 1 "
-            + "free; `node-021`: is drained")
+            == "none of the 21 nodes can run it: `node-001`, `node-002` and 18 more: not enough CPU: "
+            + "1.5 requested, 1 of 1 free; `node-021`: is drained")
 }
 
 @Test func `reservations are counted, limits are not`() {
@@ -99,7 +99,7 @@ private func perNode(_ placed: Scheduler.Assigned) -> [String: Int] {
     let reserved = place(service(resources: Resources(reservedCpuMillis: 400)), 3, on: nodes)
     #expect(reserved.tasks.count == 2)
     #expect(reserved.refusal?.code == .cpuShort)
-    #expect(reserved.refusal?.message == "node `node-001`: lacks processor: 0.4 cores wanted, 0.2 of 1 free")
+    #expect(reserved.refusal?.message == "node `node-001`: not enough CPU: 0.4 requested, 0.2 of 1 free")
     #expect(place(service(resources: Resources(cpuMillis: 900)), 3, on: nodes).tasks.count == 3)
 }
 
@@ -141,7 +141,7 @@ func `a constraint picks its nodes`(text: String, expected: [String]) {
         #expect(wanted.spec.level == .level5)
     }
     let linux = service(placement: Placement(constraints: ["node.platform.os==linux"]))
-    #expect(place(linux, 1, on: [node(3)]).refusal?.message.contains("has not said its platform") == true)
+    #expect(place(linux, 1, on: [node(3)]).refusal?.message.contains("has not reported its platform") == true)
 }
 
 @Test func `a tainted node takes only what tolerates every taint of it`() {
@@ -163,7 +163,7 @@ func `a constraint picks its nodes`(text: String, expected: [String]) {
     #expect(perNode(place(spec, 3, on: [node(1), node(2)])) == ["n1001": 3])
     let gone = place(spec, 1, on: [node(1), node(2, liveness: .down)], volumes: [key: node(2).id])
     #expect(gone.refusals.map(\.reason.code) == [.volumeElsewhere, .nodeDown])
-    #expect(gone.refusals[0].reason.message == "volume `data` is on `node-002`")
+    #expect(gone.refusals[0].reason.message == "volume `data` is on node `node-002`")
 }
 
 @Test func `a node without free addresses is passed over, its addresses read once`() {
@@ -246,12 +246,12 @@ private let obstacles: [(node: NodeRow, service: ServiceRow, code: Reason.Code, 
     let volume = [MountSpec(source: .volume("data"), target: "/data")]
     return [
         (
-            node(1, liveness: .suspect), service(), .nodeDown, "does not answer right now",
+            node(1, liveness: .suspect), service(), .nodeDown, "is not responding",
             "hivemind why node node-001"
         ),
         (
             node(1, liveness: .down), service(), .nodeDown, "is down",
-            "start its daemon, or if it is gone for ever: hivemind node remove node-001"
+            "start its daemon, or if the node is permanently lost: hivemind node remove node-001"
         ),
         (
             node(1, availability: .cordoned), service(), .nodeCordoned, "is cordoned", "hivemind node uncordon node-001"
@@ -261,32 +261,32 @@ private let obstacles: [(node: NodeRow, service: ServiceRow, code: Reason.Code, 
         ),
         (
             node(1), service(placement: Placement(constraints: ["node.labels.disk == ssd"])), .constraintUnmet,
-            "does not meet `node.labels.disk == ssd`", "hivemind node label node-001 disk=ssd"
+            "does not meet constraint `node.labels.disk == ssd`", "hivemind node label node-001 disk=ssd"
         ),
         (
             node(1, labels: ["disk": "hdd"]), service(placement: Placement(constraints: ["node.labels.disk != hdd"])),
-            .constraintUnmet, "does not meet `node.labels.disk != hdd`", "hivemind node label node-001 disk-"
+            .constraintUnmet, "does not meet constraint `node.labels.disk != hdd`", "hivemind node label node-001 disk-"
         ),
         (
             node(1, taints: ["gpu"]), service(), .nodeTainted, "has the taint `gpu`",
-            "let the service tolerate it (--toleration gpu), or: hivemind node taint node-001 gpu-"
+            "deploy with --toleration gpu, or remove the taint: hivemind node taint node-001 gpu-"
         ),
         (
-            node(1), service(mounts: volume), .volumeElsewhere, "volume `data` is on `node-002`",
+            node(1), service(mounts: volume), .volumeElsewhere, "volume `data` is on node `node-002`",
             "hivemind why node node-002"
         ),
         (
             node(1), service(placement: Placement(maxReplicasPerNode: 1)), .replicasPerNode,
-            "has 1 of it already, the most it may have", "raise --max-per-node, or add a node"
+            "already runs 1 replica of this service, the maximum per node", "raise --max-per-node, or add a node"
         ),
         (
             node(1, cpuMillis: 500), service(resources: Resources(reservedCpuMillis: 1000)), .cpuShort,
-            "lacks processor: 1 cores wanted, 0.5 of 0.5 free",
+            "not enough CPU: 1 requested, 0.5 of 0.5 free",
             "reserve less (--reserve-cpu), scale something down, or add a node"
         ),
         (
             node(1, memoryBytes: 64 << 20), service(resources: Resources(reservedMemoryBytes: 1 << 30)), .memoryShort,
-            "lacks memory: 1024 MiB wanted, 64 MiB of 64 MiB free",
+            "not enough memory: 1024 MiB requested, 64 MiB of 64 MiB free",
             "reserve less (--reserve-memory), scale something down, or add a node"
         ),
     ]

@@ -84,7 +84,7 @@ import Testing
         try ground.apply(.putBackupPlace(PutBackupPlace(volume: Self.volume, place: "/b", file: local)))
         try Self.set(.down, &ground)
         let message = try #require(try Self.alerts(ground).first).message
-        #expect(message.contains("17s old") && message.hasSuffix("a newer one is in a directory of that node"))
+        #expect(message.contains("17s old") && message.hasSuffix("a newer backup is in a directory on that node"))
     }
 
     @Test func `the alert of a lost volume ends as soon as it is restored`() throws {

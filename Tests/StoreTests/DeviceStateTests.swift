@@ -107,7 +107,7 @@ import Testing
         let told = try await fixture.state.query(
             "SELECT what, detail FROM timeline WHERE kind = 'node' AND what LIKE 'device_%' ORDER BY log_index")
         let words = told.rows.map { row in row.map { if case .text(let text) = $0 { text } else { "?" } } }
-        let detail = "nvidia.com/gpu=0, which task t1 has"
+        let detail = "nvidia.com/gpu=0, used by task t1 of app `web`"
         #expect(words == [["device_gone", detail], ["device_back", detail]])
     }
 

@@ -122,7 +122,7 @@ import Testing
         }
         #expect(problem.code == .busy)
         let left = try #require(try fire(key, 1, fixture))
-        #expect(left.state == .cancelled && left.reason?.message.contains("10000 jobs waited") == true)
+        #expect(left.state == .cancelled && left.reason?.message.contains("(10000 jobs)") == true)
         #expect(try fixture.state.read { try $0.jobs(state: .cancelled, limit: 5) }.map(\.key) == [left.key])
         let first = try #require(try fixture.state.read { try $0.nextJobs(limit: 1) }.first)
         try end(first, .cancelled, fixture)
@@ -217,7 +217,7 @@ import Testing
         #expect(try job(first.key, fixture)?.state == (overlap == .replace ? .cancelled : .running))
         switch overlap {
         case .skip:
-            #expect(second.state == .cancelled && second.reason?.message.contains("left out") == true)
+            #expect(second.state == .cancelled && second.reason?.message.contains("skipped") == true)
             #expect(try fixture.state.read { try $0.cron(key) }?.lastJob == first.key.name, "its result counts")
         case .replace: #expect(second.state == .queued && second.waitsFor == 0)
         case .wait:

@@ -70,7 +70,7 @@ import Testing
         #expect(try stopped().isEmpty)
         let refusal = try fixture.refusal(
             .changeService(ChangeService(app: key, service: "cache", action: .stop)))
-        #expect(refusal?.code == .notFound && refusal?.hint == "it has db, web")
+        #expect(refusal?.code == .notFound && refusal?.hint == "use one of its services: db, web")
     }
 
     @Test func `a restart of one service gives new tasks to that one alone`() throws {

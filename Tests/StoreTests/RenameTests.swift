@@ -143,7 +143,8 @@ import Testing
         let fixture = try fixture()
         try fixture.apply(F.put("db", [F.service("db")]))
         #expect(try fixture.refusal(rename(web, "db"))?.detail.contains("already") == true)
-        #expect(try fixture.refusal(rename(ObjectKey(name: "db"), "store"))?.detail.contains("coming in") == true)
+        #expect(
+            try fixture.refusal(rename(ObjectKey(name: "db"), "store"))?.detail.contains("during the rollout") == true)
         #expect(try fixture.refusal(rename(shop, "x"))?.code == .notFound)
         #expect(try fixture.apply(rename(web, "web")).outcome == .done(.unchanged))
         try fixture.apply(.deleteApp(AppChange(app: web)))
@@ -192,7 +193,7 @@ import Testing
         try fixture.endRollout("db", .succeeded)
         try fixture.apply(rename(ObjectKey(name: "db"), "store"))
         let problem = try fixture.refusal(F.put("db", [service]))
-        #expect(problem?.detail.contains("has the data of app `store`") == true)
+        #expect(problem?.detail.contains("holds the data of app `store`") == true)
         service.mounts = []
         #expect(try fixture.refusal(F.put("db", [service])) == nil)
         // The one that has it keeps it.

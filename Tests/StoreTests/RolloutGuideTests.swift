@@ -32,7 +32,9 @@ import Testing
         #expect(try fixture.refusal(try put("web:2", canary: "10%"))?.code == .conflict, "none has worked yet")
         try fixture.endRollout("web", .succeeded)
         #expect(try fixture.refusal(try put("web:2", canary: "4"))?.detail.contains("all 4 replicas") == true)
-        #expect(try fixture.refusal(try put("web:2", replicas: 1, canary: "10%"))?.detail.contains("all of it") == true)
+        #expect(
+            try fixture.refusal(try put("web:2", replicas: 1, canary: "10%"))?.detail.contains("needs at least two")
+                == true)
         #expect(try fixture.refusal(try put("web:2", canary: "3")) == nil)
         #expect(try guide(fixture)?.canary == .replicas(3))
     }
@@ -53,11 +55,11 @@ import Testing
         try fixture.apply(try put(try model(port: 8000)))
         try fixture.endRollout("web", .succeeded)
         let refusal = try fixture.refusal(try put(try model(port: 9000), canary: "1"))
-        #expect(refusal?.detail.contains("port 9000 instead of 8000") == true, "\(String(describing: refusal))")
+        #expect(refusal?.detail.contains("port from 8000 to 9000") == true, "\(String(describing: refusal))")
         try fixture.apply(try put(F.service("web", replicas: 2, ports: [F.port(8080, 80)])))
         try fixture.endRollout("web", .succeeded)
         let moved = F.service("web", image: "web:2", replicas: 2, ports: [F.port(8080, 81)])
-        #expect(try fixture.refusal(try put(moved, canary: "1"))?.detail.contains("port 81 instead of 80") == true)
+        #expect(try fixture.refusal(try put(moved, canary: "1"))?.detail.contains("port from 80 to 81") == true)
         let more = F.service("web", image: "web:2", replicas: 2, ports: [F.port(8080, 80), F.port(8081, 81)])
         #expect(try fixture.refusal(try put(more, canary: "1")) == nil)
         // What mends a canary is one, too.

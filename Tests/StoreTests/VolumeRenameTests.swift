@@ -53,7 +53,7 @@ import Testing
         let fixture = try fixture()
         try fixture.apply(rename(data, "notes"))
         let old = F.put("web", [F.service("web", image: "nginx:3", volumes: ["data"])])
-        #expect(try fixture.refusal(old)?.detail.contains("is called `notes` now") == true)
+        #expect(try fixture.refusal(old)?.detail.contains("was renamed to `notes`") == true)
         let make = Change.putVolume(PutVolume(volume: data, node: nil))
         // Its directory may still be called so.
         #expect(try fixture.refusal(make)?.hint?.contains("hivemind volume rename data notes") == true)
@@ -72,7 +72,7 @@ import Testing
         #expect(try fixture.refusal(rename(ObjectKey(name: "none"), "x"))?.code == .notFound)
         #expect(try fixture.apply(rename(data, "data")).outcome == .done(.unchanged))
         try fixture.apply(F.put("db", [F.service("db", volumes: ["pg-{replica}"])]))
-        #expect(try fixture.refusal(rename(data, "pg-2"))?.detail.contains("a replica of service `db`") == true)
+        #expect(try fixture.refusal(rename(data, "pg-2"))?.detail.contains("per-replica volume: service `db`") == true)
     }
 
     @Test func `nothing keeps the old name, also while a release comes in`() async throws {

@@ -170,7 +170,7 @@ package final class PeerCertificates: Sendable {
             }
             if !pairs.isEmpty { return pairs }
         } catch {
-            throw DaemonError("`\(path)` contains no readable certificate: \(error)", hint: "use a PEM file")
+            throw DaemonError("`\(path)` contains no certificate in PEM format: \(error)", hint: "use a PEM file")
         }
         throw DaemonError("`\(path)` contains no certificate", hint: "use a PEM file")
     }

@@ -495,7 +495,7 @@ package final class PeerTransport: Service {
         let source = error.code == .refused || error.code == .insecure ? " \(remote)" : ""
         let reason = error.refusal.map { " \($0)" } ?? ""
         environment.rateLimitedLog.log(
-            level, wasOpen ? "member disconnected" : "peer connection rejected",
+            level, wasOpen ? "member connection closed" : "peer connection rejected",
             key: "ended \(wasOpen) \(error.code)\(reason)\(source) \(connection?.peer?.name ?? "")", metadata: facts)
     }
 }
