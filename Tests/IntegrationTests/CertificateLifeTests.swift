@@ -49,7 +49,8 @@ extension BlackBox {
                 // A token of the old authority is refused in words, a new one is good.
                 try await third.cli("cluster", "leave", "--yes").checked()
                 let refused = try await third.cli("cluster", "join", token, "--advertise", third.address)
-                #expect(refused.status != 0 && refused.stderr.contains("CA was rotated"), "\(refused)")
+                #expect(
+                    refused.status != 0 && refused.stderr.contains("rotated its certificate authority"), "\(refused)")
                 let new = try await first.joinToken()
                 try await third.cli("cluster", "join", new, "--advertise", third.address).checked()
                 try await cluster.waitState("ready", of: third, seenBy: first)

@@ -41,7 +41,7 @@ extension BlackBox.Page {
             try await shows("changes", "crash")
             try await browser.click("apply")
             try await shows("sentence", "")
-            try await shows("drawer", "keeps ending")
+            try await shows("drawer", "keeps crashing")
             try await browser.click("tab-releases")
             try await shows("drawer", "Failed, went back")
             let current = try await browser.run("document.querySelector('.releases .current')?.innerText").string

@@ -51,7 +51,7 @@ internal import Testing
         bytes[record.offset + 60] ^= 4
         past.disk.replace(name, with: bytes)
         let found = try LogInspector.inspect(SimulatedLogDirectory(past.disk), records: 1_000)
-        #expect(found.verdict == .damaged(LogDamage("checksum differs", segment: 2, offset: record.offset)))
+        #expect(found.verdict == .damaged(LogDamage("checksum mismatch", segment: 2, offset: record.offset)))
         #expect(found.records == Array(whole.records.prefix { $0 != record }))
         #expect(found.segments.map(\.state).prefix(3) == [.sealed, .damaged, .unread])
         #expect(found.recovered?.extent.last.index == record.firstIndex - 1)
