@@ -96,7 +96,7 @@ export function secretView(namespace, name) {
     tools: may('operator') && [button('New value', { icon: 'restart', 'data-test': 'set-secret', onclick: () => write('secrets', secret) }),
       button('Delete', { icon: 'delete', 'data-test': 'delete', disabled: isUsed, title: isUsed ? 'An app uses it' : '', onclick: () => remove('secrets', secret) })],
     body: h('div.pad', facts([['Used by', apps(secret.used_by, namespace)], ['Changed', when(secret.updated_at)], ['Namespace', namespace]]),
-      h('section', h('h3', 'Versions'), small(['Version', 'Made', 'Used by'], secret.versions.map((version, index) => ({ key: version.version, cells: [[h('b', version.version), index === 0 && h('small', 'the newest')], when(version.created_at), apps(version.used_by, namespace)] })), { label: 'Versions' })),
+      h('section', h('h3', 'Versions'), small(['Version ID', 'Made', 'Used by'], secret.versions.map((version, index) => ({ key: version.version, cells: [[h('b', version.version), index === 0 && h('small', 'the newest')], when(version.created_at), apps(version.used_by, namespace)] })), { label: 'Versions' })),
       h('p.dim', 'What it says is shown to nobody but the apps that have it.')),
   };
 }
@@ -111,7 +111,7 @@ export function configList() {
     columns: [nameColumn('configs'),
       { id: 'used', name: 'Used by', width: 'minmax(120px, 2fr)', narrow: 'minmax(0, 1fr)', by: config => usersOf(config)[0] ?? '~', cell: config => apps(usersOf(config), config.namespace) },
       { id: 'size', name: 'Size', width: '90px', narrow: '76px', class: 'number', by: config => config.data.length, cell: config => bytes(config.data.length) },
-      { id: 'version', name: 'Version', width: '90px', class: 'number', by: config => config.version, cell: config => config.version }],
+      { id: 'version', name: 'Version ID', width: '110px', class: 'number', by: config => config.version, cell: config => config.version }],
     tools: may('operator') && button('New config', { icon: 'plus', kind: 'primary', 'data-test': 'new-config', onclick: newConfig }),
     none: empty('There are no configs yet: small files that apps are given.', may('operator') && button('New config', { icon: 'plus', kind: 'primary', onclick: newConfig })),
   })];
@@ -125,7 +125,7 @@ export function configView(namespace, name) {
     title: name, label: `Config ${name}`, head: inUse(users),
     tools: may('operator') && [button('Change', { icon: 'apps', 'data-test': 'change-config', onclick: () => write('configs', config) }),
       button('Delete', { icon: 'delete', 'data-test': 'delete', disabled: users.length > 0, title: users.length ? 'An app uses it' : '', onclick: () => remove('configs', config) })],
-    body: h('div.pad', facts([['Used by', apps(users, namespace)], ['Version', config.version], ['Lines', plural(config.data.split('\n').length, 'line')]]),
+    body: h('div.pad', facts([['Used by', apps(users, namespace)], ['Version ID', config.version], ['Lines', plural(config.data.split('\n').length, 'line')]]),
       config.data ? h('pre', { tabindex: '0', 'data-test': 'config-text' }, config.data) : h('p.dim', 'It is empty.')),
   };
 }
