@@ -39,7 +39,7 @@ extension BlackBox.Page.Ways {
         let image: String = try await daemon.ask("/v1/apps/chat")["image"].string ?? ""
         try await put(image, limits: #""cpu_millis": 500"#)
         try await browser.click("apply")
-        try await shows("settings", "Somebody changed this app meanwhile")
+        try await shows("settings", "Another user changed this app")
         try await browser.click("review")
         try await browser.click("apply")
         try await shows("sentence", "")
@@ -53,13 +53,13 @@ extension BlackBox.Page.Ways {
             // A message stays while it has the focus.
             let script = """
                 (e => e ? (e.focus(), true) : false)([...document.querySelectorAll('[data-test=undo]')]
-                  .find(one => one.parentNode.innerText.includes('will have 1 replica')))
+                  .find(one => one.parentNode.innerText.includes('to 1 replica')))
                 """
             return try await browser.run(script).bool == true
         }
         try await send("POST", "/v1/apps/chat/scale", #"{"replicas": 2}"#)
         try await browser.press("Enter", code: 13)
-        try await says("was changed again meanwhile")
+        try await says("has been changed again")
         #expect(try await daemon.ask("/v1/apps/chat")["replicas"]["desired"].int == 2)
     }
 
@@ -87,7 +87,7 @@ extension BlackBox.Page.Ways {
             """
         #expect(try await browser.text("sentence") != nil, "it was awake")
         _ = try await browser.run(waking)
-        try await shows("drawer", "There is no app")
+        try await shows("drawer", "was not found in namespace")
         try await shows("link", "Live")
     }
 
@@ -103,8 +103,8 @@ extension BlackBox.Page.Ways {
         try await browser.open(page: try await daemon.json("ui", "--no-open")["url"].string ?? "")
         try await shows("health", "")
         try await daemon.cli("cluster", "leave", "--yes").checked()
-        try await shows("health", "This node does not answer")
-        try await shows("link", "No connection")
+        try await shows("health", "This node is not responding")
+        try await shows("link", "Disconnected")
         // Its next life serves the page when it is asked to, and knows no login of the last one.
         try await send("POST", "/v1/page/links", nil)
         _ = try await browser.run("dispatchEvent(new Event('online'))")

@@ -104,14 +104,14 @@ extension BlackBox {
             try await browser.click("compose-check")
             try await shows("compose-findings", "is skipped")
             try await browser.click("compose-deploy")
-            try await shows("sentence", "Its replica answers.")
+            try await shows("sentence", "1 of 1 replica ready.")
 
             _ = try await browser.run("location.hash = '#/secrets'")
             try await browser.click("new-secret")
             try await browser.fill("name", "door")
             try await browser.fill("data", "open sesame")
             try await browser.click("confirm")
-            try await shows("drawer", "Not used")
+            try await shows("drawer", "Unused")
             #expect(try await browser.run("document.body.innerHTML.includes('sesame')").bool == false)
 
             // What is new takes the place of nothing.
@@ -122,7 +122,7 @@ extension BlackBox {
                 try await browser.fill("apps", "5")
                 try await browser.click("confirm")
                 if isKnown {
-                    try await shows("quota-form", "There is a quota for shop already")
+                    try await shows("quota-form", "A quota for shop already exists")
                 } else {
                     try await eventually("it is kept") {
                         try await browser.run("document.querySelector('dialog') === null").bool == true
@@ -146,10 +146,10 @@ extension BlackBox {
             try await browser.fill("volume-name", "data")
             try await browser.fill("volume-path", "/data")
             try await browser.fill("replicas", "2")
-            try await shows("sharing", "2 replicas write data")
+            try await shows("sharing", "2 replicas would write to data")
             try await browser.fill("replicas", "1")
             try await browser.click("confirm")
-            try await shows("sentence", "Its replica answers.")
+            try await shows("sentence", "1 of 1 replica ready.")
             try await daemon.cli("exec", "store", "--", "sh", "-c", "printf kept > /data/note").checked()
 
             let backups = daemon.directory.file("backups")
@@ -165,11 +165,11 @@ extension BlackBox {
             try await browser.click("confirm")
             try await browser.click("restore")
             try await browser.click("confirm")
-            try await shows("toast", "has the files of that backup")
+            try await shows("toast", "from the backup")
             try await shows("files", "note")
             _ = try await browser.run("location.hash = '#/apps/default/store'")
             try await browser.click("tab-files")
-            try await shows("mounted", "data is at /data")
+            try await shows("mounted", "data is mounted at /data")
             try await shows("files", "note")
         }
 
@@ -290,21 +290,21 @@ extension BlackBox {
             }
             func go(_ place: String) async throws { _ = try await browser.run("location.hash = '\(place)'") }
             try await browser.open(page: link)
-            try await shows("health", "All is well")
+            try await shows("health", "Everything is healthy")
             try await shows("link", "Live")
             // Nothing of it was refused by its own policy, and no script failed.
             #expect(try await browser.run("location.pathname").string == "/")
 
             try await go("#/apps/default/web")
-            try await shows("sentence", "Both replicas answer.")
+            try await shows("sentence", "2 of 2 replicas ready.")
             try await browser.click("more")
             try await browser.click("scale")
             try await browser.click("undo")
-            try await shows("toast", "will have 2 replicas")
-            try await shows("sentence", "Both replicas answer.")
+            try await shows("toast", "Scaling web to 2 replicas")
+            try await shows("sentence", "2 of 2 replicas ready.")
             try await browser.click("more")
             try await browser.click("scale")
-            try await shows("sentence", "All 3 replicas answer.")
+            try await shows("sentence", "3 of 3 replicas ready.")
             #expect(try await daemon.runningTasks("web").count == 3)
 
             try await go("#/apps/default/web/shell")

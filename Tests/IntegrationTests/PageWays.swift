@@ -26,9 +26,12 @@ extension BlackBox.Page {
             try await shows("compose-sentence", "dropped will have 1 service: db.")
             try await browser.click("compose-deploy")
             try await shows("drawer", "15432")
+            let link = try await browser.run("document.querySelector('a[href*=\":15432\"]') === null")
+            #expect(link.bool == true, "a database port is not a link")
 
             try await go("network")
-            try await shows("exposure", "PostgreSQL is open to everybody: publish 127.0.0.1:15432:5432")
+            try await shows(
+                "exposure", "PostgreSQL is publicly reachable. To restrict it, publish 127.0.0.1:15432:5432")
             try await isForAll()
             try await daemon.delete("dropped")
         }
@@ -43,14 +46,23 @@ extension BlackBox.Page {
             try await shows("sentence", "")
             try await shows("drawer", "keeps crashing")
             try await browser.click("tab-releases")
-            try await shows("drawer", "Failed, went back")
+            try await shows("drawer", "Rolled back")
             let current = try await browser.run("document.querySelector('.releases .current')?.innerText").string
-            #expect(current?.contains("Works") == true, "\(current ?? "none is current")")
+            #expect(current?.contains("Succeeded") == true, "\(current ?? "none is current")")
             try await browser.click("tab-overview")
-            try await shows("sentence", "All 3 replicas answer.")
-            try await shows("failure", "the one before runs again")
+            try await shows("sentence", "3 of 3 replicas ready.")
+            try await shows("failure", "failed and was rolled back")
             try await browser.click("failed-logs")
             try await shows("log-lines", "database is not reachable")
+
+            try await daemon.cli("app", "deploy", "broken", "--image", image, "--replicas", "2", "--no-wait").checked()
+            try await go("apps/default/broken")
+            try await shows("cause-log", "database is not reachable")
+            try await shows("failure", "Release 1 failed")
+            try await eventually("one crash of two replicas is one card") { () async throws -> Bool in
+                try await browser.run("document.querySelectorAll('#side .note').length").int == 1
+            }
+            try await daemon.delete("broken")
         }
 
         /// What is done by the command line meanwhile.
@@ -72,7 +84,7 @@ extension BlackBox.Page {
                 return try await browser.run("(e => e ? (e.click(), true) : false)(\(button))").bool == true
             }
             try await browser.click("confirm")
-            try await shows("drawer", "Release 1 again")
+            try await shows("drawer", "Rollback to release 1")
         }
 
         /// Settings of the cluster and of the browser, and a rule of alerts.
@@ -100,7 +112,7 @@ extension BlackBox.Page {
             try await go("alerts")
             for isOn in [false, true] {
                 try await browser.click("turn-clock_apart")
-                try await shows("turn-clock_apart", isOn ? "Switch off" : "Switch on")
+                try await shows("turn-clock_apart", isOn ? "Disable" : "Enable")
                 let rules: [JSONValue] = try await daemon.ask("/v1/alert-rules").items
                 let rule: JSONValue? = rules.first { $0["name"].string == "clock_apart" }
                 #expect(rule?["enabled"].bool == isOn)

@@ -5,7 +5,7 @@ import { early, keepProof, proof } from './early.js';
 /** Why something was refused, as the node says it. */
 export class Refusal extends Error {
   constructor(status, problem = {}) {
-    super(problem.detail || problem.title || `The node answered ${status}.`);
+    super(problem.detail || problem.title || `The node responded with status ${status}.`);
     this.status = status;
     this.code = problem.code ?? '';
     this.hint = problem.hint ?? '';
@@ -35,7 +35,7 @@ export async function send(method, path, { query, body, headers, signal } = {}) 
     answer = await ((method === 'GET' && early(address(path, query))) || fetch(address(path, query), { method, headers: head, body: content, signal, credentials: 'same-origin', cache: 'no-store' }));
   } catch (error) {
     if (signal?.aborted) throw error;
-    throw new Refusal(0, { detail: 'The node does not answer.', hint: method === 'GET' ? '' : 'Look whether it was done before you try again.' });
+    throw new Refusal(0, { detail: 'The node is not responding.', hint: method === 'GET' ? '' : 'Check whether the change was applied before you try again.' });
   }
   const next = answer.headers.get('X-Hivemind-Page');
   if (next) keepProof(next);
@@ -52,9 +52,9 @@ export async function ask(method, path, options) {
 export const get = (path, query) => ask('GET', path, { query });
 
 /** What a write of something new would replace, which its maker has not seen. */
-export async function refuseKnown(what, name, find, hint = 'Choose another name, or delete that one first.') {
+export async function refuseKnown(what, name, find, hint = 'Choose another name, or delete the existing one first.') {
   const old = await find().catch(error => { if (error.status !== 404) throw error; });
-  if (old) throw Object.assign(new Error(`There is a ${what} \`${name}\` already.`), { hint });
+  if (old) throw Object.assign(new Error(`A ${what} \`${name}\` already exists.`), { hint });
 }
 
 /** For POSTs that are done once however often they arrive. */

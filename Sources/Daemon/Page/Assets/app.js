@@ -6,20 +6,23 @@ import { autoscaling } from './autoscale.js';
 import { appCharts, usage } from './chart.js';
 import { draw, h } from './dom.js';
 import { appFiles } from './files.js';
-import { logView } from './logs.js';
+import { bare, logView } from './logs.js';
 import { attempt, button, choice, empty, facts, field, note, refused, small, tabs, tell, waiting, why } from './parts.js';
 import { replicaName, replicaView } from './replica.js';
 import { shellOf, shellView } from './shell.js';
 import { changeList, changes, editor, formOf, merged, sharing, specWith } from './spec.js';
 import { isRead, keep, may, need, one, tasks } from './state.js';
-import { answering, appState, bytes, deed, deedTone, dot, hostText, needsLook, percent, plural, prose, sessions, shortImage, state, taskState, when } from './words.js';
+import { answering, appState, bytes, deed, deedTone, dot, hostText, imagesOf, needsLook, percent, plural, prose, sessions, shortImage, state, taskState, when } from './words.js';
+
+/** A task that is named by its id, not as `web.2`. */
+const lacksApp = ({ kind, name, app }) => kind === 'task' && app && name && !name.startsWith(`${app}.`) && !name.startsWith(`${app}/`);
 
 /** Who did what, newest first. */
 export const timeline = (entries, isOfOne) => h('ol.timeline', { 'data-test': 'timeline' }, entries.map(entry => h('li', { key: `${entry.index}/${entry.kind}/${entry.name}/${entry.what}/${entry.actor}` },
   dot(deedTone(entry)), h('div', h('p',
     isOfOne && entry.kind === 'app' ? null : entry.app && entry.kind === 'app' ? h('a', { href: appLink({ name: entry.app, namespace: entry.namespace }) }, entry.name)
       : entry.kind === 'node' ? h('a', { href: `#/nodes/${encodeURIComponent(entry.name)}` }, entry.name)
-        : [entry.name && !sessions[entry.kind] && h('span.dim', `${entry.kind} `), h('b', entry.name || entry.kind)],
+        : [entry.name && !sessions[entry.kind] && h('span.dim', `${entry.kind} `), h('b', entry.name || entry.kind), !isOfOne && lacksApp(entry) && h('span.dim', ` of ${entry.app}`)],
     ` ${deed(entry)}`, entry.times > 1 && ` ${entry.times} times`, entry.actor && h('span.dim', ` by ${entry.actor}`)),
   entry.detail && h('p.dim', prose(entry.detail))), when(entry.at))));
 
@@ -32,23 +35,23 @@ function progress(app) {
   const { rollout } = app, canAct = may('operator'), busy = `rollout/${app.namespace}/${app.name}`;
   if (!rollout) return null;
   if (rollout.kept_until && new Date(rollout.kept_until) > Date.now()) {
-    return note('busy', h('p', `Release ${rollout.release} has all traffic. The replicas of the one before run on, and can have it back at once: they end `, when(rollout.kept_until), '.'),
-      canAct && h('div.tools', button('Give it back to them', { icon: 'undo', 'data-test': 'give-back', onclick: () => rollback(app) })));
+    return note('busy', h('p', `Release ${rollout.release} receives all traffic. The previous release's replicas are kept for an instant rollback and stop `, when(rollout.kept_until), '.'),
+      canAct && h('div.tools', button('Roll back', { icon: 'undo', 'data-test': 'give-back', onclick: () => rollback(app) })));
   }
   if (rollout.state !== 'running') return null;
   const isCanary = rollout.rest === 'canary', isResting = Boolean(rollout.rest);
   return h('section', { 'aria-label': 'Release', 'data-test': 'rollout' }, h('div.progress', { role: 'progressbar', 'aria-valuemax': rollout.total, 'aria-valuenow': rollout.updated, 'aria-label': 'Release' },
-    h('i', { style: { width: `${rollout.total ? rollout.updated / rollout.total * 100 : 0}%` } }), h('span', `Release ${rollout.release}: ${rollout.updated} of ${plural(rollout.total, 'replica')} done`)),
-  isCanary && h('p', 'It runs well there, and goes to the others when you say so.'), rollout.rest === 'paused' && h('p', 'It is paused.'), why(rollout.waits_for, 'busy'),
-  canAct && h('div.tools', isCanary && button('Bring it to all', { icon: 'check', kind: 'primary', busy, 'data-test': 'promote', onclick: () => go(app, 'promote', `Release ${rollout.release} goes to all replicas.`) }),
-    rollout.rest === 'paused' && button('Go on', { icon: 'play', kind: 'primary', busy, 'data-test': 'resume', onclick: () => go(app, 'resume', 'The release goes on.') }),
-    !isResting && button('Pause', { icon: 'pause', busy, 'data-test': 'pause', onclick: () => go(app, 'pause', 'The release rests where it is.') }),
-    rollout.release > 1 && button('Go back', { icon: 'undo', busy, 'data-test': 'abort', onclick: () => go(app, 'abort', 'The release before comes back.') })));
+    h('i', { style: { width: `${rollout.total ? rollout.updated / rollout.total * 100 : 0}%` } }), h('span', `Release ${rollout.release}: ${rollout.updated} of ${plural(rollout.total, 'replica')} updated`)),
+  isCanary && h('p', 'The canary is healthy. Promote it to update the other replicas.'), rollout.rest === 'paused' && h('p', 'The rollout is paused.'), why(rollout.waits_for, 'busy'),
+  canAct && h('div.tools', isCanary && button('Promote', { icon: 'check', kind: 'primary', busy, 'data-test': 'promote', onclick: () => go(app, 'promote', `Promoting release ${rollout.release} to all replicas.`) }),
+    rollout.rest === 'paused' && button('Resume', { icon: 'play', kind: 'primary', busy, 'data-test': 'resume', onclick: () => go(app, 'resume', 'Rollout resumed.') }),
+    !isResting && button('Pause', { icon: 'pause', busy, 'data-test': 'pause', onclick: () => go(app, 'pause', 'Rollout paused.') }),
+    rollout.release > 1 && button('Roll back', { icon: 'undo', busy, 'data-test': 'abort', onclick: () => go(app, 'abort', 'Rolling back to the previous release.') })));
 }
 
 export function appView(namespace, name, tab = 'overview', more) {
   const app = one('app', `${namespace}/${name}`);
-  if (!app) return { title: name, body: isRead('app') ? empty(`There is no app \`${name}\` in \`${namespace}\`.`, h('a', { href: '#/apps' }, 'All apps')) : waiting() };
+  if (!app) return { title: name, body: isRead('app') ? empty(`App \`${name}\` was not found in namespace \`${namespace}\`.`, h('a', { href: '#/apps' }, 'All apps')) : waiting() };
   const mine = tasks().of.get(`${namespace}/${name}`) ?? [];
   const bodies = { overview: () => overview(app, mine), logs: () => logs(app, mine, more), timeline: () => history(app), releases: () => releases(app),
     files: () => appFiles(app, more, volume => appLink(app, 'files', volume)), shell: () => shellView(app, mine, more), settings: () => settings(app), replica: () => replicaView(mine, more) };
@@ -58,7 +61,7 @@ export function appView(namespace, name, tab = 'overview', more) {
   return {
     title: name, label: `App ${name}`,
     head: [state(appState(app)), namespace !== 'default' && h('span.dim', namespace)],
-    tools: [...portLinks(app.ports).slice(0, 3), canAct && [
+    tools: [...portLinks(app).slice(0, 3), canAct && [
       app.stopped ? button('Start', { icon: 'play', kind: 'primary', busy: `start/${namespace}/${name}`, 'data-test': 'start', onclick: () => start(app) })
         : [button('Restart', { icon: 'restart', busy: `restart/${namespace}/${name}`, 'data-test': 'restart', onclick: () => restart(app) }), button('Stop', { icon: 'stop', 'data-test': 'stop', onclick: () => stop(app) })],
       button('Delete', { icon: 'delete', bare: true, kind: 'quiet', 'data-test': 'delete', onclick: () => remove(app) })]],
@@ -79,56 +82,72 @@ function replicas(app, service) {
   const wanted = targets.get(key) ?? now;
   const set = value => { targets.set(key, Math.max(0, Math.min(1000, value))); draw(); };
   if (!may('operator') || service.spec.mode === 'global' || app.stopped) return h('span.dim', answering(service.replicas));
-  return h('div.stepper', button('One less', { icon: 'minus', bare: true, 'data-test': 'less', disabled: wanted === 0, onclick: () => set(wanted - 1) }),
+  return h('div.stepper', button('Decrease replicas', { icon: 'minus', bare: true, 'data-test': 'less', disabled: wanted === 0, onclick: () => set(wanted - 1) }),
     h('input', { type: 'text', inputmode: 'numeric', 'aria-label': `Replicas of ${service.name}`, value: String(wanted), 'data-test': 'wanted', oninput: event => set(Number(event.target.value.replace(/\D/g, '')) || 0) }),
-    button('One more', { icon: 'plus', bare: true, 'data-test': 'more', onclick: () => set(wanted + 1) }),
+    button('Increase replicas', { icon: 'plus', bare: true, 'data-test': 'more', onclick: () => set(wanted + 1) }),
     wanted !== now && button(`Scale to ${wanted}`, { kind: 'primary', busy: `scale/${app.namespace}/${app.name}`, 'data-test': 'scale', onclick: async () => { await scale(app, service.name, wanted); targets.delete(key); draw(); } }));
 }
 
 /** Not all of its services may sleep: one that others need is often enough. */
-const wake = app => h('div.tools', app.services.filter(service => service.reason && !service.replicas.desired && !service.stopped).map(service => button(app.services.length > 1 ? `Wake ${service.name}` : 'Wake it now', {
+const wake = app => h('div.tools', app.services.filter(service => service.reason && !service.replicas.desired && !service.stopped).map(service => button(app.services.length > 1 ? `Wake ${service.name}` : 'Wake now', {
   key: service.name, icon: 'play', kind: 'primary', busy: `scale/${app.namespace}/${app.name}`, 'data-test': 'wake', onclick: () => scale(app, service.name, 1) })));
 
 const wentBack = app => app.rollout?.state === 'rolled_back';
 
-/** How the last release ended, if badly, and the way to its last words. */
+const outcome = app => h('p', { 'data-test': 'failure' }, h('b', app.rollout.reason?.code === 'stopped' ? `Release ${app.rollout.release} was aborted${wentBack(app) ? ' and rolled back' : ''}.`
+  : `Release ${app.rollout.release} failed${wentBack(app) ? ' and was rolled back' : ''}.`));
+const logLink = (app, task) => h('p', h('a', { href: appLink(app, 'logs', task), 'data-test': 'failed-logs' }, 'View logs'));
+
+/** How the last release ended, if badly, with a link to its logs. */
 function failure(app) {
   const { rollout } = app;
   if (!['failed', 'rolled_back'].includes(rollout?.state) || !rollout.reason) return null;
-  const { message, hint, code } = rollout.reason, isSaid = message === app.reason?.message;
-  return note('bad', h('p', { 'data-test': 'failure' }, h('b', `Release ${rollout.release} ${code === 'stopped' ? 'was taken back' : 'failed'}${wentBack(app) ? '; the one before runs again' : ''}.`)),
-    !isSaid && h('p', prose(message)),
-    rollout.failed_task ? h('p', h('a', { href: appLink(app, 'logs', rollout.failed_task), 'data-test': 'failed-logs' }, 'What it wrote')) : !isSaid && hint && h('p.dim', prose(hint)));
+  const { message, hint } = rollout.reason, isSaid = message === app.reason?.message;
+  return note('bad', outcome(app), !isSaid && h('p', prose(message)), rollout.failed_task ? logLink(app, rollout.failed_task) : !isSaid && hint && h('p.dim', prose(hint)));
+}
+
+const CAUSES = 6;
+
+/** One card for a cause, however many replicas it affects. */
+function causeCard(app, cause) {
+  const isRelease = cause.failed_release !== undefined && cause.failed_release === app.rollout?.release;
+  return note(isRelease ? 'bad' : cause.reason.code === 'waiting' || cause.at ? 'warn' : appState(app).tone, isRelease && outcome(app),
+    h('p', { 'data-test': 'cause' }, h('b', cause.about), cause.replicas && ` (${plural(cause.replicas, 'replica')})`, cause.at && [', ', when(cause.at)], ': ', prose(cause.reason.message)),
+    cause.log?.length > 0 && h('pre', { 'data-test': 'cause-log' }, cause.log.map(bare).join('\n')),
+    cause.reason.hint && h('p.dim', prose(cause.reason.hint)), cause.task && logLink(app, cause.task));
 }
 
 function overview(app, mine) {
   const used = usage(app), isBad = needsLook(app);
   const reasons = isBad || app.status === 'deploying' ? need(`why/${app.namespace}/${app.name}`, () => get(at('why/app', app), { namespace: app.namespace }), { every: 5000 }).value : null;
-  const isMany = app.services.length > 1;
+  // The progress of the rollout already shows what it waits for.
+  const causes = (reasons?.causes ?? []).filter(cause => cause.reason.message !== app.rollout?.waits_for?.message);
+  const isMany = app.services.length > 1, images = imagesOf(app);
   return h('div.pad',
-    h('p.lead', { role: 'status', 'data-test': 'sentence' }, app.stopped ? 'It was stopped, and waits to be started.' : app.asleep ? 'It sleeps until somebody asks for it.' : `${answering(app.replicas)}.`),
+    h('p.lead', { role: 'status', 'data-test': 'sentence' }, app.stopped ? 'The app is stopped.' : app.asleep ? 'The app is scaled to zero until it receives a request.' : `${answering(app.replicas)}.`),
     progress(app),
-    app.reason && why(app.reason, appState(app).tone), app.asleep && may('operator') && wake(app), (app.warnings ?? []).map(reason => why(reason)),
-    failure(app),
-    reasons?.items.filter(item => item.reason && item.reason.message !== app.reason?.message).slice(0, 4).map(item => note('warn', h('p', h('b', item.about), ': ', prose(item.reason.message)), item.reason.hint && h('p.dim', prose(item.reason.hint)))),
+    causes.slice(0, CAUSES).map(cause => causeCard(app, cause)), causes.length > CAUSES && h('p.dim', prose(`Run \`hivemind why ${app.name}\` to see all ${causes.length} causes.`)),
+    !causes.length && app.reason && why(app.reason, appState(app).tone), app.asleep && may('operator') && wake(app),
+    (app.warnings ?? []).filter(reason => !causes.some(cause => cause.reason.code === reason.code)).map(reason => why(reason)),
+    !causes.some(cause => cause.failed_release) && failure(app),
     app.services.map(service => h('section', { key: service.name },
       h('header.split', h('h3', isMany ? service.name : 'Replicas', isMany && h('small.mono', shortImage(service.image))), replicas(app, service)),
-      service.reason && isMany && why(service.reason),
+      service.reason && isMany && !causes.some(cause => cause.service === service.name) && why(service.reason, service.reason.code === 'completed' ? 'idle' : 'warn'),
       targets.get(targetKey(app, service)) > service.replicas.desired && sharing(service.spec.mounts ?? [], targets.get(targetKey(app, service))),
-      !mine.some(task => task.service === service.name) ? h('p.dim', 'None now.') : small(['#', 'State', 'Node', 'CPU', 'Memory', 'Restarts', 'Since', ''], mine.filter(task => task.service === service.name).map(task => {
+      !mine.some(task => task.service === service.name) ? h('p.dim', 'No replicas.') : small(['#', 'State', 'Node', 'CPU', 'Memory', 'Restarts', 'Started', ''], mine.filter(task => task.service === service.name).map(task => {
         const now = used.get(task.id);
-        return { key: task.id, cells: [h('a', { href: appLink(app, 'replica', task.id), title: task.id, 'data-test': 'replica' }, task.replica ?? task.id.slice(0, 6)), [state(taskState(task)), task.reason && !task.ready && h('small', prose(task.reason.message))],
+        return { key: task.id, cells: [h('a', { href: appLink(app, 'replica', task.id), title: task.id, 'data-test': 'replica' }, task.replica ?? task.id.slice(0, 6)), [state(taskState(task)), task.reason && !task.ready && !causes.some(cause => cause.service === service.name) && h('small', prose(task.reason.message))],
           h('a', { href: `#/nodes/${encodeURIComponent(task.node)}` }, task.node), now ? percent(now.cpu_percent) : '–', now ? bytes(now.memory_bytes) : '–',
           h('span', { title: (task.incidents ?? []).map(incident => `${incident.at}: ${incident.reason?.message ?? incident.exit_code}`).join('\n') }, task.restarts), when(task.started_at ?? task.created_at),
           h('span.tools', h('a.icon-link', { href: appLink(app, 'logs', task.id), 'aria-label': `Logs of replica ${task.replica}`, title: 'Logs' }, h('svg.icon', { 'aria-hidden': 'true' }, h('use', { href: '#i-logs' }))),
             may('operator') && h('a.icon-link', { href: appLink(app, 'shell', task.id), 'aria-label': `Shell in replica ${task.replica}`, title: 'Shell' }, h('svg.icon', { 'aria-hidden': 'true' }, h('use', { href: '#i-shell' }))))] };
       }), { label: `Replicas of ${service.name}` }))),
     autoscaling(app),
-    h('section', h('h3', 'Use'), appCharts(app)),
-    h('section', h('header.split', h('h3', 'About'), may('operator') && button('Rename', { kind: 'quiet', 'data-test': 'rename', onclick: () => rename(app) })), facts([
-      ['Image', h('code', app.image)], ['Release', wentBack(app) ? `the one before ${app.release}, ` : `${app.release}, `, when(app.updated_at)],
-      app.ports.length > 0 && ['Published', app.ports.map(port => h('div', `${port.host_address ? `${hostText(port.host_address)}:` : ''}${port.host_port ?? 'not yet'} → ${isMany ? `${port.service}:` : ''}${port.container_port}/${port.protocol}`))],
-      app.vip && ['In the cluster', h('code', app.vip)], ['Namespace', app.namespace], ['Made', when(app.created_at)],
+    h('section', h('h3', 'Resource usage'), appCharts(app)),
+    h('section', h('header.split', h('h3', 'Details'), may('operator') && button('Rename', { kind: 'quiet', 'data-test': 'rename', onclick: () => rename(app) })), facts([
+      [images.length > 1 ? 'Images' : 'Image', images.map(image => h('div', h('code', image)))], ['Release', wentBack(app) ? `previous (rolled back from ${app.release}), ` : `${app.release}, `, when(app.updated_at)],
+      app.ports.length > 0 && ['Published ports', app.ports.map(port => h('div', `${port.host_address ? `${hostText(port.host_address)}:` : ''}${port.host_port ?? 'pending'} → ${isMany ? `${port.service}:` : ''}${port.container_port}/${port.protocol}`))],
+      app.vip && ['Virtual IP', h('code', app.vip)], ['Namespace', app.namespace], ['Created', when(app.created_at)],
     ])));
 }
 
@@ -136,29 +155,29 @@ function logs(app, mine, task) {
   const isOne = task && mine.some(other => other.id === task);
   const source = { path: '/v1/logs', query: { namespace: app.namespace, ...(task ? { task } : { target: app.name }) } };
   return logView(app.name, source, h('select', { 'aria-label': 'Replica', value: task ?? '', onchange: event => { location.hash = appLink(app, 'logs', ...(event.target.value ? [event.target.value] : [])); } },
-    h('option', { value: '' }, 'All replicas'), task && !isOne && h('option', { value: task }, `Earlier: ${task.slice(0, 8)}`),
+    h('option', { value: '' }, 'All replicas'), task && !isOne && h('option', { value: task }, `Previous task ${task.slice(0, 8)}`),
     mine.map(other => h('option', { key: other.id, value: other.id }, `${other.service === app.name ? 'Replica' : other.service} ${other.replica ?? other.id.slice(0, 6)}`))));
 }
 
 function history(app) {
   const found = need(`timeline/${app.namespace}/${app.name}`, () => get('/v1/timeline', { app: app.name, namespace: app.namespace, limit: 200 }), { every: 8000 });
-  return h('div.pad', refused(found.error), found.value ? found.value.items.length ? timeline(found.value.items, true) : empty('Nothing happened yet.') : !found.error && waiting());
+  return h('div.pad', refused(found.error), found.value ? found.value.items.length ? timeline(found.value.items, true) : empty('No events yet.') : !found.error && waiting());
 }
 
 function releases(app) {
   const found = need(`releases/${app.namespace}/${app.name}`, () => get(at('apps', app, 'releases'), { namespace: app.namespace, consistency: 'local' }), { stamp: `${app.version}${app.rollout?.state}` });
-  const words = { running: ['busy', 'Under way'], succeeded: ['good', 'Works'], failed: ['bad', 'Failed'], rolled_back: ['warn', 'Failed, went back'], superseded: ['idle', 'Replaced'] };
+  const words = { running: ['busy', 'In progress'], succeeded: ['good', 'Succeeded'], failed: ['bad', 'Failed'], rolled_back: ['warn', 'Rolled back'], superseded: ['idle', 'Superseded'] };
   const items = found.value?.items ?? [];
   // The newest is called current also when the app has gone back from it.
   const current = items[0]?.state === 'rolled_back' ? items.find(release => release.state === 'succeeded') : items.find(release => release.current);
   return h('div.pad', refused(found.error), !found.value && !found.error && waiting(), h('ol.releases', items.map(release => {
     const taken = release.state === 'rolled_back' && release.reason?.code === 'stopped';
-    const [tone, word] = taken ? ['idle', 'Taken back'] : words[release.state] ?? ['idle', ''];
+    const [tone, word] = taken ? ['idle', 'Aborted'] : words[release.state] ?? ['idle', ''];
     return h('li', { key: release.release, class: release === current ? 'current' : '', 'data-test': `release-${release.release}` },
       h('header', h('b', `Release ${release.release}`), word && state({ tone, word }), release === current && h('span.tag', 'current'), when(release.created_at),
-        may('operator') && !release.current && release !== current && button('Go back to this', { icon: 'undo', kind: 'quiet', 'data-test': 'rollback', onclick: () => rollback(app, release.release) })),
+        may('operator') && !release.current && release !== current && button('Roll back to this release', { icon: 'undo', kind: 'quiet', 'data-test': 'rollback', onclick: () => rollback(app, release.release) })),
       h('p.mono.dim', shortImage(release.image)),
-      release.rollback_to && h('p', `Release ${release.rollback_to} again`),
+      release.rollback_to && h('p', `Rollback to release ${release.rollback_to}`),
       release.changes?.length > 0 && h('ul', release.changes.map(change => h('li', prose(change)))),
       release.reason && why(release.reason, 'bad'));
   })));
@@ -206,7 +225,7 @@ function settings(app) {
     draw();
     try {
       keep('app', await ask('PUT', at('apps', app), { query: { namespace: app.namespace }, headers: { 'If-Match': `"${draft.version}"` }, body: { services: next, canary: isLarge && draft.canary || undefined } }));
-      tell(`\`${app.name}\` gets a new release.`);
+      tell(`Deploying a new release of \`${app.name}\`.`);
       drafts.delete(key);
       location.hash = appLink(app);
     } catch (error) {
@@ -219,13 +238,13 @@ function settings(app) {
     draw();
   };
   return h('form.pad.settings', { 'data-test': 'settings', onsubmit: event => { event.preventDefault(); if (!list.length || fault) return; if (draft.isReviewed) apply(); else { draft.isReviewed = true; draw(); } } },
-    draft.told && note('warn', h('p', 'Somebody changed this app meanwhile. Their changes are in, and yours are kept:'), draft.told.length ? changeList(draft.told) : h('p.dim', 'Theirs are in fields that this page does not show.')),
-    draft.version !== app.version && !draft.isBusy && !fault && note('warn', h('p', 'This app was changed since you began. ', h('button.text', { type: 'button', onclick: () => { rebase(draft, app); draw(); } }, 'Take it over and keep what I typed'))),
-    draft.isReviewed && !fault && list.length ? h('section.review', h('h3', 'This will change'), changeList(list), h('p.dim', isLarge ? 'Replicas are replaced one after the other, and the release before comes back if the new one fails.' : 'What runs goes on.'),
-      isLarge && isShared && field('First on', choice(draft, 'canary', [['', 'all replicas'], ['10%', '10 % of them'], ['25%', '25 % of them'], ['50%', 'half of them']], { 'data-test': 'canary' }), 'The others follow when you say so.'))
+    draft.told && note('warn', h('p', 'Another user changed this app while you were editing. Their changes were merged with yours:'), draft.told.length ? changeList(draft.told) : h('p.dim', 'Their changes are in fields that this form does not show.')),
+    draft.version !== app.version && !draft.isBusy && !fault && note('warn', h('p', 'This app has changed since you started editing. ', h('button.text', { type: 'button', onclick: () => { rebase(draft, app); draw(); } }, 'Merge the changes and keep my edits'))),
+    draft.isReviewed && !fault && list.length ? h('section.review', h('h3', 'Changes'), changeList(list), h('p.dim', isLarge ? 'Replicas are replaced one at a time. If the new release fails, the app is rolled back automatically.' : 'Running replicas are not restarted.'),
+      isLarge && isShared && field('Canary', choice(draft, 'canary', [['', 'none: update all replicas'], ['10%', '10 % of the replicas'], ['25%', '25 % of the replicas'], ['50%', '50 % of the replicas']], { 'data-test': 'canary' }), 'The other replicas are updated when you promote the canary.'))
       : draft.base.map((spec, index) => h('section', { key: spec.name }, draft.base.length > 1 && h('h3', spec.name), editor(draft.forms[index], { isGlobal: spec.mode === 'global' }))),
     refused(draft.error),
-    h('footer.sticky', fault ? h('span.short-of', { 'data-test': 'fault' }, prose(fault.message)) : h('span.dim', list.length ? plural(list.length, 'change') : 'Nothing is changed yet'),
-      draft.isTouched && button(draft.isReviewed ? 'Edit again' : 'Undo all', { onclick: () => { if (draft.isReviewed) { draft.isReviewed = false; draw(); } else leave(); } }),
-      h('button.primary', { type: 'submit', disabled: !list.length || Boolean(fault) || draft.isBusy, 'data-test': draft.isReviewed ? 'apply' : 'review' }, draft.isReviewed ? 'Apply' : 'See what changes')));
+    h('footer.sticky', fault ? h('span.short-of', { 'data-test': 'fault' }, prose(fault.message)) : h('span.dim', list.length ? plural(list.length, 'change') : 'No changes'),
+      draft.isTouched && button(draft.isReviewed ? 'Back to editing' : 'Discard changes', { onclick: () => { if (draft.isReviewed) { draft.isReviewed = false; draw(); } else leave(); } }),
+      h('button.primary', { type: 'submit', disabled: !list.length || Boolean(fault) || draft.isBusy, 'data-test': draft.isReviewed ? 'apply' : 'review' }, draft.isReviewed ? 'Apply' : 'Review changes')));
 }

@@ -44,7 +44,7 @@ async function work(volume, word, path, body) {
   }
 }
 
-const places = 'A directory of the node of the volume, better on another disk, `s3://BUCKET/PREFIX`, or `restic:` and a repository.';
+const places = 'A directory on the volume\'s node (preferably on another disk), `s3://BUCKET/PREFIX`, or `restic:` followed by a repository.';
 const isBucket = form => form.directory.trim().startsWith('s3://'), isRepository = form => form.directory.trim().startsWith('restic:');
 /** A password has to have a name to be kept under. */
 const isPlace = form => form.directory.trim() && !(isRepository(form) && form.password && !form.credentials.trim());
@@ -59,12 +59,12 @@ async function target(volume, form) {
   const bucket = credentials && (isBucket(form) ? { credentials, endpoint: form.endpoint.trim() || undefined } : isRepository(form) ? { credentials } : undefined);
   return { directory, bucket: bucket || undefined, creates: (isRepository(form) && form.creates) || undefined };
 }
-const place = form => [field('To', input(form, 'directory', { autofocus: true, placeholder: '/mnt/backup', class: 'mono', 'data-test': 'directory' }), places),
-  isBucket(form) && h('div.fields', field('Secret with the keys', input(form, 'credentials', { placeholder: 'backup-keys' })), field('Address of the store', input(form, 'endpoint', { placeholder: "Amazon's" }))),
+const place = form => [field('Destination', input(form, 'directory', { autofocus: true, placeholder: '/mnt/backup', class: 'mono', 'data-test': 'directory' }), places),
+  isBucket(form) && h('div.fields', field('Secret with the access keys', input(form, 'credentials', { placeholder: 'backup-keys' })), field('S3 endpoint', input(form, 'endpoint', { placeholder: "Amazon S3" }))),
   isRepository(form) && [h('div.fields', field('Secret with the password', input(form, 'credentials', { placeholder: 'restic-key' })),
-    field('Password, for a new secret', input(form, 'password', { type: 'password', autocomplete: 'off', 'data-test': 'repository-password' }))),
-  h('p.dim', 'A password that you type is kept as that secret, and never shown again. Keep it elsewhere, too: without it nobody reads the backups.'),
-  check(form, 'creates', 'Make the repository if there is none')]];
+    field('Password (creates the secret)', input(form, 'password', { type: 'password', autocomplete: 'off', 'data-test': 'repository-password' }))),
+  h('p.dim', 'A password that you enter is stored in that secret and never shown again. Keep a copy: the backups cannot be read without it.'),
+  check(form, 'creates', 'Create the repository if it does not exist')]];
 const placeOf = rule => ({ directory: rule?.directory ?? '', credentials: rule?.bucket?.credentials ?? '', endpoint: rule?.bucket?.endpoint ?? '', password: '', creates: false });
 
 const backUp = (volume, rule) => open({
@@ -75,21 +75,21 @@ const backUp = (volume, rule) => open({
       const { file, reason } = JSON.parse(await work(volume, 'Backing up', at('volumes', volume, 'backups'), order));
       made.set(key(volume), [file, ...(made.get(key(volume)) ?? [])]);
       if (reason) throw Object.assign(new Error(reason.message), { hint: reason.hint });
-    }, `\`${volume.name}\` is backed up.`);
+    }, `Backed up \`${volume.name}\`.`);
   },
 });
 
 const schedule = (volume, rule) => open({
-  title: `Back up ${volume.name} regularly`, test: 'backup-rule-form', ready: form => isPlace(form) && form.schedule.trim(),
+  title: `Schedule backups of ${volume.name}`, test: 'backup-rule-form', ready: form => isPlace(form) && form.schedule.trim(),
   form: { ...placeOf(rule), schedule: rule?.schedule ?? '0 3 * * *', keep: String(rule?.keep ?? 7) },
-  body: form => [place(form), h('div.fields', field('When', input(form, 'schedule', { class: 'mono' }), 'As in a crontab: `0 3 * * *` is every night at three.'), field('Kept', input(form, 'keep', { inputmode: 'numeric' }), 'The newest ones.'))],
+  body: form => [place(form), h('div.fields', field('Schedule', input(form, 'schedule', { class: 'mono' }), 'Cron format: `0 3 * * *` is every day at 03:00.'), field('Backups to keep', input(form, 'keep', { inputmode: 'numeric' }), 'Older backups are deleted.'))],
   submit: async form => {
     const order = await target(volume, form);
     const saved = await ask('PUT', at('volumes', volume, 'backups'), { query: { namespace: volume.namespace }, body: { ...rule, ...order, schedule: form.schedule.trim(), keep: Number(form.keep) || undefined } });
     // Another target adds a schedule, and this form changes one.
     if (rule && !saved.replaced) await ask('DELETE', at('volumes', volume, 'backups'), { query: { namespace: volume.namespace, to: rule.directory } });
     renew(key(volume));
-    tell(`\`${volume.name}\` is backed up regularly.`);
+    tell(`Backup schedule of \`${volume.name}\` saved.`);
   },
 });
 
@@ -105,7 +105,7 @@ async function putBack(volume, file) {
     const end = Date.now() + STOP_LIMIT;
     for (;;) {
       try {
-        return await work(volume, 'Putting the files back', at('volumes', volume, 'restore'), { from: file.path });
+        return await work(volume, 'Restoring', at('volumes', volume, 'restore'), { from: file.path });
       } catch (error) {
         // Its last replica is still ending.
         if (error.status !== 409 || !stopped.length || Date.now() > end) throw error;
@@ -119,18 +119,18 @@ async function putBack(volume, file) {
 
 const restore = (volume, file) => askFirst({
   title: `Restore ${volume.name}?`, action: 'Restore', kind: 'danger',
-  text: `All its files are replaced by those of \`${file.path.split('/').at(-1)}\`.${volume.used_by.length ? ` ${volume.used_by.map(name => `\`${name}\``).join(', ')} ${volume.used_by.length === 1 ? 'stops' : 'stop'} meanwhile.` : ''}`,
-  run: () => { attempt(key(volume), () => putBack(volume, file), `\`${volume.name}\` has the files of that backup.`); },
+  text: `All files in the volume will be replaced with those in \`${file.path.split('/').at(-1)}\`.${volume.used_by.length ? ` ${volume.used_by.map(name => `\`${name}\``).join(', ')} will be stopped during the restore.` : ''}`,
+  run: () => { attempt(key(volume), () => putBack(volume, file), `Restored \`${volume.name}\` from the backup.`); },
 });
 
 /** A part of the volume's view. */
 export function backups(volume) {
   const found = need(key(volume), () => get(at('volumes', volume, 'backups'), { namespace: volume.namespace, look: true, consistency: 'local' }).catch(error => { if (error.status !== 404) throw error; return { files: [] }; }), { every: 30_000 });
   const { rule, files: known = [], reason, faults: silent = [], next_at: next, last_at: last } = found.value ?? {}, files = [...(made.get(key(volume)) ?? []).filter(file => !known.some(other => other.path === file.path)), ...known], now = underWay.get(key(volume)), canAct = may('operator') && !now;
-  return h('section', { 'data-test': 'backups' }, h('header.split', h('h3', 'Backups'), canAct && h('div.tools', button(rule ? 'Change the schedule' : 'Regularly', { kind: 'quiet', 'data-test': 'schedule-backups', onclick: () => schedule(volume, rule) }), button('Back up now', { icon: 'save', 'data-test': 'back-up', onclick: () => backUp(volume, rule) }))),
+  return h('section', { 'data-test': 'backups' }, h('header.split', h('h3', 'Backups'), canAct && h('div.tools', button(rule ? 'Edit schedule' : 'Schedule backups', { kind: 'quiet', 'data-test': 'schedule-backups', onclick: () => schedule(volume, rule) }), button('Back up now', { icon: 'save', 'data-test': 'back-up', onclick: () => backUp(volume, rule) }))),
     now && note('busy', h('p', { role: 'status' }, now)), refused(found.error), refused(faults.get(key(volume))), why(reason, 'bad'), silent.map(fault => why(fault)),
-    rule && facts([['When', h('code', rule.schedule)], ['To', h('code', rule.directory)], next && ['Next', when(next)], last && ['Last', when(last)]]),
-    (found.value?.schedules ?? []).slice(1).map(other => [why(other.reason, 'bad'), facts([['When', h('code', other.rule.schedule)], ['To', h('code', other.rule.directory)], other.next_at && ['Next', when(other.next_at)], other.last_at && ['Last', when(other.last_at)]])]),
-    files.length ? small(['Made', 'File', 'Size', ''], files.map(file => ({ key: file.path, cells: [when(file.at), [h('code', file.path), file.node && h('small', file.node)], bytes(file.bytes), canAct && button('Restore', { kind: 'quiet', 'data-test': 'restore', onclick: () => restore(volume, file) })] })), { label: 'Backups' })
-      : found.value && h('p.dim', prose('None are known. A copy on another disk outlives this one.')));
+    rule && facts([['Schedule', h('code', rule.schedule)], ['Destination', h('code', rule.directory)], next && ['Next backup', when(next)], last && ['Last backup', when(last)]]),
+    (found.value?.schedules ?? []).slice(1).map(other => [why(other.reason, 'bad'), facts([['Schedule', h('code', other.rule.schedule)], ['Destination', h('code', other.rule.directory)], other.next_at && ['Next backup', when(other.next_at)], other.last_at && ['Last backup', when(other.last_at)]])]),
+    files.length ? small(['Created', 'File', 'Size', ''], files.map(file => ({ key: file.path, cells: [when(file.at), [h('code', file.path), file.node && h('small', file.node)], bytes(file.bytes), canAct && button('Restore', { kind: 'quiet', 'data-test': 'restore', onclick: () => restore(volume, file) })] })), { label: 'Backups' })
+      : found.value && h('p.dim', prose('No backups found. Store backups on another disk so that they survive a disk failure.')));
 }

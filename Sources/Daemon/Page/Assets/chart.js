@@ -61,7 +61,7 @@ export function chart({ title, lines, from, to, step, format, limit, isWaiting }
       lines.map((line, at) => h('path', { class: at ? 'line second' : 'line', d: path(line.points) })),
       pointer !== null && pointer >= from && h('path', { class: 'pointer', d: `M${x(pointer).toFixed(1)} 0V100` })),
     h('span.top', format(top)),
-    all.length === 0 && !isWaiting && h('span.nothing', 'Nothing was measured yet')),
+    all.length === 0 && !isWaiting && h('span.nothing', 'No data yet')),
     h('div.scale', h('span', (to - from > 86_400 ? date : clock).format(from * 1000)),
       pointer !== null && h('span', (to - from > 86_400 ? date : clock).format(pointer * 1000)), h('span', 'now')));
 }
@@ -81,7 +81,7 @@ const sum = (series, step) => {
 export const ranges = [[900, '15 min'], [3600, '1 h'], [21_600, '6 h'], [86_400, '1 day'], [604_800, '1 week']];
 export const chosen = { range: 3600 };
 
-export const rangePicker = () => h('div.chips', { role: 'group', 'aria-label': 'Time' }, ranges.map(([size, name]) => h('button.chip', {
+export const rangePicker = () => h('div.chips', { role: 'group', 'aria-label': 'Time range' }, ranges.map(([size, name]) => h('button.chip', {
   key: size, type: 'button', 'aria-pressed': String(size === chosen.range), onclick: () => { chosen.range = size; draw(); } }, name)));
 
 function measured(name, target, namespace) {

@@ -11,7 +11,7 @@ import { plural, prose, state } from './words.js';
 const draft = { text: '', variables: '', name: '', namespace: undefined, plan: null, checked: '', error: null, step: '', shown: '' };
 const BYTES_MAX = 1 << 20, SHOWN = 300;
 const LABEL = 'com.docker.compose.project';
-const verdicts = { refused: { tone: 'bad', word: 'Refused' }, changed: { tone: 'warn', word: 'Changed' }, ignored: { tone: 'idle', word: 'Ignored' }, honoured: { tone: 'good', word: 'Honoured' } };
+const verdicts = { refused: { tone: 'bad', word: 'Rejected' }, changed: { tone: 'warn', word: 'Changed' }, ignored: { tone: 'idle', word: 'Ignored' }, honoured: { tone: 'good', word: 'Supported' } };
 const order = Object.keys(verdicts);
 
 const spaceOf = () => (draft.namespace ?? known.me?.namespace ?? 'default').trim() || 'default';
@@ -47,11 +47,11 @@ const upload = ({ kind, name, data, is_shared: shared }) => ({ kind, name, share
 
 const deploy = () => step(async say => {
   const { plan } = draft, namespace = spaceOf(), query = { namespace };
-  say('Looking for the app');
+  say('Checking whether the app exists');
   const old = await get(at('apps', plan.app), query).catch(orNone);
   if (old && !one('app', `${namespace}/${plan.app}`)) {
     keep('app', old);
-    throw new Error(`There is an app \`${plan.app}\` already. Look at what is said of it, and go on.`);
+    throw new Error(`App \`${plan.app}\` already exists. Review the note about it, then deploy again.`);
   }
   // From feature level 6 on, the files are part of the release.
   const files = plan.files.length && (await get('/v1/cluster')).feature_level >= 6 ? plan.files.map(upload) : undefined;
@@ -59,21 +59,21 @@ const deploy = () => step(async say => {
     say(`Writing ${file.kind} ${index + 1} of ${plan.files.length}`);
     await write(file, query);
   }
-  say('Looking for the images');
+  say('Resolving images');
   // What a profile has brought up goes on.
   const others = (old?.services ?? []).filter(service => plan.left_out.includes(service.name) && !plan.services.some(other => other.name === service.name));
   const app = await ask('PUT', at('apps', plan.app), { query, headers: old ? { 'If-Match': `"${old.version}"` } : { 'If-None-Match': '*' }, body: { services: [...plan.services, ...others.map(service => service.spec)], files } });
   keep('app', app);
   draft.plan = null;
-  tell(`\`${plan.app}\` is on its way.`);
+  tell(`Deploying \`${plan.app}\`.`);
   location.hash = appLink(app);
 });
 
 /** Files from the disk: one Compose file, and its `.env`. */
 async function take(files) {
   const isVariables = file => /(^|\.)env$/.test(file.name), given = [...files], large = given.find(file => file.size > BYTES_MAX);
-  const fault = large ? `\`${large.name}\` is larger than 1 MiB: no Compose file is.` : given.filter(file => !isVariables(file)).length > 1 ? 'One Compose file at a time, and its `.env`.' : '';
-  if (fault) return tell(fault, { tone: 'bad', hint: 'Several files that change one another: `hivemind up -f one.yaml -f two.yaml`.' });
+  const fault = large ? `\`${large.name}\` is too large: the limit for a Compose file is 1 MiB.` : given.filter(file => !isVariables(file)).length > 1 ? 'Upload only one Compose file, optionally with its `.env`.' : '';
+  if (fault) return tell(fault, { tone: 'bad', hint: 'To merge several files, run `hivemind up -f one.yaml -f two.yaml`.' });
   for (const file of given) draft[isVariables(file) ? 'variables' : 'text'] = await file.text();
   location.hash = '#/compose';
   draw();
@@ -94,33 +94,33 @@ function findings({ findings: all }) {
   const isShown = finding => (draft.shown ? finding.verdict === draft.shown : ['refused', 'changed'].includes(finding.verdict));
   const shown = all.filter(isShown).sort((a, b) => order.indexOf(a.verdict) - order.indexOf(b.verdict));
   const chip = (id, name, count) => h('button.chip', { key: id, type: 'button', 'aria-pressed': String(draft.shown === id), 'data-test': `chip-${id || 'look'}`, onclick: () => { draft.shown = id; draw(); } }, name, h('em', count));
-  return h('section', { 'aria-label': 'What becomes of each key', 'data-test': 'compose-findings' }, h('div.chips', chip('', 'To be read', counts.refused + counts.changed), order.map(verdict => counts[verdict] > 0 && chip(verdict, verdicts[verdict].word, counts[verdict]))),
-    shown.length ? small(['', 'Service', 'Key', 'What', 'Line'], shown.slice(0, SHOWN).map((finding, index) => ({ key: index, cells: [state(verdicts[finding.verdict]), finding.service ?? '', h('code', finding.key || '–'), h('span.wrap', prose(finding.message || 'as it is written')),
-      finding.line ? `${finding.file === 'compose.yaml' || !finding.file ? '' : `${finding.file}:`}${finding.line}` : ''] })), { label: 'Keys' }) : h('p.dim', 'Everything is done as the file says.'),
-    shown.length > SHOWN && h('p.dim', `${SHOWN} of ${shown.length} are shown.`));
+  return h('section', { 'aria-label': 'Result for each key', 'data-test': 'compose-findings' }, h('div.chips', chip('', 'To review', counts.refused + counts.changed), order.map(verdict => counts[verdict] > 0 && chip(verdict, verdicts[verdict].word, counts[verdict]))),
+    shown.length ? small(['', 'Service', 'Key', 'Details', 'Line'], shown.slice(0, SHOWN).map((finding, index) => ({ key: index, cells: [state(verdicts[finding.verdict]), finding.service ?? '', h('code', finding.key || '–'), h('span.wrap', prose(finding.message || 'applied as written')),
+      finding.line ? `${finding.file === 'compose.yaml' || !finding.file ? '' : `${finding.file}:`}${finding.line}` : ''] })), { label: 'Keys' }) : h('p.dim', 'Everything is applied as written.'),
+    shown.length > SHOWN && h('p.dim', `Showing ${SHOWN} of ${shown.length}.`));
 }
 
 function outcome(plan) {
   const isRefused = plan.findings.some(finding => finding.verdict === 'refused'), old = plan.app && one('app', `${spaceOf()}/${plan.app}`);
-  if (isRefused) return note('bad', h('p', { 'data-test': 'compose-sentence' }, 'Nothing can be deployed before what is refused is changed in the file.'));
+  if (isRefused) return note('bad', h('p', { 'data-test': 'compose-sentence' }, 'Fix the rejected keys in the file before you deploy.'));
   const isForeign = old && !old.services.some(service => service.spec.labels?.[LABEL]);
   return note(isForeign ? 'warn' : 'good', h('p', { 'data-test': 'compose-sentence' }, h('b', plan.app), ` will have ${plural(plan.services.length, 'service')}: ${plan.services.map(service => service.name).join(', ')}.`),
-    old && h('p', isForeign ? 'There is an app of that name which is not of a Compose file: it is replaced.' : `It is there already, and gets a new release where something is different.`),
-    plan.files.length > 0 && h('p.dim', `${plural(plan.files.length, 'secret or config', 'secrets and configs')} of the file are written first.`));
+    old && h('p', isForeign ? 'An app with this name exists and was not deployed from a Compose file. It will be replaced.' : `The app already exists. It gets a new release if anything has changed.`),
+    plan.files.length > 0 && h('p.dim', `${plural(plan.files.length, 'secret or config', 'secrets and configs')} from the file will be saved first.`));
 }
 
 export function composePage() {
-  if (!may('operator')) return h('div.page', h('h1', 'Compose file'), note('idle', h('p', 'Who deploys has to be an operator.')));
+  if (!may('operator')) return h('div.page', h('h1', 'Compose file'), note('idle', h('p', 'Deploying requires the operator role.')));
   const plan = draft.checked === asked() ? draft.plan : null, canDeploy = plan?.services.length > 0, isBusy = Boolean(draft.step);
   return h('div.page', h('header.split', h('h1', 'Compose file'), h('a', { href: '#/apps' }, 'All apps')),
     h('form.compose', { 'data-test': 'compose-form', onsubmit: event => { event.preventDefault(); if (canDeploy) deploy(); else if (draft.text.trim()) check(); } },
-      field('The file', area(draft, 'text', { rows: 16, placeholder: 'services:\n  web:\n    image: nginx:1.27\n    ports: ["8080:80"]', 'data-test': 'compose-text',
-        onkeydown: event => { if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) { event.preventDefault(); event.target.form.requestSubmit(); } } }), 'Paste it, or drop it anywhere on this page, also with its `.env`. Files that it names stay where they are: with those, use `hivemind up`.'),
-      h('div.fields', field('From the disk', h('input', { type: 'file', multiple: true, accept: '.yaml,.yml,.env', onchange: event => { take(event.target.files).finally(() => { event.target.value = ''; }); } })),
-        field('Name of the app', input(draft, 'name', { placeholder: 'as the file says', 'data-test': 'compose-name' })), !known.me?.namespace && field('Namespace', input(draft, 'namespace', { placeholder: 'default' }))),
-      h('details', { open: Boolean(draft.variables) }, h('summary', 'Variables'), field('What .env says', area(draft, 'variables', { rows: 4, placeholder: 'TAG=1.27' }))),
+      field('Contents', area(draft, 'text', { rows: 16, placeholder: 'services:\n  web:\n    image: nginx:1.27\n    ports: ["8080:80"]', 'data-test': 'compose-text',
+        onkeydown: event => { if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) { event.preventDefault(); event.target.form.requestSubmit(); } } }), 'Paste the file, or drop it anywhere on this page, optionally with its `.env`. If it refers to other files, use `hivemind up`.'),
+      h('div.fields', field('Upload a file', h('input', { type: 'file', multiple: true, accept: '.yaml,.yml,.env', onchange: event => { take(event.target.files).finally(() => { event.target.value = ''; }); } })),
+        field('App name', input(draft, 'name', { placeholder: 'from the file', 'data-test': 'compose-name' })), !known.me?.namespace && field('Namespace', input(draft, 'namespace', { placeholder: 'default' }))),
+      h('details', { open: Boolean(draft.variables) }, h('summary', 'Environment variables'), field('Contents of .env', area(draft, 'variables', { rows: 4, placeholder: 'TAG=1.27' }))),
       refused(draft.error), plan && outcome(plan),
-      h('div.tools', h('button.primary', { type: 'submit', disabled: isBusy || !draft.text.trim(), 'aria-busy': isBusy, 'data-test': canDeploy ? 'compose-deploy' : 'compose-check' }, canDeploy ? `Deploy ${plan.app}` : 'See what becomes of it'),
+      h('div.tools', h('button.primary', { type: 'submit', disabled: isBusy || !draft.text.trim(), 'aria-busy': isBusy, 'data-test': canDeploy ? 'compose-deploy' : 'compose-check' }, canDeploy ? `Deploy ${plan.app}` : 'Check file'),
         canDeploy && button('Check again', { disabled: isBusy, onclick: check }), h('span.dim', { role: 'status' }, draft.step && `${draft.step}…`))),
     plan && findings(plan));
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What can be reached from outside, and what of it should not be: as `hivemind network exposure` says it.
-import { appLink, portLinks } from './apps.js';
+import { appLink, portURL } from './apps.js';
 import { h } from './dom.js';
 import { note, small } from './parts.js';
 import { matrix } from './policies.js';
@@ -19,15 +19,15 @@ const isEverybody = clients => !clients || clients.some(client => client.startsW
 
 function portWarning({ app, port, clients }) {
   const program = byPort[port.container_port] ?? programOf(app.services.find(service => service.name === port.service));
-  return program && port.host_port && app.status !== 'stopped' && !isLocal(port) && isEverybody(clients) && `${program} is open to everybody: publish \`127.0.0.1:${port.host_port}:${port.container_port}\`.`;
+  return program && port.host_port && app.status !== 'stopped' && !isLocal(port) && isEverybody(clients) && `${program} is publicly reachable. To restrict it, publish \`127.0.0.1:${port.host_port}:${port.container_port}\`.`;
 }
 
 function hostWarning({ service }) {
   const program = programOf(service);
-  return program && `${program} may be open to everybody: deploy it without \`--network host\`, or let it listen at 127.0.0.1.`;
+  return program && `${program} may be publicly reachable. Deploy it without \`--network host\`, or make it listen on 127.0.0.1.`;
 }
 
-const reach = ({ app, port, clients }) => (app.status === 'stopped' ? 'nobody: it is stopped' : isLocal(port) || clients?.length === 0 ? 'the nodes alone' : clients?.join(', ') ?? 'everybody who reaches a node');
+const reach = ({ app, port, clients }) => (app.status === 'stopped' ? 'no clients (app is stopped)' : isLocal(port) || clients?.length === 0 ? 'nodes only' : clients?.join(', ') ?? 'any client that can reach a node');
 
 /** A part of the page of the network. */
 export function exposure() {
@@ -37,14 +37,14 @@ export function exposure() {
   // Not before the rules are known, which may keep everybody out.
   const warnings = [...(rules.value || rules.error ? ports : []).map(one => [one.app, portWarning(one)]), ...hosts.map(one => [one.app, hostWarning(one)])].filter(([, text]) => text);
   const link = app => h('a', { href: appLink(app) }, app.name), total = ports.length + hosts.length;
-  return h('section', { 'data-test': 'exposure' }, h('h2', 'Open to the outside'),
-    warnings.slice(0, WARNED).map(([app, text]) => note('warn', h('p', link(app), ': ', prose(text)))), warnings.length > WARNED && h('p.dim', prose(`\`hivemind network exposure\` has all ${count(warnings.length)} warnings.`)),
-    h('p.dim', total ? 'Domains that lead to apps are under Routes.' : 'No app publishes a port.'),
-    total > 0 && small(['Port', 'App', 'Inside', 'Where', 'Reached by', ''], [
-      ...hosts.slice(0, SHOWN).map(({ app, service }) => ({ key: `${keyOf(app)}/${service.name}`, cells: ['its own', link(app), service.name, 'nodes with a replica', 'everybody who reaches its node', ''] })),
+  return h('section', { 'data-test': 'exposure' }, h('h2', 'Published ports'),
+    warnings.slice(0, WARNED).map(([app, text]) => note('warn', h('p', link(app), ': ', prose(text)))), warnings.length > WARNED && h('p.dim', prose(`Run \`hivemind network exposure\` to see all ${count(warnings.length)} warnings.`)),
+    h('p.dim', total ? 'Domains are listed under Routes.' : 'No app publishes a port.'),
+    total > 0 && small(['Port', 'App', 'Container port', 'Published on', 'Reachable by', ''], [
+      ...hosts.slice(0, SHOWN).map(({ app, service }) => ({ key: `${keyOf(app)}/${service.name}`, cells: ['host network', link(app), service.name, 'nodes with a replica', 'any client that can reach its node', ''] })),
       ...ports.slice(0, Math.max(0, SHOWN - hosts.length)).map(({ app, port, clients }) => ({ key: `${keyOf(app)}/${port.host_port}/${port.container_port}/${port.protocol}`, cells: [
-        h('b', port.host_port ?? 'not yet'), link(app), `${port.service === app.name ? '' : `${port.service}:`}${port.container_port}/${port.protocol}`,
+        h('b', port.host_port ?? 'pending'), link(app), `${port.service === app.name ? '' : `${port.service}:`}${port.container_port}/${port.protocol}`,
         port.host_address ? h('code', port.host_address) : port.mode === 'host' ? 'nodes with a replica' : 'every node', reach({ app, port, clients }),
-        portLinks([port]).length && port.protocol === 'tcp' ? h('a', { href: `http://${location.hostname}:${port.host_port}/`, target: '_blank', rel: 'noopener noreferrer' }, 'Open') : ''] }))], { label: 'Published ports' }),
-    total > SHOWN && h('p.dim', `${SHOWN} of ${total} are shown; the filter of the `, h('a', { href: '#/apps' }, 'apps'), ' finds the others.'));
+        portURL(app, port) ? h('a', { href: portURL(app, port), target: '_blank', rel: 'noopener noreferrer' }, 'Open') : ''] }))], { label: 'Published ports' }),
+    total > SHOWN && h('p.dim', `Showing ${SHOWN} of ${total}. To find the others, filter the list of `, h('a', { href: '#/apps' }, 'apps'), '.'));
 }

@@ -26,7 +26,7 @@ const download = (volume, path) => attempt(`download/${volume.namespace}/${volum
   };
   const member = path && new Member(path, keep);
   await follow(at('volumes', volume, 'files'), { query: { namespace: volume.namespace, to: 'read' } }, part => (member ? member.take(part) : keep(part)), { isRaw: true });
-  if (member && !member.isDone) throw new Error(`\`${path}\` is not there any more.`);
+  if (member && !member.isDone) throw new Error(`\`${path}\` no longer exists.`);
   // Of a kind that has no ending of its own, or `note` would become `note.txt`.
   save(new Blob([kept, ...pieces], { type: 'application/octet-stream' }), path ? path.split('/').at(-1) : `${volume.name}.tar`);
 });
@@ -40,10 +40,10 @@ const isOf = (mount, volume) => mount.type === 'volume' && (mount.source === vol
 export function appFiles(app, name, link) {
   const mounts = app.services.flatMap(service => service.spec.mounts ?? []);
   const volumes = all('volume').filter(volume => volume.namespace === app.namespace && mounts.some(mount => isOf(mount, volume))).sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
-  if (!volumes.length) return isRead('volume') ? empty('It has no volume.', h('p.dim', prose('Other files of a replica are reached by its shell, and by `hivemind cp`.'))) : waiting();
+  if (!volumes.length) return isRead('volume') ? empty('This app has no volumes.', h('p.dim', prose('To access other files of a replica, use its shell or `hivemind cp`.'))) : waiting();
   const volume = volumes.find(other => other.name === name) ?? volumes[0], places = [...new Set(mounts.filter(mount => isOf(mount, volume)).map(mount => mount.target))];
   return h('div.pad', volumes.length > 1 && h('select', { 'aria-label': 'Volume', value: volume.name, onchange: event => { location.hash = link(event.target.value); } }, volumes.map(other => h('option', { key: other.name, value: other.name }, other.name))),
-    h('p', { 'data-test': 'mounted' }, 'The volume ', h('a', { href: volumeLink(volume) }, volume.name), ' is at ', h('code', places.join(', ')), '.'), files(volume));
+    h('p', { 'data-test': 'mounted' }, 'Volume ', h('a', { href: volumeLink(volume) }, volume.name), ' is mounted at ', h('code', places.join(', ')), '.'), files(volume));
 }
 
 /** A part of the view of a volume, and of an app. */
@@ -56,8 +56,8 @@ export function files(volume) {
     parts.length > 0 && h('p.mono', h('button.text', { type: 'button', onclick: () => go([]) }, volume.name), parts.map((name, index) => [' / ', index === parts.length - 1 ? h('b', name) : h('button.text', { key: index, type: 'button', onclick: () => go(parts.slice(0, index + 1)) }, name)])),
     // It is on no node before an app has used it.
     found.error?.status === 409 ? h('p.dim', prose(found.error.message)) : refused(found.error), !found.value && !found.error && waiting(),
-    found.value && (found.value.items.length ? small(['Name', 'Size', 'Changed', ''], found.value.items.map(file => ({ key: file.name, cells: [
+    found.value && (found.value.items.length ? small(['Name', 'Size', 'Modified', ''], found.value.items.map(file => ({ key: file.name, cells: [
       file.kind === 'directory' ? h('button.text', { type: 'button', 'data-test': 'directory-of-volume', onclick: () => go([...parts, file.name]) }, `${file.name}/`) : h('span.mono', file.name), file.kind === 'file' ? bytes(file.size_bytes) : file.kind === 'directory' ? '' : file.kind, when(file.modified_at),
-      file.kind === 'file' && may('operator') && h('span.tools', button(`Download ${file.name}`, { icon: 'save', bare: true, kind: 'quiet', busy, 'data-test': 'download', onclick: () => download(volume, place(file.name)) }))] })), { label: `Files in ${path}` }) : h('p.dim', 'Nothing is here.')),
-    found.value?.count > found.value?.items.length && h('p.dim', `The first ${count(found.value.items.length)} of ${count(found.value.count)} are shown.`));
+      file.kind === 'file' && may('operator') && h('span.tools', button(`Download ${file.name}`, { icon: 'save', bare: true, kind: 'quiet', busy, 'data-test': 'download', onclick: () => download(volume, place(file.name)) }))] })), { label: `Files in ${path}` }) : h('p.dim', 'This directory is empty.')),
+    found.value?.count > found.value?.items.length && h('p.dim', `Showing the first ${count(found.value.items.length)} of ${count(found.value.count)}.`));
 }

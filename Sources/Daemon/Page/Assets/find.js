@@ -27,8 +27,8 @@ const close = choice => {
 };
 
 const views = [['Overview', '#/', 'overview'], ['Alerts', '#/alerts', 'alert'], ['Logs of all apps', '#/logs', 'logs'], ['Apps', '#/apps', 'apps'], ['Jobs', '#/jobs', 'jobs'], ['Schedules', '#/schedules', 'jobs'], ['Volumes', '#/volumes', 'volumes'], ['Secrets', '#/secrets', 'security'], ['Configs', '#/configs', 'logs'], ['Images', '#/images', 'images'],
-  ['Models', '#/models', 'images'], ['Registries', '#/registries', 'images'], ['Network', '#/network', 'network'], ['Routes', '#/routes', 'network'], ['Nodes', '#/nodes', 'nodes'], ['Security', '#/security', 'security'], ['Settings', '#/settings', 'settings'], ['Quotas', '#/settings/quotas', 'settings'], ['Where logs go', '#/settings/logs', 'logs'], ['Colours', '#/settings/browser', 'theme'], ['Rules of alerts', '#/alerts', 'alert'], ['Who is told of alerts', '#/alerts', 'alert'],
-  ['Compose file', '#/compose', 'apps'], ['Certificates', '#/security/certificates', 'security'], ['Audit', '#/security/audit', 'security']];
+  ['Models', '#/models', 'images'], ['Registries', '#/registries', 'images'], ['Network', '#/network', 'network'], ['Routes', '#/routes', 'network'], ['Nodes', '#/nodes', 'nodes'], ['Security', '#/security', 'security'], ['Settings', '#/settings', 'settings'], ['Quotas', '#/settings/quotas', 'settings'], ['Log targets', '#/settings/logs', 'logs'], ['Theme', '#/settings/browser', 'theme'], ['Alert rules', '#/alerts', 'alert'], ['Notification targets', '#/alerts', 'alert'],
+  ['Compose file', '#/compose', 'apps'], ['Certificates', '#/security/certificates', 'security'], ['Audit log', '#/security/audit', 'security']];
 /** Those of what is in no namespace. */
 const wide = ['#/images', '#/registries'];
 
@@ -58,18 +58,18 @@ function choices(query) {
   const canAct = may('operator'), canActOnAll = mayAll('operator'), isBound = !mayAll('viewer');
   for (const [name, href, sign] of views) if ((!isBound || !wide.includes(href)) && (may('admin') || href !== '#/settings/logs')) add(name, 'View', to(href), { sign, first: true, bonus: 2 });
   if (canAct) {
-    add('Deploy an app', 'Do', deploy, { sign: 'plus', first: true });
-    add('Deploy a Compose file', 'Do', to('#/compose'), { sign: 'plus' });
-    add('Add a route', 'Do', addRoute, { sign: 'plus' });
-    add('New secret', 'Do', newSecret, { sign: 'plus' });
-    add('New config', 'Do', newConfig, { sign: 'plus' });
-    add('Install a model', 'Do', install, { sign: 'plus' });
-    add('Search models', 'Do', search, { sign: 'search' });
-    if (canActOnAll) add('Log in to a registry', 'Do', logIn, { sign: 'plus' });
-    add('Run a job', 'Do', () => run(false), { sign: 'plus' });
-    add('New schedule', 'Do', () => run(true), { sign: 'plus' });
+    add('Deploy an app', 'Action', deploy, { sign: 'plus', first: true });
+    add('Deploy a Compose file', 'Action', to('#/compose'), { sign: 'plus' });
+    add('Add a route', 'Action', addRoute, { sign: 'plus' });
+    add('New secret', 'Action', newSecret, { sign: 'plus' });
+    add('New config', 'Action', newConfig, { sign: 'plus' });
+    add('Install a model', 'Action', install, { sign: 'plus' });
+    add('Search models', 'Action', search, { sign: 'search' });
+    if (canActOnAll) add('Log in to a registry', 'Action', logIn, { sign: 'plus' });
+    add('Run a job', 'Action', () => run(false), { sign: 'plus' });
+    add('New schedule', 'Action', () => run(true), { sign: 'plus' });
   }
-  if (may('admin')) add('Add a node', 'Do', addNode, { sign: 'plus', first: true });
+  if (may('admin')) add('Add a node', 'Action', addNode, { sign: 'plus', first: true });
   for (const app of all('app')) {
     const name = named(app);
     add(name, 'App', to(appLink(app)), { tone: appState(app).tone, bonus: 5 });
@@ -79,16 +79,16 @@ function choices(query) {
     if (!canAct) continue;
     add(`${name} shell`, 'App', to(appLink(app, 'shell')), { sign: 'shell' });
     add(`${name} settings`, 'App', to(appLink(app, 'settings')), { sign: 'apps' });
-    if (app.stopped) add(`Start ${name}`, 'Do', () => start(app), { sign: 'play' });
-    else { add(`Restart ${name}`, 'Do', () => restart(app), { sign: 'restart' }); add(`Stop ${name}`, 'Do', () => stop(app), { sign: 'stop' }); }
-    add(`Delete ${name}`, 'Do', () => remove(app), { sign: 'delete', bonus: -5 });
+    if (app.stopped) add(`Start ${name}`, 'Action', () => start(app), { sign: 'play' });
+    else { add(`Restart ${name}`, 'Action', () => restart(app), { sign: 'restart' }); add(`Stop ${name}`, 'Action', () => stop(app), { sign: 'stop' }); }
+    add(`Delete ${name}`, 'Action', () => remove(app), { sign: 'delete', bonus: -5 });
   }
   for (const node of all('node')) {
     add(node.name, 'Node', to(nodeLink(node)), { tone: nodeState(node).tone });
-    if (canActOnAll && query.length > 1) { add(`Drain ${node.name}`, 'Do', () => drain(node), { sign: 'leave' }); add(`Take replicas on ${node.name}`, 'Do', () => activate(node), { sign: 'play' }); }
+    if (canActOnAll && query.length > 1) { add(`Drain ${node.name}`, 'Action', () => drain(node), { sign: 'leave' }); add(`Uncordon ${node.name}`, 'Action', () => activate(node), { sign: 'play' }); }
   }
   for (const job of all('job')) add(job.id, 'Job', to(jobLink(job)), { tone: jobState(job).tone, bonus: -3 });
-  for (const cron of all('cron')) { add(cron.name, 'Schedule', to(cronLink(cron)), { sign: 'jobs' }); if (canAct && query.length > 1) add(`Run ${cron.name} now`, 'Do', () => trigger(cron), { sign: 'play' }); }
+  for (const cron of all('cron')) { add(cron.name, 'Schedule', to(cronLink(cron)), { sign: 'jobs' }); if (canAct && query.length > 1) add(`Run ${cron.name} now`, 'Action', () => trigger(cron), { sign: 'play' }); }
   for (const volume of all('volume')) add(volume.name, 'Volume', to(`#/volumes/${encodeURIComponent(volume.namespace)}/${encodeURIComponent(volume.name)}`), { sign: 'volumes' });
   // Asked for now, and found once they are here.
   const items = found => found.value?.items ?? [];
@@ -104,8 +104,8 @@ export function finder() {
   const found = choices(here.query.trim().toLowerCase());
   here.at = Math.max(0, Math.min(here.at, found.length - 1));
   const go = close;
-  return h('dialog.finder', { key: 'finder', 'aria-label': 'Find or do', made: node => node.showModal(), oncancel: event => { event.preventDefault(); close(); }, onclick: event => { if (event.target === event.currentTarget) close(); } },
-    h('label', icon('search'), h('input', { type: 'text', role: 'combobox', 'aria-expanded': 'true', 'aria-controls': 'found', 'aria-activedescendant': found.length ? `found-${here.at}` : undefined, 'aria-label': 'Find or do', placeholder: 'An app, a node, or what to do',
+  return h('dialog.finder', { key: 'finder', 'aria-label': 'Search', made: node => node.showModal(), oncancel: event => { event.preventDefault(); close(); }, onclick: event => { if (event.target === event.currentTarget) close(); } },
+    h('label', icon('search'), h('input', { type: 'text', role: 'combobox', 'aria-expanded': 'true', 'aria-controls': 'found', 'aria-activedescendant': found.length ? `found-${here.at}` : undefined, 'aria-label': 'Search', placeholder: 'Search for an app, a node or an action',
       autofocus: true, autocomplete: 'off', spellcheck: 'false', value: here.query, 'data-test': 'find-field', oninput: event => { here.query = event.target.value; here.at = 0; draw(); },
       onkeydown: event => {
         // What was typed just before may not be drawn yet.
@@ -117,7 +117,7 @@ export function finder() {
         event.preventDefault();
         draw();
       } })),
-    h('div', { id: 'found', role: 'listbox', 'aria-label': 'Found' }, found.map((choice, at) => h('div', { id: `found-${at}`, key: at, role: 'option', 'aria-selected': String(at === here.at), 'data-test': 'found', onclick: () => go(choice), onpointermove: () => { if (here.at !== at) { here.at = at; draw(); } } },
+    h('div', { id: 'found', role: 'listbox', 'aria-label': 'Search results' }, found.map((choice, at) => h('div', { id: `found-${at}`, key: at, role: 'option', 'aria-selected': String(at === here.at), 'data-test': 'found', onclick: () => go(choice), onpointermove: () => { if (here.at !== at) { here.at = at; draw(); } } },
       choice.tone ? dot(choice.tone) : icon(choice.sign), h('span', choice.name), h('small', choice.kind)))),
-    found.length === 0 && h('p.none', { role: 'status' }, 'Nothing is called that.'));
+    found.length === 0 && h('p.none', { role: 'status' }, 'No results.'));
 }

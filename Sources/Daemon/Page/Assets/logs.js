@@ -61,7 +61,7 @@ export function coloured(text) {
   return parts;
 }
 
-const bare = text => (text.includes('\u001b') ? text.replace(SEQUENCE, '') : text);
+export const bare = text => (text.includes('\u001b') ? text.replace(SEQUENCE, '') : text);
 const clock = new Intl.DateTimeFormat('en-GB', { hour: '2-digit', minute: '2-digit', second: '2-digit' });
 
 const nameOf = (line, isOfAll) => (!line.app ? line.task.slice(0, 8) : `${isOfAll ? `${line.app}${line.service === line.app ? '.' : '/'}` : ''}${line.service === line.app ? '' : `${line.service}.`}${line.replica ?? line.task.slice(0, 6)}`);
@@ -248,26 +248,26 @@ export function logView(name, source, ...tools) {
     open = { key, log: new Log(source) };
   }
   const { log } = open;
-  return h('section.logs', { key, 'aria-label': `Output of ${name}` },
+  return h('section.logs', { key, 'aria-label': `Logs of ${name}` },
     h('div.bar', tools,
-      h('label.filter', h('input', { type: 'search', placeholder: 'Search these lines', 'aria-label': 'Search these lines', 'data-search': true, 'data-test': 'log-search',
+      h('label.filter', h('input', { type: 'search', placeholder: 'Search logs', 'aria-label': 'Search logs', 'data-search': true, 'data-test': 'log-search',
         value: log.query, oninput: event => log.search(event.target.value) })),
       log.shown !== undefined && h('span.dim', `${log.shown} of ${log.lines.length}`),
       h('div.tools',
-        !source.isOver && button(log.isHeld ? `Go on${log.waiting.length ? ` (${log.waiting.length} new)` : ''}` : 'Hold', { icon: log.isHeld ? 'play' : 'pause', 'data-test': 'log-hold', onclick: () => log.hold(!log.isHeld) }),
-        button('Save', { icon: 'save', 'data-test': 'log-save', onclick: () => log.save(name) }))),
+        !source.isOver && button(log.isHeld ? `Resume${log.waiting.length ? ` (${log.waiting.length} new)` : ''}` : 'Pause', { icon: log.isHeld ? 'play' : 'pause', 'data-test': 'log-hold', onclick: () => log.hold(!log.isHeld) }),
+        button('Download', { icon: 'save', 'data-test': 'log-save', onclick: () => log.save(name) }))),
     log.error && h('p.notice', log.error.message),
-    h('div.lines', { role: 'log', 'aria-live': 'off', tabindex: '0', 'aria-label': 'Lines', 'data-test': 'log-lines', island: node => {
+    h('div.lines', { role: 'log', 'aria-live': 'off', tabindex: '0', 'aria-label': 'Log lines', 'data-test': 'log-lines', island: node => {
       log.mount(node);
       return { drop() { if (open?.log === log) open = undefined; log.drop(); } };
     } }),
-    log.lines.length === 0 && h('p.none', log.isDone ? 'Nothing was printed.' : 'No output yet.'),
-    !log.isAtEnd && log.lines.length > 0 && h('button.end', { type: 'button', onclick: () => { log.isAtEnd = true; log.node.scrollTop = log.node.scrollHeight; draw(); } }, 'Newest lines'));
+    log.lines.length === 0 && h('p.none', log.isDone ? 'No output.' : 'No output yet.'),
+    !log.isAtEnd && log.lines.length > 0 && h('button.end', { type: 'button', onclick: () => { log.isAtEnd = true; log.node.scrollTop = log.node.scrollHeight; draw(); } }, 'Jump to latest'));
 }
 
 const wanted = { typed: '', grep: '' };
 
 /** What all apps print, or of all that is kept the lines that fit. */
 export const allLogs = () => logView('all-apps', { path: '/v1/logs', query: { grep: wanted.grep || undefined }, isOfAll: true },
-  h('label.filter', h('input', { type: 'search', placeholder: 'Only lines with… (Enter)', 'aria-label': 'Only lines with', 'data-test': 'log-grep', value: wanted.typed,
+  h('label.filter', h('input', { type: 'search', placeholder: 'Filter by expression (Enter)', 'aria-label': 'Filter by expression', 'data-test': 'log-grep', value: wanted.typed,
     oninput: event => { wanted.typed = event.target.value; }, onchange: () => { wanted.grep = wanted.typed.trim(); draw(); } })));

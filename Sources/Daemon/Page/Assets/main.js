@@ -66,13 +66,13 @@ const entry = () => h('form.login', { key: 'login', 'data-test': 'login', onsubm
     known.me = undefined;
     await begin();
   } catch (error) {
-    login.error = error.status === 401 ? { message: 'This token is not known, or it has ended.', hint: 'Make another one with `hivemind auth token create`.' } : error;
+    login.error = error.status === 401 ? { message: 'This token is invalid or has expired.', hint: 'Create a new token with `hivemind auth token create`.' } : error;
   }
   login.isBusy = false;
   draw();
 } }, h('svg.logo', { 'aria-hidden': 'true' }, h('use', { href: '#i-logo' })), h('h1', 'Log in'), field('Token', input(login, 'token', { type: 'password', autocomplete: 'current-password', placeholder: 'hm_…', autofocus: true, 'data-test': 'token', made: node => node.focus() })),
 refused(login.error), h('button.primary', { type: 'submit', disabled: login.isBusy || !login.token.trim(), 'data-test': 'log-in' }, 'Log in'),
-h('p.dim', 'On a node, ', h('code', 'hivemind ui'), ' opens this page without one.'));
+h('p.dim', 'On a node, ', h('code', 'hivemind ui'), ' logs you in without a token.'));
 
 let opened = '', shown, back, counted, trouble = 0;
 
@@ -134,11 +134,11 @@ function paint() {
     if (!mark) continue;
     const n = { apps: trouble, nodes: all('node').filter(node => ['warn', 'bad'].includes(nodeState(node).tone)).length, jobs: 0 }[link.dataset.view];
     mark.textContent = n || '';
-    mark.title = n ? 'Need a look' : '';
+    mark.title = n ? 'Needs attention' : '';
   }
 }
 
-const links = { live: ['good', 'Live'], connecting: ['busy', 'Connecting'], waiting: ['warn', 'No connection'], asleep: ['idle', 'Asleep'] };
+const links = { live: ['good', 'Live'], connecting: ['busy', 'Connecting'], waiting: ['warn', 'Disconnected'], asleep: ['idle', 'Paused'] };
 
 function drawTop(me) {
   const link = document.getElementById('link'), { state, since } = known.link;
@@ -162,18 +162,18 @@ const letters = {
     try { if (value) localStorage.removeItem('letters'); else localStorage.setItem('letters', 'off'); } catch { /* It holds until the page is closed. */ }
   },
 };
-const lettersSwitch = () => check(letters, 'on', 'Keys of one character: /, ? and g');
+const lettersSwitch = () => check(letters, 'on', 'Enable single-key shortcuts: /, ? and g');
 
 document.getElementById('account').onclick = () => {
   const { me } = known;
   if (!me) return;
-  open({ title: me.name || 'Your token', action: 'Log out', kind: '', test: 'account-view', body: () => [facts([['Role', me.role], ['Namespace', me.namespace ?? 'all'], me.expires_at && ['Ends', moment(me.expires_at)], ['Node', known.status?.node], ['Version', known.status?.version]]), lettersSwitch()],
+  open({ title: me.name || 'Your token', action: 'Log out', kind: '', test: 'account-view', body: () => [facts([['Role', me.role], ['Namespace', me.namespace ?? 'all'], me.expires_at && ['Expires', moment(me.expires_at)], ['Node', known.status?.node], ['Version', known.status?.version]]), lettersSwitch()],
     submit: async () => { await ask('POST', '/page/logout'); location.reload(); } });
 };
 document.getElementById('find').onclick = () => { if (known.me) find(); };
 document.getElementById('skip').onclick = event => { event.preventDefault(); (side.querySelector('h2') ?? main).focus(); };
 
-const keys = [['Ctrl K', 'find an object, or something to do'], ['/', 'filter the list, search the log'], ['↑ ↓', 'go through a list'], ['Enter', 'open'], ['Esc', 'close, go back'], ['g, then a letter', 'go to a view: o a c j v k i n m r s'], ['?', 'this']];
+const keys = [['Ctrl K', 'search for an object or action'], ['/', 'filter the list, search the log'], ['↑ ↓', 'move through a list'], ['Enter', 'open'], ['Esc', 'close or return'], ['g, then a letter', 'go to a view: o a c j v k i n m r s'], ['?', 'this']];
 const jumps = { o: '', a: 'apps', c: 'compose', j: 'jobs', v: 'volumes', k: 'secrets', i: 'images', n: 'nodes', m: 'network', r: 'routes', s: 'security' };
 let wantsJump = 0;
 
@@ -197,7 +197,7 @@ addEventListener('keydown', event => {
     const fields = [...side.querySelectorAll('[data-search]'), ...main.querySelectorAll('[data-search]')];
     fields[0]?.focus();
     fields[0]?.select();
-  } else if (key === '?') open({ title: 'Keys', test: 'keys', body: () => [h('dl.keys', keys.map(([name, text]) => h('div', h('dt', h('kbd', name)), h('dd', text)))), lettersSwitch()] });
+  } else if (key === '?') open({ title: 'Keyboard shortcuts', test: 'keys', body: () => [h('dl.keys', keys.map(([name, text]) => h('div', h('dt', h('kbd', name)), h('dd', text)))), lettersSwitch()] });
   else if (Date.now() - wantsJump < 1500 && key in jumps) { wantsJump = 0; location.hash = `#/${jumps[key]}`; }
   else if (key === 'g') { wantsJump = Date.now(); return; }
   else if ((key === 'ArrowDown' || key === 'ArrowUp') && target === document.body && !opened) main.querySelector('.rows')?.focus();

@@ -9,7 +9,7 @@ import { allLogs } from './logs.js';
 import { load, nodeLink } from './nodes.js';
 import { button, empty, note, waiting } from './parts.js';
 import { all, isRead, keyOf, known, may, one, tasks } from './state.js';
-import { appState, count, dot, needsLook, nodeState, plural, prose, taskState } from './words.js';
+import { appState, count, dot, expected, needsLook, nodeState, plural, prose, taskState } from './words.js';
 
 const names = list => {
   const first = list.slice(0, 3).map((item, index) => [index > 0 && (index === list.length - 1 ? ' and ' : ', '), item]);
@@ -25,38 +25,38 @@ function troubled() {
 function sentence() {
   const apps = all('app'), nodes = all('node'), bad = troubled(), down = nodes.filter(node => nodeState(node).tone === 'bad');
   const { state, since } = known.link;
-  if (state === 'waiting' && Date.now() - since > 2000) return ['warn', [`This node does not answer: what is shown is as it was at ${new Date(since).toLocaleTimeString()}.`,
+  if (state === 'waiting' && Date.now() - since > 2000) return ['warn', [`This node is not responding. Showing data from ${new Date(since).toLocaleTimeString()}.`,
     // Its daemon listens there only since that command.
-    location.protocol === 'http:' && prose(' If it has started again, `hivemind ui` opens this page anew.')]];
-  const removed = !known.cluster?.leader && known.status?.conditions?.some(text => text.startsWith('the cluster removed this node'));
-  if (removed) return ['bad', 'The cluster has removed this node: open the page of another one.'];
-  if (known.cluster && known.cluster.leader === null) return ['bad', 'The cluster has no leader: what runs goes on, and nothing can be changed until most of its voters are back.'];
-  if (down.length) return ['bad', [names(down.map(node => h('a', { href: nodeLink(node) }, node.name))), down.length === 1 ? ' is down.' : ' are down.', bad.length > 0 && ` ${plural(bad.length, 'app needs', 'apps need')} a look.`]];
-  if (bad.length) return [bad.some(app => appState(app).tone === 'bad') ? 'bad' : 'warn', [names(bad.map(app => h('a', { href: appLink(app) }, app.name))), bad.length === 1 ? ' needs a look' : ' need a look', apps.length > bad.length * 2 ? '; everything else is well.' : '.']];
-  if (!apps.length) return ['good', `${nodes.length === 1 ? 'This node is' : `${count(nodes.length)} nodes are`} ready, and no app runs yet.`];
+    location.protocol === 'http:' && prose(' If it has restarted, run `hivemind ui` to log in again.')]];
+  const removed = !known.cluster?.leader && known.status?.removed;
+  if (removed) return ['bad', 'This node was removed from the cluster. Open the web UI of another node.'];
+  if (known.cluster && known.cluster.leader === null) return ['bad', 'The cluster has no leader. Apps keep running, but changes are rejected until a majority of the voters is back.'];
+  if (down.length) return ['bad', [names(down.map(node => h('a', { href: nodeLink(node) }, node.name))), down.length === 1 ? ' is down.' : ' are down.', bad.length > 0 && ` ${plural(bad.length, 'app needs', 'apps need')} attention.`]];
+  if (bad.length) return [bad.some(app => appState(app).tone === 'bad') ? 'bad' : 'warn', [names(bad.map(app => h('a', { href: appLink(app) }, app.name))), bad.length === 1 ? ' needs attention' : ' need attention', apps.length > bad.length * 2 ? '; everything else is healthy.' : '.']];
+  if (!apps.length) return ['good', `${nodes.length === 1 ? 'This node is' : `${count(nodes.length)} nodes are`} ready. No apps are deployed yet.`];
   const open = (known.alerts ?? []).filter(isOpenAlert);
-  if (open.length) return ['warn', [names(open.map(alert => (subject(alert) ? h('a', { href: subject(alert) }, alert.name) : alert.name))), open.length === 1 ? ' needs a look' : ' need a look', '; all apps are well.']];
+  if (open.length) return ['warn', [names(open.map(alert => (subject(alert) ? h('a', { href: subject(alert) }, alert.name) : alert.name))), open.length === 1 ? ' needs attention' : ' need attention', '; all apps are healthy.']];
   const busy = apps.filter(app => appState(app).tone === 'busy');
-  return ['good', ['All is well', busy.length > 0 && [': ', names(busy.map(app => h('a', { href: appLink(app) }, app.name))), busy.length === 1 ? ' changes' : ' change', ' right now'], '.']];
+  return ['good', ['Everything is healthy', busy.length > 0 && [': ', names(busy.map(app => h('a', { href: appLink(app) }, app.name))), busy.length === 1 ? ' is' : ' are', ' being updated'], '.']];
 }
 
 const tile = (href, name, value, text, tone) => h('a.tile', { key: name, href, 'data-test': `tile-${name.toLowerCase()}` }, h('span', name), h('b', count(value)), h('small', tone && h('i.dot', { class: tone, 'aria-hidden': 'true' }), text));
 
 function tiles() {
   const apps = all('app'), nodes = all('node'), jobs = all('job'), look = troubled().length;
-  const wanted = apps.reduce((sum, app) => sum + (app.stopped ? 0 : app.replicas.desired), 0), ready = apps.reduce((sum, app) => sum + (app.stopped ? 0 : app.replicas.ready), 0);
+  const wanted = apps.reduce((sum, app) => sum + (app.stopped ? 0 : expected(app.replicas)), 0), ready = apps.reduce((sum, app) => sum + (app.stopped ? 0 : app.replicas.ready), 0);
   const away = nodes.filter(node => nodeState(node).tone !== 'good').length, running = jobs.filter(job => job.state === 'running').length, day = Date.now() - 86_400_000;
   const failed = jobs.filter(job => job.state === 'failed' && new Date(job.ended_at) > day).length;
-  return h('div.tiles', tile('#/apps', 'Apps', apps.length, look ? `${plural(look, 'needs', 'need')} a look` : 'all are well', look ? 'warn' : 'good'),
-    tile('#/apps', 'Replicas', ready, ready < wanted ? `of ${count(wanted)} answer` : 'all answer', ready < wanted ? 'warn' : 'good'),
+  return h('div.tiles', tile('#/apps', 'Apps', apps.length, look ? `${plural(look, 'needs', 'need')} attention` : 'all healthy', look ? 'warn' : 'good'),
+    tile('#/apps', 'Replicas', ready, ready < wanted ? `of ${count(wanted)} ready` : 'all ready', ready < wanted ? 'warn' : 'good'),
     tile('#/nodes', 'Nodes', nodes.length, away ? `${away} not ready` : 'all ready', away ? 'warn' : 'good'),
-    tile('#/jobs', 'Jobs', running, failed ? `running; ${failed} failed today` : 'running', failed ? 'warn' : 'good'),
+    tile('#/jobs', 'Jobs', running, failed ? `running; ${failed} failed in 24 h` : 'running', failed ? 'warn' : 'good'),
     tile('#/volumes', 'Volumes', all('volume').length, `${all('volume').filter(volume => volume.used_by.length).length} in use`));
 }
 
 function alerts() {
   const items = known.alerts ?? [];
-  return items.length > 0 && h('section', { 'aria-label': 'Alerts' }, h('h2', 'Needs a look'), alertItems(items));
+  return items.length > 0 && h('section', { 'aria-label': 'Alerts' }, h('h2', 'Alerts'), alertItems(items));
 }
 
 const SHOWN = 160;
@@ -64,20 +64,20 @@ const ownerLink = ({ app, namespace }) => (one('job', `${namespace}/${app}`) ? j
 
 function map() {
   const nodes = [...all('node')].sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
-  return h('section', { 'aria-label': 'What runs where' }, h('h2', 'What runs where'), h('div.map', { 'data-test': 'map' }, nodes.slice(0, 60).map(node => {
+  return h('section', { 'aria-label': 'Replicas by node' }, h('h2', 'Replicas by node'), h('div.map', { 'data-test': 'map' }, nodes.slice(0, 60).map(node => {
     const here = tasks().on.get(node.name) ?? [], state = nodeState(node), use = load(node);
     const ill = here.length > SHOWN ? here.filter(task => taskState(task).tone !== 'good') : [];
     const shown = here.length > SHOWN ? [...ill, ...here.filter(task => taskState(task).tone === 'good')].slice(0, SHOWN) : here;
-    return h('article', { key: node.name, class: state.tone }, h('header', dot(state.tone), h('a', { href: nodeLink(node) }, node.name), state.tone !== 'good' && h('small', state.word), node.leader && nodes.length > 1 && h('span.tag', 'leads')),
+    return h('article', { key: node.name, class: state.tone }, h('header', dot(state.tone), h('a', { href: nodeLink(node) }, node.name), state.tone !== 'good' && h('small', state.word), node.leader && nodes.length > 1 && h('span.tag', 'leader')),
       h('div.loads', h('span', 'CPU'), use.cpu, h('span', 'Memory'), use.memory),
       h('div.cells', { 'aria-hidden': 'true' }, shown.map((task, at) => h('a', { key: task.id, href: ownerLink(task), tabindex: '-1',
         class: `${taskState(task).tone}${at && shown.length < 60 && shown[at - 1].app !== task.app ? ' next' : ''}`, title: `${task.app}${task.service === task.app ? '' : `/${task.service}`}.${task.replica ?? ''}: ${taskState(task).word}` }))),
-      h('small.dim', here.length ? plural(here.length, 'replica') : 'Nothing runs here', here.length > SHOWN && `, ${SHOWN} shown`));
+      h('small.dim', here.length ? plural(here.length, 'replica') : 'No replicas', here.length > SHOWN && `, ${SHOWN} shown`));
   })), nodes.length > 60 && h('a', { href: '#/nodes' }, `All ${nodes.length} nodes`));
 }
 
 function lately() {
-  return h('section.lately', { 'aria-label': 'Lately' }, h('h2', 'Lately'), known.timeline ? known.timeline.length ? timeline(known.timeline) : h('p.dim', 'Nothing happened yet.') : waiting());
+  return h('section.lately', { 'aria-label': 'Recent events' }, h('h2', 'Recent events'), known.timeline ? known.timeline.length ? timeline(known.timeline) : h('p.dim', 'No events yet.') : waiting());
 }
 
 export const logPage = () => [overviewTabs('logs'), h('h1.unseen', 'Logs'), allLogs()];
@@ -86,7 +86,7 @@ export function overview() {
   if (!isRead('app') || !isRead('node')) return waiting();
   const [tone, text] = sentence();
   return [overviewTabs('overview'), h('div.page.overview', h('h1.health', { 'data-test': 'health' }, dot(tone), h('span', text)), tiles(),
-    all('app').length === 0 && may('operator') && empty('Begin with an image that you know, or with a Compose file.', h('div.tools', button('Deploy an app', { kind: 'primary', icon: 'plus', onclick: deploy }), button('Compose file', { onclick: () => { location.hash = '#/compose'; } }))),
+    all('app').length === 0 && may('operator') && empty('Deploy your first app from an image or a Compose file.', h('div.tools', button('Deploy an app', { kind: 'primary', icon: 'plus', onclick: deploy }), button('Compose file', { onclick: () => { location.hash = '#/compose'; } }))),
     h('div.two', h('div', alerts(), map()), lately()),
     known.status?.obstacles?.length > 0 && known.status.obstacles.map(reason => note('warn', h('p', prose(reason.message)), reason.hint && h('p.dim', prose(reason.hint)))))];
 }

@@ -23,7 +23,7 @@ export async function attempt(key, run, done) {
 }
 
 /** What an undo says that would take away what somebody else has done since. */
-export const overtaken = name => new Error(`\`${name}\` was changed again meanwhile, so nothing is undone.`);
+export const overtaken = name => new Error(`Cannot undo: \`${name}\` has been changed again.`);
 
 export const button = (label, { icon: name, kind = '', busy, bare, ...rest } = {}) => {
   const isBusy = busy !== undefined && pending.has(busy);
@@ -209,7 +209,7 @@ export function questions() {
 /** For what cannot be had back: its name is to be typed. */
 export const askDelete = ({ what, name, text, run }) => open({
   title: `Delete ${what} ${name}?`, action: 'Delete', kind: 'danger', test: 'delete-question', form: { name: '' }, ready: form => form.name === name,
-  body: form => [h('p', prose(text)), field(['Type ', h('code', name), ' to go on'], input(form, 'name', { 'data-test': 'type-name', autofocus: true }))],
+  body: form => [h('p', prose(text)), field(['Type ', h('code', name), ' to confirm'], input(form, 'name', { 'data-test': 'type-name', autofocus: true }))],
   submit: run,
 });
 

@@ -18,42 +18,42 @@ import { bytes, plural, prose, shortImage, state, when } from './words.js';
 
 const newVolume = () => open({
   title: 'New volume', action: 'Create', form: { name: '' }, test: 'volume-form',
-  body: form => field('Name', input(form, 'name', { autofocus: true, placeholder: 'data' }), 'It is made on the node whose app uses it first. Apps make the volumes they name by themselves, too.'),
+  body: form => field('Name', input(form, 'name', { autofocus: true, placeholder: 'data' }), 'The volume is created on the node where an app first uses it. Apps also create the volumes that they mount automatically.'),
   submit: async form => { keep('volume', await ask('PUT', at('volumes', form.name.trim()), { query: { namespace: known.me?.namespace ?? 'default' } })); },
 });
 
 export const volumeList = () => [dataTabs('volumes'), table({
   id: 'volumes', label: 'Volumes', items: all('volume'), isRead: isRead('volume'), keyOf, href: volumeLink,
   words: volume => [volume.name, volume.namespace, volume.node, ...volume.used_by],
-  chips: [{ id: '', name: 'All' }, { id: 'free', name: 'Not used', fits: volume => !volume.used_by.length }],
+  chips: [{ id: '', name: 'All' }, { id: 'free', name: 'Unused', fits: volume => !volume.used_by.length }],
   columns: [
     { id: 'name', name: 'Name', width: 'minmax(140px, 2fr)', narrow: 'minmax(0, 1fr)', by: volume => volume.name, cell: volume => [h('a', { href: volumeLink(volume) }, volume.name), volume.namespace !== 'default' && h('small', volume.namespace)] },
-    { id: 'used', name: 'Used by', width: 'minmax(120px, 2fr)', narrow: 'minmax(0, 1fr)', by: volume => volume.used_by[0] ?? '~', cell: volume => (volume.used_by.length ? volume.used_by.map((name, index) => [index > 0 && ', ', h('a', { href: appLink({ name, namespace: volume.namespace }) }, name)]) : h('span.dim', 'nobody')) },
+    { id: 'used', name: 'Used by', width: 'minmax(120px, 2fr)', narrow: 'minmax(0, 1fr)', by: volume => volume.used_by[0] ?? '~', cell: volume => (volume.used_by.length ? volume.used_by.map((name, index) => [index > 0 && ', ', h('a', { href: appLink({ name, namespace: volume.namespace }) }, name)]) : h('span.dim', 'none')) },
     { id: 'node', name: 'Node', width: '130px', narrow: '80px', by: volume => volume.node, cell: volume => volume.node },
-    { id: 'made', name: 'Made', width: '110px', by: volume => volume.created_at, cell: volume => when(volume.created_at) },
+    { id: 'made', name: 'Created', width: '110px', by: volume => volume.created_at, cell: volume => when(volume.created_at) },
   ],
   tools: may('operator') && button('New volume', { icon: 'plus', kind: 'primary', 'data-test': 'new-volume', onclick: newVolume }),
-  none: empty('No app keeps data yet.', h('p.dim', prose('`hivemind app deploy db --image postgres --volume data:/var/lib/postgresql/data`'))),
+  none: empty('No volumes yet.', h('p.dim', prose('`hivemind app deploy db --image postgres --volume data:/var/lib/postgresql/data`'))),
 })];
 
-const rename = volume => askName({ title: `Rename ${volume.name}`, action: 'Rename', name: volume.name, text: 'Apps that have it go on with it under its new name.', run: async name => {
+const rename = volume => askName({ title: `Rename ${volume.name}`, action: 'Rename', name: volume.name, text: 'Apps that mount the volume keep using it under the new name.', run: async name => {
   const renamed = await ask('POST', at('volumes', volume, 'rename'), { query: { namespace: volume.namespace }, body: { name } });
   forget('volume', keyOf(volume));
   keep('volume', renamed);
   location.hash = volumeLink(renamed);
 } });
 
-const clone = volume => askName({ title: `Copy ${volume.name}`, action: 'Copy', name: '', text: 'All files are copied into a new volume of this name.', run: name => {
+const clone = volume => askName({ title: `Clone ${volume.name}`, action: 'Clone', name: '', text: 'All files are copied to a new volume with this name.', run: name => {
   const query = { namespace: volume.namespace };
-  attempt(`clone/${keyOf(volume)}`, () => follow(at('volumes', volume, 'clone'), { query, body: { name } }, () => {}), `\`${name}\` has all files of \`${volume.name}\`.`);
+  attempt(`clone/${keyOf(volume)}`, () => follow(at('volumes', volume, 'clone'), { query, body: { name } }, () => {}), `Cloned \`${volume.name}\` to \`${name}\`.`);
 } });
 
-const phases = { copying: 'Its files are copied while its apps run', finishing: 'Its apps have stopped, and what has changed is copied', starting: 'Its apps start there', returning: 'Its apps did not get well there, and come back', cleaning: 'The copy that is not needed is deleted' };
+const phases = { copying: 'Copying files while the apps run', finishing: 'Apps stopped, copying the last changes', starting: 'Starting the apps on the new node', returning: 'The apps did not become healthy on the new node, rolling back', cleaning: 'Deleting the unused copy' };
 const moveKey = volume => `move/${keyOf(volume)}`;
 const move = volume => {
   const nodes = all('node').filter(node => node.name !== volume.node);
   open({ title: `Move ${volume.name}`, action: 'Move', test: 'move-form', form: { to: nodes[0]?.name ?? '' }, ready: form => form.to,
-    body: form => field('To', choice(form, 'to', nodes.map(node => [node.name, node.name]), { autofocus: true }), 'Its apps run on while the files are copied, stop for a moment, and start there. What the same replicas mount goes with it.'),
+    body: form => field('Destination node', choice(form, 'to', nodes.map(node => [node.name, node.name]), { autofocus: true }), 'Apps keep running while the files are copied, then restart on the new node after a short downtime. Other volumes of the same replicas move too.'),
     submit: async form => {
       await ask('POST', at('volumes', volume, 'move'), { query: { namespace: volume.namespace }, body: { to: form.to } });
       renew(moveKey(volume));
@@ -65,53 +65,53 @@ function onItsWay(volume) {
   if (all('node').length < 2) return null;
   const query = { namespace: volume.namespace };
   const now = need(moveKey(volume), () => get(at('volumes', volume, 'move'), { ...query, consistency: 'local' }).catch(error => { if (error.status !== 404) throw error; return null; }), { every: 4000 }).value;
-  if (now?.phase === 'failed') return Date.now() - new Date(now.changed_at) < 86_400_000 && why(now.reason && { ...now.reason, message: `It stayed where it was: ${now.reason.message}` });
+  if (now?.phase === 'failed') return Date.now() - new Date(now.changed_at) < 86_400_000 && why(now.reason && { ...now.reason, message: `The volume was not moved: ${now.reason.message}` });
   if (!phases[now?.phase]) return null;
   return note('busy', h('p', { role: 'status' }, `${phases[now.phase]}: from ${now.from} to ${now.to}, ${bytes(now.copied_bytes)} of ${bytes(now.total_bytes)}.`),
-    may('operator') && ['copying', 'finishing', 'starting'].includes(now.phase) && h('div.tools', button('Break it off', { busy: moveKey(volume), onclick: () => attempt(moveKey(volume), async () => { await ask('DELETE', at('volumes', volume, 'move'), { query }); renew(moveKey(volume)); }, `\`${volume.name}\` stays where it was.`) })));
+    may('operator') && ['copying', 'finishing', 'starting'].includes(now.phase) && h('div.tools', button('Cancel move', { busy: moveKey(volume), onclick: () => attempt(moveKey(volume), async () => { await ask('DELETE', at('volumes', volume, 'move'), { query }); renew(moveKey(volume)); }, `Cancelled the move of \`${volume.name}\`.`) })));
 }
 
 export function volumeView(namespace, name) {
   const volume = one('volume', `${namespace}/${name}`);
-  if (!volume) return { title: name, body: isRead('volume') ? empty(`There is no volume \`${name}\`.`) : waiting() };
+  if (!volume) return { title: name, body: isRead('volume') ? empty(`Volume \`${name}\` was not found.`) : waiting() };
   const measured = need(`volume/${namespace}/${name}`, () => get(at('volumes', name), { namespace, consistency: 'local' }), { every: 20_000 });
   return {
-    title: name, label: `Volume ${name}`, head: state(volume.used_by.length ? { tone: 'good', word: 'In use' } : { tone: 'idle', word: 'Not used' }),
-    tools: may('operator') && [button('Rename', { 'data-test': 'rename', onclick: () => rename(volume) }), button('Copy', { icon: 'copy', busy: `clone/${keyOf(volume)}`, 'data-test': 'clone', onclick: () => clone(volume) }),
-      all('node').length > 1 && button('Move', { icon: 'leave', 'data-test': 'move', onclick: () => move(volume) }), button('Delete', { icon: 'delete', 'data-test': 'delete', disabled: volume.used_by.length > 0, title: volume.used_by.length ? 'An app uses it' : '', onclick: () => askDelete({
-      what: 'volume', name, text: 'All that is in it goes, for good. Its backups stay.', run: async () => {
+    title: name, label: `Volume ${name}`, head: state(volume.used_by.length ? { tone: 'good', word: 'In use' } : { tone: 'idle', word: 'Unused' }),
+    tools: may('operator') && [button('Rename', { 'data-test': 'rename', onclick: () => rename(volume) }), button('Clone', { icon: 'copy', busy: `clone/${keyOf(volume)}`, 'data-test': 'clone', onclick: () => clone(volume) }),
+      all('node').length > 1 && button('Move', { icon: 'leave', 'data-test': 'move', onclick: () => move(volume) }), button('Delete', { icon: 'delete', 'data-test': 'delete', disabled: volume.used_by.length > 0, title: volume.used_by.length ? 'In use by an app' : '', onclick: () => askDelete({
+      what: 'volume', name, text: 'All data in the volume is permanently deleted. Its backups are kept.', run: async () => {
         await ask('DELETE', at('volumes', name), { query: { namespace } });
         forget('volume', `${namespace}/${name}`);
         location.hash = '#/volumes';
       } }) })],
-    body: h('div.pad', onItsWay(volume), facts([['Holds', measured.value ? bytes(measured.value.used_bytes) : 'measuring…'], volume.size_bytes > 0 && ['At most', bytes(volume.size_bytes)],
-      ['Used by', volume.used_by.length ? volume.used_by.map(app => h('div', h('a', { href: appLink({ name: app, namespace }) }, app))) : 'nobody'],
-      ['Node', h('a', { href: `#/nodes/${encodeURIComponent(volume.node)}` }, volume.node)], ['Path there', h('code', volume.path)], ['Made', when(volume.created_at)]]),
+    body: h('div.pad', onItsWay(volume), facts([['Size', measured.value ? bytes(measured.value.used_bytes) : 'measuring…'], volume.size_bytes > 0 && ['Size limit', bytes(volume.size_bytes)],
+      ['Used by', volume.used_by.length ? volume.used_by.map(app => h('div', h('a', { href: appLink({ name: app, namespace }) }, app))) : 'none'],
+      ['Node', h('a', { href: `#/nodes/${encodeURIComponent(volume.node)}` }, volume.node)], ['Path on the node', h('code', volume.path)], ['Created', when(volume.created_at)]]),
     files(volume), backups(volume)),
   };
 }
 
 const pull = () => open({
-  title: 'Fetch an image', action: 'Fetch', form: { image: '' }, test: 'pull-form',
-  body: form => field('Image', input(form, 'image', { autofocus: true, placeholder: 'nginx:1.27', class: 'mono' }), 'This node fetches it now; a deploy does so by itself.'),
+  title: 'Pull image', action: 'Pull', form: { image: '' }, test: 'pull-form',
+  body: form => field('Image', input(form, 'image', { autofocus: true, placeholder: 'nginx:1.27', class: 'mono' }), 'Pulls the image to this node now. A deploy pulls images automatically.'),
   submit: async form => {
-    attempt('pull', async () => { await ask('POST', '/v1/images/pull', { body: { image: form.image.trim() } }); renew('images'); }, `\`${form.image.trim()}\` is here.`);
+    attempt('pull', async () => { await ask('POST', '/v1/images/pull', { body: { image: form.image.trim() } }); renew('images'); }, `Pulled \`${form.image.trim()}\`.`);
   },
 });
 
 /** What no app needs on any node, neither now nor to go back to an earlier release. */
 const tidy = () => attempt('tidy', async () => {
   const items = (await get('/v1/system/prune')).items.filter(item => item.kind === 'image'), imported = items.filter(item => item.is_imported);
-  if (!items.length) return tell('Every image is needed.');
+  if (!items.length) return tell('No unused images.');
   const chosen = form => (form.all ? items : items.filter(item => !item.is_imported)), size = list => bytes(list.reduce((sum, item) => sum + item.size_bytes, 0));
-  open({ title: 'Delete images that no app needs?', action: 'Delete', kind: 'danger', wide: true, test: 'prune-form', form: { all: false }, ready: form => chosen(form).length,
-    body: form => [h('p', `${plural(chosen(form).length, 'image')}, ${size(chosen(form))}. None is needed now, or to go back to an earlier release.`), imported.length > 0 && check(form, 'all', `Also ${plural(imported.length, 'imported one')}, which no registry gives back`),
+  open({ title: 'Prune unused images?', action: 'Delete', kind: 'danger', wide: true, test: 'prune-form', form: { all: false }, ready: form => chosen(form).length,
+    body: form => [h('p', `${plural(chosen(form).length, 'image')}, ${size(chosen(form))}. No app needs them, now or for a rollback.`), imported.length > 0 && check(form, 'all', `Also delete ${plural(imported.length, 'imported image')} that cannot be pulled again`),
       small(['Image', 'Node', 'Size'], chosen(form).slice(0, SHOWN).map(item => ({ key: `${item.node}/${item.name}`, cells: [h('code', shortImage(item.name)), item.node, bytes(item.size_bytes)] })), { label: 'Images' })],
     submit: async form => {
       const { items: done } = await ask('POST', '/v1/system/prune', { body: { items: chosen(form) } }), left = done.filter(item => item.refusal), gone = done.filter(item => !item.refusal);
       renew('images');
-      tell(`${plural(gone.length, 'image')} went, ${size(gone)}.`);
-      if (left.length) tell(`${plural(left.length, 'image')} stayed: ${left[0].refusal}`, { tone: 'bad' });
+      tell(`Deleted ${plural(gone.length, 'image')} (${size(gone)}).`);
+      if (left.length) tell(`Cannot delete ${plural(left.length, 'image')}: ${left[0].refusal}`, { tone: 'bad' });
     } });
 });
 
@@ -124,7 +124,7 @@ export function imageList() {
   const users = image => all('app').filter(app => app.services.some(service => service.image === image.name || (service.image_digest && service.image_digest === image.digest)));
   return [imageTabs('images'), refused(found.error), (pulls.value?.items ?? []).map(item => {
     const received = item.layers.reduce((total, layer) => total + layer.received_bytes, 0), size = item.layers.reduce((total, layer) => total + layer.size_bytes, 0);
-    return h('div.progress', { key: item.image }, h('i', { style: { width: `${size ? received / size * 100 : 0}%` } }), h('span', `Fetching ${item.image}: ${bytes(received)} of ${bytes(size)}`));
+    return h('div.progress', { key: item.image }, h('i', { style: { width: `${size ? received / size * 100 : 0}%` } }), h('span', `Pulling ${item.image}: ${bytes(received)} of ${bytes(size)}`));
   }), table({
     id: 'images', label: 'Images', items: found.value?.items ?? none, isRead: Boolean(found.value), keyOf: image => image.name, sort: 'size', down: true,
     words: image => [image.name, image.digest],
@@ -132,12 +132,12 @@ export function imageList() {
       { id: 'name', name: 'Image', width: 'minmax(160px, 3fr)', narrow: 'minmax(0, 1fr)', class: 'mono', by: image => image.name, cell: image => h('span', { title: `${image.name}\n${image.digest}` }, shortImage(image.name)) },
       { id: 'used', name: 'Used by', width: 'minmax(120px, 2fr)', by: image => users(image).length, cell: image => users(image).slice(0, 3).map((app, index) => [index > 0 && ', ', h('a', { href: appLink(app) }, app.name)]) },
       { id: 'size', name: 'Size', width: '100px', narrow: '84px', class: 'number', by: image => image.size_bytes, cell: image => bytes(image.size_bytes) },
-      { id: 'made', name: 'Here since', width: '110px', by: image => image.created_at, cell: image => when(image.created_at) },
+      { id: 'made', name: 'Created', width: '110px', by: image => image.created_at, cell: image => when(image.created_at) },
       ...(mayAll('operator') ? [{ id: 'tools', name: '', width: '44px', narrow: '44px', by: () => 0, cell: image => button(`Delete ${image.name}`, { icon: 'delete', bare: true, kind: 'quiet', onclick: () => askFirst({
-        title: 'Delete this image?', action: 'Delete', kind: 'danger', text: `\`${image.name}\` goes from this node. One that was imported is in no registry.`,
+        title: 'Delete this image?', action: 'Delete', kind: 'danger', text: `\`${image.name}\` will be deleted from this node. An imported image cannot be pulled again.`,
         run: async () => { await ask('DELETE', '/v1/images', { query: { name: image.name } }); renew('images'); } }) }) }] : []),
     ],
-    tools: [h('span.dim', known.status && `On ${known.status.node}`), mayAll('operator') && button('Tidy up', { busy: 'tidy', 'data-test': 'prune', onclick: tidy }), mayAll('operator') && button('Fetch an image', { icon: 'plus', kind: 'primary', 'data-test': 'pull', onclick: pull })],
+    tools: [h('span.dim', known.status && `On ${known.status.node}`), mayAll('operator') && button('Prune', { busy: 'tidy', 'data-test': 'prune', onclick: tidy }), mayAll('operator') && button('Pull image', { icon: 'plus', kind: 'primary', 'data-test': 'pull', onclick: pull })],
   })];
 }
 const none = [];
@@ -151,21 +151,21 @@ export function network() {
     const [paths, addresses] = await Promise.all([get('/v1/network/doctor'), get('/v1/network/addresses')]);
     doctor = { paths, addresses, at: new Date().toISOString() };
   });
-  return [networkTabs('network'), h('div.page', h('header.split', h('h1', 'Network'), canLook && button('Check the network', { icon: 'check', kind: 'primary', busy: 'doctor', 'data-test': 'doctor', onclick: look })),
+  return [networkTabs('network'), h('div.page', h('header.split', h('h1', 'Network'), canLook && button('Run network check', { icon: 'check', kind: 'primary', busy: 'doctor', 'data-test': 'doctor', onclick: look })),
     doctor && findings(doctor),
     exposure(),
-    h('section', h('h2', 'Inside'), refused(networks.error), small(['Service', 'App', 'Address', 'Answers from'], all('app').flatMap(app => app.services.filter(service => service.vip || service.endpoints.length).map(service => ({
-      key: `${keyOf(app)}/${service.name}`, cells: [service.name, h('a', { href: appLink(app) }, app.name), h('code', service.vip ?? 'its replicas'), plural(service.endpoints.length, 'replica')] }))).slice(0, SHOWN), { label: 'Services' }),
+    h('section', h('h2', 'Services'), refused(networks.error), small(['Service', 'App', 'Address', 'Endpoints'], all('app').flatMap(app => app.services.filter(service => service.vip || service.endpoints.length).map(service => ({
+      key: `${keyOf(app)}/${service.name}`, cells: [service.name, h('a', { href: appLink(app) }, app.name), h('code', service.vip ?? 'replica addresses'), plural(service.endpoints.length, 'replica')] }))).slice(0, SHOWN), { label: 'Services' }),
     policies(),
-    (networks.value?.items ?? []).map(item => h('div', { key: item.name }, h('h3', { containers: 'Addresses of containers', services: 'Addresses of services' }[item.name] ?? item.name),
-      facts([['Range', h('code', item.subnet)], ['In use', item.used], ['Between nodes', item.encryption === 'none' ? 'not encrypted' : item.encryption], ...item.nodes.map(node => [node.name, h('code', node.subnet), ` ${node.used} in use`])])))))];
+    (networks.value?.items ?? []).map(item => h('div', { key: item.name }, h('h3', { containers: 'Container addresses', services: 'Service addresses' }[item.name] ?? item.name),
+      facts([['Range', h('code', item.subnet)], ['In use', item.used], ['Traffic between nodes', item.encryption === 'none' ? 'not encrypted' : item.encryption], ...item.nodes.map(node => [node.name, h('code', node.subnet), ` ${node.used} in use`])])))))];
 }
 
 function findings({ paths, addresses, at: time }) {
   const faults = paths.paths.filter(path => path.finding !== 'healthy'), silent = [...paths.silent, ...addresses.silent];
   const isWell = paths.healthy && addresses.healthy;
-  return h('section', { 'data-test': 'findings' }, note(isWell ? 'good' : 'bad', h('p', isWell ? `All is well: ${paths.paths.length ? `${plural(paths.paths.length, 'way')} between nodes and ` : ''}${plural(addresses.compared, 'address', 'addresses')} tried.` : 'Something is in the way.', ' ', when(time))),
+  return h('section', { 'data-test': 'findings' }, note(isWell ? 'good' : 'bad', h('p', isWell ? `No problems found. Checked ${paths.paths.length ? `${plural(paths.paths.length, 'path')} between nodes and ` : ''}${plural(addresses.compared, 'address', 'addresses')}.` : 'The network check found problems.', ' ', when(time))),
     faults.map(path => note('bad', h('p', h('b', `${path.from} → ${path.to}: `), prose(path.reason?.message ?? path.finding.replaceAll('_', ' '))), path.reason?.hint && h('p.dim', prose(path.reason.hint)))),
     (paths.nodes ?? []).flatMap(node => node.findings.map(reason => why({ ...reason, message: `${node.node}: ${reason.message}` }, 'bad'))),
-    addresses.findings.map(finding => why(finding)), silent.map(node => note('warn', h('p', h('b', node.node), ' could not be asked: ', prose(node.why)))));
+    addresses.findings.map(finding => why(finding)), silent.map(node => note('warn', h('p', h('b', node.node), ' could not be checked: ', prose(node.why)))));
 }

@@ -8,14 +8,14 @@ import { known, may, mayAll } from './state.js';
 import { logTargets } from './targets.js';
 
 const root = document.documentElement, system = matchMedia('(prefers-color-scheme: dark)');
-const themes = { '': 'as the system', light: 'light', dark: 'dark' };
+const themes = { '': 'system default', light: 'light', dark: 'dark' };
 
 const look = {
   get theme() { return root.dataset.theme ?? ''; },
   set theme(value) {
     if (value) root.dataset.theme = value; else delete root.dataset.theme;
     try { if (value) localStorage.setItem('theme', value); else localStorage.removeItem('theme'); } catch { /* It holds until the page is closed. */ }
-    document.getElementById('theme').title = `Colours: ${themes[value]}`;
+    document.getElementById('theme').title = `Theme: ${themes[value]}`;
   },
 };
 
@@ -27,33 +27,33 @@ export function turnTheme() {
   draw();
 }
 
-const browser = () => h('div.fields', field('Colours', choice(look, 'theme', Object.entries(themes), { 'data-test': 'colours' }), 'It holds for this browser alone.'));
+const browser = () => h('div.fields', field('Theme', choice(look, 'theme', Object.entries(themes), { 'data-test': 'colours' }), 'Applies only to this browser.'));
 
 /** Only what was changed here is sent: the rest may be somebody else's by now. */
 function change(now) {
   const before = { silence: now.down_after ?? '', port: String(now.overlay_port ?? '') };
   const changed = (form, name) => (form[name].trim() !== before[name] && form[name].trim()) || undefined;
-  open({ title: 'Settings of the cluster', test: 'cluster-form', form: { ...before }, ready: form => changed(form, 'silence') || changed(form, 'port'),
-    body: form => [field('A silent node is down after', input(form, 'silence', { autofocus: true, placeholder: '5s', 'data-test': 'down-after' }), 'From `3s` to `1h`. Its replicas are started elsewhere then.'),
-      field('UDP port between nodes', input(form, 'port', { inputmode: 'numeric', placeholder: '4789', 'data-test': 'overlay-port' }), 'For what containers of different nodes say.'),
-      changed(form, 'port') && note('warn', h('p', 'All nodes move to it at once, and connections between them stand still for a moment. Open it in firewalls first.'))],
+  open({ title: 'Cluster settings', test: 'cluster-form', form: { ...before }, ready: form => changed(form, 'silence') || changed(form, 'port'),
+    body: form => [field('Mark an unreachable node as down after', input(form, 'silence', { autofocus: true, placeholder: '5s', 'data-test': 'down-after' }), 'From `3s` to `1h`. Its replicas are then started on other nodes.'),
+      field('Overlay UDP port', input(form, 'port', { inputmode: 'numeric', placeholder: '4789', 'data-test': 'overlay-port' }), 'Carries container traffic between nodes.'),
+      changed(form, 'port') && note('warn', h('p', 'All nodes switch to the new port at the same time, which briefly interrupts traffic between them. Open the port in your firewalls first.'))],
     submit: async form => {
       const port = changed(form, 'port');
       if (port && !(/^\d+$/.test(port) && port >= 1 && port <= 65535)) throw new Error('The port must be a number from 1 to 65535.');
       known.cluster = await ask('PATCH', '/v1/cluster', { body: { down_after: changed(form, 'silence'), overlay_port: port && Number(port) } });
-      tell('It holds for all nodes.');
+      tell('Cluster settings saved.');
     } });
 }
 
 function cluster() {
   const now = known.cluster;
   if (!now) return waiting();
-  return [h('header.split', h('p.dim', 'These hold for all nodes.'), may('admin') && button('Change', { kind: 'primary', 'data-test': 'change-cluster', onclick: () => change(known.cluster) })),
-    facts([['A node is down after', now.down_after], ['UDP port between nodes', now.overlay_port], ['Between nodes', now.encryption === 'none' ? 'not encrypted' : now.encryption], ['Feature level', now.feature_level]])];
+  return [h('header.split', h('p.dim', 'These settings apply to all nodes.'), may('admin') && button('Edit', { kind: 'primary', 'data-test': 'change-cluster', onclick: () => change(known.cluster) })),
+    facts([['Node down timeout', now.down_after], ['Overlay UDP port', now.overlay_port], ['Traffic between nodes', now.encryption === 'none' ? 'not encrypted' : now.encryption], ['Feature level', now.feature_level]])];
 }
 
 export function settingsPage(tab) {
-  const parts = [mayAll('viewer') && ['cluster', 'Cluster', cluster], ['quotas', 'Quotas', quotas], may('admin') && ['logs', 'Where logs go', logTargets], ['browser', 'This browser', browser]].filter(Boolean);
+  const parts = [mayAll('viewer') && ['cluster', 'Cluster', cluster], ['quotas', 'Quotas', quotas], may('admin') && ['logs', 'Log targets', logTargets], ['browser', 'This browser', browser]].filter(Boolean);
   const [here, , body] = parts.find(([id]) => id === tab) ?? parts[0];
   return h('div.page', h('h1', 'Settings'), tabs(parts.map(([id, name]) => [id, name, `#/settings/${id}`]), here, 'Settings'), h('section', { key: here, 'data-test': `settings-${here}` }, body()));
 }

@@ -121,7 +121,7 @@ export async function follow(path, options, say, { isRaw } = {}) {
     // It ends with whoever reads it.
     reader.cancel().catch(() => { /* It has ended. */ });
   }
-  if (code !== 0) throw new Error(faults.trim() || 'It was broken off.');
+  if (code !== 0) throw new Error(faults.trim() || 'The session was interrupted.');
 }
 
 function problem(text) {
@@ -147,16 +147,16 @@ export function shellView(app, tasks, wanted) {
   };
   const end = () => { open?.end(); open = undefined; draw(); };
   if (!isHere) {
-    return h('section.pad', h('p', 'Open a shell in a running replica: bash where the image has it, else its sh.'),
-      running.length === 0 && note('idle', 'No replica runs now.'),
+    return h('section.pad', h('p', 'Open a shell in a running replica. It uses bash if the image has it, otherwise sh.'),
+      running.length === 0 && note('idle', 'No replica is running.'),
       h('div.choices', running.map(task => button(name(task), { key: task.id, icon: 'shell', kind: task.id === wanted ? 'primary' : '', 'data-test': 'open-shell', onclick: () => start(task) }))));
   }
   const { terminal } = open;
   return h('section.shell', { key: open.task.id, 'aria-label': 'Shell' },
     h('div.bar', h('span', h('b', name(open.task)), h('span.dim', ` on ${open.task.node}`)),
-      h('div.tools', open.isOver && button('Open again', { kind: 'primary', onclick: () => start(open.task) }), button('End shell', { icon: 'close', 'data-test': 'end-shell', onclick: end }))),
+      h('div.tools', open.isOver && button('Reconnect', { kind: 'primary', onclick: () => start(open.task) }), button('Disconnect', { icon: 'close', 'data-test': 'end-shell', onclick: end }))),
     refused(open.error),
-    open.isOver && !open.error && note('idle', `The shell has ended${open.code === undefined ? '' : ` with code ${open.code}`}.`),
+    open.isOver && !open.error && note('idle', `The shell exited${open.code === undefined ? '' : ` with code ${open.code}`}.`),
     h('div.host', { key: open.terminal.id ??= Math.random(), 'data-test': 'terminal', island: node => { node.append(terminal.node); },
       made: () => terminal.field.focus({ preventScroll: true }) }));
 }

@@ -53,7 +53,7 @@ const size = (text, name) => {
 export function specWith(spec, form) {
   const next = structuredClone(spec);
   const image = form.image.trim();
-  if (!image) throw new Error('An image is needed, for example `nginx`.');
+  if (!image) throw new Error('Enter an image, such as `nginx`.');
   // The digest belongs to the image it was sent with.
   if (image !== spec.image || form.again) delete next.image_digest;
   next.image = image;
@@ -62,16 +62,16 @@ export function specWith(spec, form) {
   next.environment = {};
   for (const { name, value } of form.environment) {
     if (!name.trim() && !value) continue;
-    if (!name.trim() || name.includes('=')) throw new Error('Each variable needs a name without `=`.');
-    if (Object.hasOwn(next.environment, name.trim())) throw new Error(`The variable \`${name.trim()}\` is there twice.`);
+    if (!name.trim() || name.includes('=')) throw new Error('Each environment variable needs a name without `=`.');
+    if (Object.hasOwn(next.environment, name.trim())) throw new Error(`Duplicate environment variable \`${name.trim()}\`.`);
     next.environment[name.trim()] = value;
   }
   next.ports = form.ports.filter(row => row.container.trim() || row.host.trim()).map(row => ({
-    ...row.port, host_port: row.host.trim() ? whole(row.host, 'The port outside', 1, 65_535) : undefined,
-    container_port: whole(row.container, 'The port of the container', 1, 65_535), protocol: row.protocol }));
+    ...row.port, host_port: row.host.trim() ? whole(row.host, 'The host port', 1, 65_535) : undefined,
+    container_port: whole(row.container, 'The container port', 1, 65_535), protocol: row.protocol }));
   next.mounts = form.mounts.filter(row => row.mount.type === 'tmpfs' || row.source.trim() || row.target.trim()).map(({ source, target, mount }) => {
     if (mount.type === 'tmpfs') return mount;
-    if (!source.trim() || !target.trim().startsWith('/')) throw new Error('Each volume needs a name, and its path in the container, for example `/data`.');
+    if (!source.trim() || !target.trim().startsWith('/')) throw new Error('Each volume needs a name and a container path, such as `/data`.');
     return { read_only: false, ...mount, type: source.trim().startsWith('/') ? 'bind' : source.includes(':/') ? 'nfs' : 'volume', source: source.trim(), target: target.trim() };
   });
   if (form.mode !== (spec.update?.mode ?? 'rolling')) {
@@ -87,15 +87,15 @@ export function specWith(spec, form) {
 
 const portText = port => `${port.host_address ? `${hostText(port.host_address)}:` : ''}${port.host_port ?? 'any'} → ${port.container_port}/${port.protocol}`;
 
-const mountText = mount => `${mount.source ?? 'memory'} → ${mount.target}${mount.read_only ? ', read only' : ''}`;
-const modes = [['rolling', 'one replica after the other'], ['blue-green', 'all beside the old ones, then all traffic at once']];
+const mountText = mount => `${mount.source ?? 'tmpfs'} → ${mount.target}${mount.read_only ? ', read-only' : ''}`;
+const modes = [['rolling', 'rolling: one replica at a time'], ['blue-green', 'blue-green: start all new replicas, then switch traffic']];
 
 /** `{what, was, is}` for each thing that differs. */
 export function changes(old, next) {
   const found = [];
   const add = (what, was, is) => { if (was !== is) found.push({ what, was, is }); };
   add('Image', old.image, next.image);
-  if (old.image === next.image && old.image_digest && !next.image_digest) found.push({ what: 'Image', was: 'as it was fetched', is: 'what the registry has now' });
+  if (old.image === next.image && old.image_digest && !next.image_digest) found.push({ what: 'Image', was: 'pinned digest', is: 'latest digest in the registry' });
   add('Replicas', String(old.replicas ?? 1), String(next.replicas ?? 1));
   add('Command', join(old.command) || undefined, join(next.command) || undefined);
   const before = old.environment ?? {}, after = next.environment ?? {};
@@ -107,7 +107,7 @@ export function changes(old, next) {
   for (const mount of mounts(old.mounts)) if (!mounts(next.mounts).includes(mount)) found.push({ what: 'Volume', was: mount });
   for (const mount of mounts(next.mounts)) if (!mounts(old.mounts).includes(mount)) found.push({ what: 'Volume', is: mount });
   const mode = spec => modes.find(([id]) => id === (spec.update?.mode ?? 'rolling'))?.[1];
-  add('New releases', mode(old), mode(next));
+  add('Rollout strategy', mode(old), mode(next));
   const memory = spec => (spec.resources?.memory_bytes ? `${+(spec.resources.memory_bytes / MIB).toFixed(2)} MiB` : 'no limit');
   const cpu = spec => (spec.resources?.cpu_millis ? `${spec.resources.cpu_millis / 1000} cores` : 'no limit');
   add('Memory', memory(old), memory(next));
@@ -150,7 +150,7 @@ const rowTools = (list, row, name) => button(`Remove ${name}`, { icon: 'close', 
 const cell = (row, name, label, props) => h('input', { type: 'text', value: row[name], 'aria-label': label, placeholder: label, spellcheck: 'false', autocomplete: 'off',
   autocapitalize: 'off', oninput: event => { row[name] = event.target.value; draw(); }, ...props });
 
-const variables = form => h('fieldset', h('legend', 'Environment'),
+const variables = form => h('fieldset', h('legend', 'Environment variables'),
   form.environment.map(row => [h('div.pair', { key: row.id },
     cell(row, 'name', 'Name', { class: 'mono', onpaste: event => {
       // A file of variables, put into one field, becomes a row for each.
@@ -161,39 +161,39 @@ const variables = form => h('fieldset', h('legend', 'Environment'),
         ...lines.map(([, name, value]) => ({ id: id(), name, value: value.replace(/^(["'])(.*)\1$/, '$2') })));
       draw();
     } }), cell(row, 'value', 'Value', { class: 'mono' }), rowTools(form.environment, row, row.name || 'this variable')),
-    hides(row.name + row.value) && h('small.marks', { key: `marks-${row.id}`, 'data-test': 'marks' }, 'With what the field does not show: ', h('code', row.value || row.name))]),
-  button('Add a variable', { icon: 'plus', kind: 'quiet', 'data-test': 'add-variable', onclick: () => { form.environment.push({ id: id(), name: '', value: '' }); draw(); } }));
+    hides(row.name + row.value) && h('small.marks', { key: `marks-${row.id}`, 'data-test': 'marks' }, 'With hidden characters shown: ', h('code', row.value || row.name))]),
+  button('Add variable', { icon: 'plus', kind: 'quiet', 'data-test': 'add-variable', onclick: () => { form.environment.push({ id: id(), name: '', value: '' }); draw(); } }));
 
 const ports = form => h('fieldset', h('legend', 'Ports'),
   form.ports.map(row => h('div.pair.way', { key: row.id },
-    cell(row, 'host', 'Outside', { inputmode: 'numeric', title: 'Port of every node; empty lets the cluster choose' }), h('span.dim', '→'),
-    cell(row, 'container', 'Container', { inputmode: 'numeric' }), choice(row, 'protocol', [['tcp', 'tcp'], ['udp', 'udp']], { 'aria-label': 'Protocol' }),
+    cell(row, 'host', 'Host port', { inputmode: 'numeric', title: 'Published on every node; leave empty to assign one automatically' }), h('span.dim', '→'),
+    cell(row, 'container', 'Container port', { inputmode: 'numeric' }), choice(row, 'protocol', [['tcp', 'tcp'], ['udp', 'udp']], { 'aria-label': 'Protocol' }),
     rowTools(form.ports, row, 'this port'))),
-  button('Publish a port', { icon: 'plus', kind: 'quiet', 'data-test': 'add-port', onclick: () => { form.ports.push({ id: id(), host: '', container: '', protocol: 'tcp', port: {} }); draw(); } }));
+  button('Publish port', { icon: 'plus', kind: 'quiet', 'data-test': 'add-port', onclick: () => { form.ports.push({ id: id(), host: '', container: '', protocol: 'tcp', port: {} }); draw(); } }));
 
 /** A warning where several replicas write the same files. */
 export function sharing(mounts, replicas) {
   const shared = mounts.filter(({ source, type, read_only: isRead }) => source && !isRead && type !== 'tmpfs' && !source.includes(':/') && !source.includes('{replica}'));
-  return replicas > 1 && shared.length > 0 && note('warn', h('p', { 'data-test': 'sharing' }, prose(`${replicas} replicas write ${shared.map(mount => `\`${mount.source}\``).join(', ')} at the same time: databases lose data that way.`)),
-    h('p.dim', prose('Safe are one replica, or a volume for each: `data-{replica}`.')));
+  return replicas > 1 && shared.length > 0 && note('warn', h('p', { 'data-test': 'sharing' }, prose(`${replicas} replicas would write to ${shared.map(mount => `\`${mount.source}\``).join(', ')} at the same time, which can corrupt a database.`)),
+    h('p.dim', prose('Use one replica, or one volume per replica: `data-{replica}`.')));
 }
 
 const volumes = (form, isGlobal) => h('fieldset', h('legend', 'Volumes'),
   !isGlobal && sharing(form.mounts.map(row => ({ ...row.mount, source: row.source.trim() })), Number(form.replicas)),
   form.mounts.filter(row => row.mount.type !== 'tmpfs').map(row => h('div.pair', { key: row.id },
-    cell(row, 'source', 'Name', { class: 'mono', 'data-test': 'volume-name', title: 'Made when it is not there; a path of the node begins with /' }), cell(row, 'target', 'Path in the container', { class: 'mono', 'data-test': 'volume-path' }), rowTools(form.mounts, row, row.source || 'this volume'))),
-  button('Keep data in a volume', { icon: 'plus', kind: 'quiet', 'data-test': 'add-volume', onclick: () => { form.mounts.push({ id: id(), source: '', target: '', mount: {} }); draw(); } }));
+    cell(row, 'source', 'Name', { class: 'mono', 'data-test': 'volume-name', title: 'Created if it does not exist; start with / to mount a path of the node' }), cell(row, 'target', 'Container path', { class: 'mono', 'data-test': 'volume-path' }), rowTools(form.mounts, row, row.source || 'this volume'))),
+  button('Add volume', { icon: 'plus', kind: 'quiet', 'data-test': 'add-volume', onclick: () => { form.mounts.push({ id: id(), source: '', target: '', mount: {} }); draw(); } }));
 
 /** @param isNew leaves out what only something that runs can be asked. */
 export const editor = (form, { isNew, isGlobal, isJob } = {}) => [
   h('div.fields',
     field('Image', input(form, 'image', { placeholder: 'nginx:1.27', 'data-test': 'image', class: 'mono' })),
     !isGlobal && field(isJob ? 'Copies' : 'Replicas', input(form, 'replicas', { inputmode: 'numeric', 'data-test': 'replicas', class: 'short' }))),
-  !isNew && check(form, 'again', 'Ask the registry for this tag again'),
-  isJob && field('Command', input(form, 'command', { placeholder: "sh -c 'echo hello'", class: 'mono' }), 'Empty runs what the image says.'),
+  !isNew && check(form, 'again', 'Pull this tag again'),
+  isJob && field('Command', input(form, 'command', { placeholder: "sh -c 'echo hello'", class: 'mono' }), 'Leave empty to use the image\'s default command.'),
   !isJob && ports(form), variables(form), !isJob && volumes(form, isGlobal),
-  h('details', h('summary', 'Limits', !isJob && (isGlobal ? ' and command' : ', command and releases')),
-    h('div.fields', field('Memory, MiB', input(form, 'memory', { inputmode: 'decimal', placeholder: 'no limit', 'data-test': 'memory' })), field('CPU, cores', input(form, 'cpu', { inputmode: 'decimal', placeholder: 'no limit' }))),
-    !isJob && field('Command', input(form, 'command', { class: 'mono' }), 'Empty runs what the image says.'),
-    !isJob && !isGlobal && field('New releases come', choice(form, 'mode', modes, { 'data-test': 'mode' }))),
+  h('details', h('summary', 'Limits', !isJob && (isGlobal ? ' and command' : ', command and rollout')),
+    h('div.fields', field('Memory (MiB)', input(form, 'memory', { inputmode: 'decimal', placeholder: 'no limit', 'data-test': 'memory' })), field('CPU (cores)', input(form, 'cpu', { inputmode: 'decimal', placeholder: 'no limit' }))),
+    !isJob && field('Command', input(form, 'command', { class: 'mono' }), 'Leave empty to use the image\'s default command.'),
+    !isJob && !isGlobal && field('Rollout strategy', choice(form, 'mode', modes, { 'data-test': 'mode' }))),
 ];

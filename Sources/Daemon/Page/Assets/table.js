@@ -95,13 +95,13 @@ export function table(options) {
           else if (event.key === 'Escape' && here.query) { here.query = ''; event.stopPropagation(); draw(); } else return;
           event.preventDefault();
         } }), h('kbd', '/')),
-      h('div.chips', { role: 'group', 'aria-label': 'Which' }, chips.map(chip => {
+      h('div.chips', { role: 'group', 'aria-label': 'Filter by state' }, chips.map(chip => {
         const size = here.counts[chip.id];
         return (size > 0 || chip.id === here.chip || !chip.fits) && h('button.chip', { key: chip.id, type: 'button', 'aria-pressed': String(chip.id === here.chip),
           onclick: () => { here.chip = chip.id; draw(); } }, chip.name, h('em', count(size)));
       })),
       h('div.tools', tools)),
-    !isRead ? waiting() : items.length === 0 ? none ?? empty(`There are no ${label.toLowerCase()}.`) : h('div.rows', {
+    !isRead ? waiting() : items.length === 0 ? none ?? empty(`No ${label.toLowerCase()}.`) : h('div.rows', {
       role: 'grid', tabindex: '0', 'aria-label': label, 'aria-rowcount': String(shown.length + 1), 'data-test': `${id}-list`, onkeydown,
       'aria-activedescendant': here.active >= first && here.active < last ? `${id}-${here.active}` : undefined,
       onfocus: () => { if (here.active < 0) { here.active = 0; draw(); } },
@@ -133,7 +133,7 @@ export function table(options) {
         } },
       seen.map(column => h('div', { role: 'gridcell', key: column.id, class: column.class }, href ? passed(column.cell(item)) : column.cell(item))));
     })),
-    items.length > 0 && shown.length === 0 && h('p.none', { role: 'status' }, 'Nothing fits the filter. ', h('button.text', { type: 'button', onclick: () => { here.query = ''; here.chip = ''; draw(); } }, 'Show all'))));
+    items.length > 0 && shown.length === 0 && h('p.none', { role: 'status' }, 'Nothing matches the filter. ', h('button.text', { type: 'button', onclick: () => { here.query = ''; here.chip = ''; draw(); } }, 'Show all'))));
 }
 
 function scrollUp(event) {

@@ -58,7 +58,7 @@ export class Member {
     this.padding = (BLOCK - this.left % BLOCK) % BLOCK;
     this.head = kind === 'x' ? [] : undefined;
     this.more = new Map();
-    if (kind === '1' && path === this.path) throw new Error(`It is another name of \`${clean(more.get('linkpath') ?? word(block, 157, 100))}\`: download that one.`);
+    if (kind === '1' && path === this.path) throw new Error(`This file is a link to \`${clean(more.get('linkpath') ?? word(block, 157, 100))}\`. Download that file instead.`);
     this.isWanted = kind === '0' && path === this.path;
   }
 }

@@ -7,10 +7,10 @@ import { need, renew } from './state.js';
 import { count, when } from './words.js';
 
 const add = () => open({
-  title: 'Send logs somewhere', action: 'Add', test: 'log-target-form', form: { name: '', url: '', apps: '', headers: '' }, ready: form => form.name.trim() && form.url.trim(),
+  title: 'Add log target', action: 'Add', test: 'log-target-form', form: { name: '', url: '', apps: '', headers: '' }, ready: form => form.name.trim() && form.url.trim(),
   body: form => [field('Name', input(form, 'name', { autofocus: true, placeholder: 'loki' })),
-    field('Address', input(form, 'url', { type: 'password', autocomplete: 'off', placeholder: 'loki+https://…', 'data-test': 'url' }), 'It begins with `syslog+tls://`, `loki+https://` or `otlp+https://`. A line is sent there now, and the address is kept like a secret.'),
-    field('Only of these apps', input(form, 'apps', { placeholder: 'all' })), field('Headers', area(form, 'headers', { rows: 2, placeholder: 'X-Scope-OrgID: team' }), 'One a line.')],
+    field('URL', input(form, 'url', { type: 'password', autocomplete: 'off', placeholder: 'loki+https://…', 'data-test': 'url' }), 'Starts with `syslog+tls://`, `loki+https://` or `otlp+https://`. A test line is sent now. The URL is stored as a secret.'),
+    field('Limit to apps', input(form, 'apps', { placeholder: 'all' })), field('Headers', area(form, 'headers', { rows: 2, placeholder: 'X-Scope-OrgID: team' }), 'One header per line.')],
   submit: async form => {
     const apps = form.apps.split(/[\s,]+/).filter(Boolean), headers = form.headers.split('\n').map(line => line.trim()).filter(Boolean);
     const name = form.name.trim();
@@ -23,7 +23,7 @@ const add = () => open({
 const test = target => attempt(`target/${target.name}`, async () => {
   const failed = (await ask('POST', at('log-targets', target, 'test'))).items.filter(trial => trial.error);
   if (failed.length) throw new Error(failed.map(trial => `${trial.node}: ${trial.error}`).join('; '));
-}, `\`${target.name}\` took a line from every node.`);
+}, `\`${target.name}\` accepted a test line from every node.`);
 
 const how = target => {
   const errors = target.nodes.filter(node => node.error), lost = target.nodes.reduce((sum, node) => sum + node.lost_lines + node.refused_lines, 0);
@@ -33,7 +33,7 @@ const how = target => {
 /** A part of the settings. */
 export function logTargets() {
   const found = need('log-targets', () => get('/v1/log-targets'), { every: 15_000 });
-  return h('section', { 'data-test': 'log-targets' }, h('header.split', h('p.dim', 'Lines of containers can be sent to syslog, Loki and OTLP.'), button('Send logs somewhere', { icon: 'plus', 'data-test': 'add-log-target', onclick: add })), refused(found.error), !found.value && !found.error && waiting(),
-    found.value && (found.value.items.length ? small(['Name', 'To', 'Of', 'How it goes', 'Since', ''], found.value.items.map(target => ({ key: target.name, cells: [h('b', target.name), h('code', `${target.kind}://${target.host}`), [...target.namespaces, ...target.apps].join(', ') || 'all apps', how(target), when(target.created_at),
-      h('span.tools', button('Test', { kind: 'quiet', busy: `target/${target.name}`, onclick: () => test(target) }), button('Delete', { kind: 'quiet', onclick: () => askFirst({ title: `Send ${target.name} no more?`, action: 'Delete', kind: 'danger', text: 'It gets no line from now on. What it has stays there.', run: async () => { await ask('DELETE', at('log-targets', target)); renew('log-targets'); } }) }))] })), { label: 'Where logs go' }) : h('p.dim', 'They stay on the nodes.')));
+  return h('section', { 'data-test': 'log-targets' }, h('header.split', h('p.dim', 'Forward container logs to syslog, Loki or OTLP.'), button('Add log target', { icon: 'plus', 'data-test': 'add-log-target', onclick: add })), refused(found.error), !found.value && !found.error && waiting(),
+    found.value && (found.value.items.length ? small(['Name', 'Destination', 'Sources', 'Status', 'Created', ''], found.value.items.map(target => ({ key: target.name, cells: [h('b', target.name), h('code', `${target.kind}://${target.host}`), [...target.namespaces, ...target.apps].join(', ') || 'all apps', how(target), when(target.created_at),
+      h('span.tools', button('Test', { kind: 'quiet', busy: `target/${target.name}`, onclick: () => test(target) }), button('Delete', { kind: 'quiet', onclick: () => askFirst({ title: `Delete log target ${target.name}?`, action: 'Delete', kind: 'danger', text: 'Logs will no longer be sent to it. Logs that it has already received are not deleted.', run: async () => { await ask('DELETE', at('log-targets', target)); renew('log-targets'); } }) }))] })), { label: 'Log targets' }) : h('p.dim', 'No log targets. Logs are stored only on the nodes.')));
 }

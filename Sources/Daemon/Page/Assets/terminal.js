@@ -35,7 +35,7 @@ export class Terminal {
     this.screen = document.createElement('div');
     this.screen.className = 'screen';
     this.field = document.createElement('textarea');
-    for (const [name, value] of Object.entries({ 'aria-label': 'Terminal. Shift and Escape leave it.', autocapitalize: 'off', autocomplete: 'off', autocorrect: 'off', spellcheck: 'false', rows: 1 })) this.field.setAttribute(name, value);
+    for (const [name, value] of Object.entries({ 'aria-label': 'Terminal. Press Shift+Escape to leave.', autocapitalize: 'off', autocomplete: 'off', autocorrect: 'off', spellcheck: 'false', rows: 1 })) this.field.setAttribute(name, value);
     this.node.append(this.screen, this.field);
     this.columns = 80;
     this.rows = 24;

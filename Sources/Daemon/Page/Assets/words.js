@@ -45,24 +45,30 @@ export const when = time => (time ? h('time', { datetime: time, title: moment(ti
 /** Text with `commands` in it. */
 export const prose = text => String(text ?? '').split('`').map((part, at) => (at % 2 ? h('code', part) : part));
 
-const tones = { good: 'well', warn: 'needs a look', bad: 'in trouble', busy: 'under way', idle: 'at rest' };
+const tones = { good: 'healthy', warn: 'warning', bad: 'error', busy: 'in progress', idle: 'inactive' };
 /** Its shape says as much as its colour. */
 export const dot = tone => h('i.dot', { class: tone, role: 'img', 'aria-label': tones[tone] });
 export const state = ({ tone, word }) => h('span.state', h('i.dot', { class: tone, 'aria-hidden': 'true' }), word);
 
-export const answering = ({ desired, ready }) =>
-  desired === 0 ? 'No replicas are wanted' : desired === 1 ? (ready ? 'Its replica answers' : 'Its replica does not answer')
-    : ready === desired && desired === 2 ? 'Both replicas answer' : ready === desired ? `All ${count(desired)} replicas answer` : `${count(ready)} of ${count(desired)} replicas answer`;
+/** The replicas that should be running now: a one-shot service that has completed is not missing. */
+export const expected = ({ desired, completed = 0 }) => desired - completed;
+export const readyText = replicas => (replicas.completed && !expected(replicas) ? `${replicas.completed} done` : `${replicas.ready} / ${expected(replicas)}`);
+
+export function answering(replicas) {
+  const wanted = expected(replicas), { ready, completed } = replicas;
+  if (!wanted) return completed ? `${plural(completed, 'replica')} completed` : 'Scaled to 0 replicas';
+  return `${count(ready)} of ${plural(wanted, 'replica')} ready${completed ? `, ${count(completed)} completed` : ''}`;
+}
 
 export function appState(app) {
-  const { desired, ready } = app.replicas;
+  const desired = expected(app.replicas), { ready } = app.replicas;
   if (app.stopped) return { tone: 'idle', word: 'Stopped' };
-  if (app.asleep) return { tone: 'idle', word: 'Asleep' };
+  if (app.asleep) return { tone: 'idle', word: 'Scaled to zero' };
   switch (app.status) {
-    case 'running': return app.warnings?.length ? { tone: 'warn', word: 'Hard to reach' } : { tone: 'good', word: 'Running' };
-    case 'deploying': if (app.reason && app.reason.code !== 'waiting') return { tone: 'warn', word: 'Held up' };
+    case 'running': return app.warnings?.length ? { tone: 'warn', word: 'Network warning' } : { tone: 'good', word: 'Running' };
+    case 'deploying': if (app.reason && app.reason.code !== 'waiting') return { tone: 'warn', word: 'Stalled' };
       return { tone: 'busy', word: 'Deploying' };
-    case 'degraded': return desired && !ready ? { tone: 'bad', word: 'Down' } : { tone: 'warn', word: 'Short' };
+    case 'degraded': return desired && !ready ? { tone: 'bad', word: 'Down' } : { tone: 'warn', word: 'Degraded' };
     case 'failed': return { tone: 'bad', word: 'Failed' };
     case 'completed': return { tone: 'idle', word: 'Completed' };
     case 'deleting': return { tone: 'busy', word: 'Deleting' };
@@ -73,47 +79,47 @@ export const needsLook = app => ['warn', 'bad'].includes(appState(app).tone);
 
 export function taskState(task) {
   if (task.state === 'running') {
-    return task.ready ? { tone: 'good', word: 'Answers' }
-      : { tone: 'warn', word: task.health === 'unhealthy' ? 'Unhealthy' : 'Not ready yet' };
+    return task.ready ? { tone: 'good', word: 'Ready' }
+      : { tone: 'warn', word: task.health === 'unhealthy' ? 'Unhealthy' : 'Not ready' };
   }
   const tone = { failed: 'bad', restarting: 'warn', unknown: 'warn', stopped: 'idle', paused: 'idle' }[task.state] ?? 'busy';
-  const word = { pending: 'Waits', preparing: 'Fetches its image', starting: 'Starts', restarting: 'Restarts', unknown: 'Out of sight',
-    stopping: 'Stops', pausing: 'Pauses', paused: 'Paused', stopped: 'Ended', failed: 'Failed' }[task.state] ?? task.state;
+  const word = { pending: 'Pending', preparing: 'Pulling image', starting: 'Starting', restarting: 'Restarting', unknown: 'Unknown',
+    stopping: 'Stopping', pausing: 'Pausing', paused: 'Paused', stopped: 'Stopped', failed: 'Failed' }[task.state] ?? task.state;
   return { tone, word };
 }
 
 export const jobState = job => ({
-  queued: { tone: 'idle', word: 'Waits' }, running: { tone: 'busy', word: 'Running' }, completed: { tone: 'good', word: 'Completed' },
+  queued: { tone: 'idle', word: 'Queued' }, running: { tone: 'busy', word: 'Running' }, completed: { tone: 'good', word: 'Completed' },
   failed: { tone: 'bad', word: 'Failed' }, cancelled: { tone: 'idle', word: 'Cancelled' },
 }[job.state ?? job] ?? { tone: 'idle', word: job.state ?? String(job) });
 
 export function nodeState(node) {
-  const word = { ready: 'Ready', suspect: 'Slow to answer', down: 'Down', drained: 'Drained' }[node.state];
-  if (node.state === 'ready' && node.availability === 'cordoned') return { tone: 'idle', word: 'Takes no new tasks' };
-  if (node.state === 'ready' && node.obstacles?.length) return { tone: 'warn', word: 'Traffic is blocked' };
+  const word = { ready: 'Ready', suspect: 'Not responding', down: 'Down', drained: 'Drained' }[node.state];
+  if (node.state === 'ready' && node.availability === 'cordoned') return { tone: 'idle', word: 'Cordoned' };
+  if (node.state === 'ready' && node.obstacles?.length) return { tone: 'warn', word: 'Traffic blocked' };
   return { tone: { ready: 'good', suspect: 'warn', down: 'bad' }[node.state] ?? 'idle', word: word ?? node.state };
 }
 
 /** Ways into a container; their entries have its name. */
-export const sessions = { exec: 'was entered', forward: 'had a port forwarded' };
+export const sessions = { exec: 'had an exec session', forward: 'had a port forwarded' };
 
 /** What an entry of the timeline tells, after the name of its object. */
 export function deed(entry) {
   const { what, kind, actor } = entry;
   if (!actor) {
-    return { released: 'runs a new release', rolled_back: 'went back to the release before', down: 'went down', ready: 'is back',
-      suspect: 'answers slowly', failed: 'failed', completed: 'completed', cancelled: 'was cancelled', running: 'began',
-      queued: 'waits for its turn', out_of_memory: 'ran out of memory' }[what] ?? what.replaceAll('_', ' ');
+    return { released: 'finished a rollout', rolled_back: 'was rolled back', down: 'went down', ready: 'is ready again',
+      suspect: 'stopped responding', failed: 'failed', completed: 'completed', cancelled: 'was cancelled', running: 'started',
+      queued: 'was queued', out_of_memory: 'ran out of memory' }[what] ?? what.replaceAll('_', ' ');
   }
-  if (what === 'refused') return 'was refused';
+  if (what === 'refused') return 'was denied';
   return sessions[kind] ?? { put: kind === 'app' ? 'was deployed' : 'was set', create: 'was created', delete: 'was deleted', change: 'was changed',
     scale: 'was scaled', restart: 'was restarted', stop: 'was stopped', start: 'was started', rollback: 'was rolled back',
-    cancel: 'was cancelled', retry: 'was tried again', trigger: 'was triggered', pause: 'was paused', resume: 'was resumed',
-    unpause: 'was resumed', kill: 'got a signal', signal: 'got a signal', pull: 'was pulled', push: 'was pushed',
-    tag: 'got another tag', import: 'was imported', rename: 'got another name', clone: 'was copied', move: 'was moved',
-    backup: 'was backed up', backups: 'was backed up', restore: 'was restored', prune: 'was tidied up',
-    rotate: 'got new keys', renew: 'was renewed', test: 'was tested', verify: 'was checked', autoscale: 'scales by itself',
-  }[what] ?? `had ${what.replaceAll(/[_-]/g, ' ')}`;
+    cancel: 'was cancelled', retry: 'was retried', trigger: 'was triggered', pause: 'was paused', resume: 'was resumed',
+    unpause: 'was resumed', kill: 'received a signal', signal: 'received a signal', pull: 'was pulled', push: 'was pushed',
+    tag: 'was tagged', import: 'was imported', rename: 'was renamed', clone: 'was cloned', move: 'was moved',
+    backup: 'was backed up', backups: 'was backed up', restore: 'was restored', prune: 'was pruned',
+    rotate: 'had its keys rotated', renew: 'was renewed', test: 'was tested', verify: 'was verified', autoscale: 'had its autoscaling changed',
+  }[what] ?? `(${what.replaceAll(/[_-]/g, ' ')})`;
 }
 export const deedTone = entry => ({ failed: 'bad', down: 'bad', out_of_memory: 'bad', rolled_back: 'warn', suspect: 'warn',
   released: 'good', ready: 'good', completed: 'good' }[entry.what] ?? 'idle');
@@ -123,3 +129,6 @@ export const hostText = address => (address.includes(':') ? `[${address}]` : add
 
 /** `registry/team/app:1.2@sha256:…` as it is told apart: without the digest. */
 export const shortImage = image => String(image ?? '').replace(/@sha256:([0-9a-f]{8})[0-9a-f]*$/, '@$1…').replace(/^docker\.io\/(library\/)?/, '');
+
+/** The distinct images of an app's services, its main one first. */
+export const imagesOf = app => [...new Set([app.image, ...app.services.map(service => service.image)])];
