@@ -131,10 +131,10 @@ struct AppLifeTests {
                             release: 2, current: true, image: "web:2", changes: ["image"], rollbackTo: nil,
                             state: .rolledBack, reason: reason, createdAt: FakeTerminal.now, endedAt: nil))))
         let info = await hivemind("app", "info", "web", daemon: daemon)
-        #expect(info.out.contains("release 2 was taken back, the one before it runs"), "\(info)")
-        #expect(info.out.contains("the one before 2"), "\(info)")
+        #expect(info.out.contains("release 2 was aborted, the previous release is running"), "\(info)")
+        #expect(info.out.contains("previous (release 2 was rolled back)"), "\(info)")
         let history = await hivemind("app", "history", "web", daemon: daemon)
-        #expect(history.out.contains("taken back by hand") && !history.out.contains("failed"), "\(history)")
+        #expect(history.out.contains("aborted manually") && !history.out.contains("failed"), "\(history)")
     }
 
     @Test func `diff hides values of the environment until they are asked for`() async {

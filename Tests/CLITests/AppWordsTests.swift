@@ -69,7 +69,7 @@ struct AppWordsTests {
         #expect(stop.hint?.contains("`hivemind app scale web 2`") == true)
         #expect(refusal("webaaaaaaaaa", .restart)?.hint?.contains("`hivemind kill -s TERM web.1`") == true)
         #expect(refusal("frntaaaaaaaa", .stop)?.hint?.contains("`hivemind stop shop/front`") == true)
-        #expect(refusal("dbaaaaaaaaaa", .rm)?.hint?.contains("`hivemind rm shop` removes all") == true)
+        #expect(refusal("dbaaaaaaaaaa", .rm)?.hint?.contains("`hivemind rm shop` to delete the whole app") == true)
         #expect(refusal("jbaaaaaaaaaa", .rm)?.message.contains("hivemind job delete import") == true)
         #expect(refusal("weba webb webz", .stop)?.exit == .conflict, "what is no task is said after what is")
         #expect(refusal("webo.7", .stop)?.exit == .notFound)
@@ -98,7 +98,7 @@ struct AppWordsTests {
         let gone = await hivemind("rm", "-f", "cacheaaaaaaa", "--no-wait", daemon: going)
         #expect(gone.status == 0 && going.log.contains("DELETE /v1/apps/cache"), "\(gone)")
         let part = await hivemind("rm", "-f", "shop/db", daemon: daemon())
-        #expect(part.status == 2 && part.err.contains("`hivemind stop shop/db` ends it"), "\(part)")
+        #expect(part.status == 2 && part.err.contains("`hivemind stop shop/db` to stop the service"), "\(part)")
     }
 
     @Test func `ps lists parts of apps and several, each task once`() async {

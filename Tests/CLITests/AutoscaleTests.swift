@@ -26,8 +26,8 @@ struct AutoscaleTests {
         let daemon = FakeDaemon().on("GET /v1/apps/web/autoscale", .ok(ItemList<AutoscaleView>(items: [], index: 1)))
         let words: [String] = ["app", "autoscale", "web", "--max", "2", "--idle"]
         let short = await hivemind(words + ["10s", "--min", "0"], daemon: daemon)
-        #expect(short.status == 2 && short.err.contains("--idle `10s` is not within"), "\(short)")
+        #expect(short.status == 2 && short.err.contains("--idle `10s`: must be between"), "\(short)")
         let useless = await hivemind(words + ["5m"], daemon: daemon)
-        #expect(useless.status == 2 && useless.err.contains("while --min is 1"), "\(useless)")
+        #expect(useless.status == 2 && useless.err.contains("no effect with --min 1"), "\(useless)")
     }
 }

@@ -90,7 +90,7 @@ struct DailyVerbTests {
             .on("GET /v1/apps/web", .ok(Sample.app(of: spec)), .problem(Problem(.notFound, "no app")))
             .on("DELETE /v1/apps/web", APIReply(status: 202, body: [])).on("DELETE /v1/volumes/web-data", .empty)
         let result = await hivemind("rm", "-fv", "web", daemon: daemon)
-        #expect(result.status == 0 && result.err.contains("its data stays in volume mine"), "\(result)")
+        #expect(result.status == 0 && result.err.contains("data is kept in volume mine"), "\(result)")
         #expect(daemon.log.filter { $0.hasPrefix("DELETE /v1/volumes") } == ["DELETE /v1/volumes/web-data"])
     }
 
@@ -118,8 +118,9 @@ struct DailyVerbTests {
         let several = Sample.app(of: ServiceSpec(name: "db", image: "x"), ServiceSpec(name: "web", image: "x"))
         let daemon = FakeDaemon().on("POST /v1/apps/web/rename", .ok(Sample.app("shop")), .ok(several))
         let result = await hivemind("rename", "web", "shop", daemon: daemon)
-        #expect(result.status == 0 && result.out == "app `web` is called `shop` now\n", "\(result)")
-        #expect(result.err.contains("until its next release") && !result.err.contains("each of its services"))
+        #expect(result.status == 0 && result.out == "app `web` is renamed to `shop`\n", "\(result)")
+        #expect(
+            result.err.contains("until the app's next release") && !result.err.contains("DNS names of its services"))
         let more = await hivemind("app", "rename", "web", "shop", daemon: daemon)
         #expect(more.err.contains("`db.shop`, `web.shop`"), "\(more)")
     }

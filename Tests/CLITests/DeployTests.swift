@@ -200,7 +200,7 @@ struct DeployTests {
     }
 
     @Test(arguments: [
-        ("--rm", "leave it out; `hivemind app delete NAME` removes the app"), ("-it", "leave it out"),
+        ("--rm", "remove the flag; run `hivemind app delete NAME` to delete the app"), ("-it", "remove the flag"),
         ("--log-driver", "`hivemind app logs NAME`"), ("--memory-reservation", "--reserve-memory"),
     ])
     func `a flag of Docker without a place here gets told what to write`(flag: String, hint: String) async {
@@ -277,7 +277,7 @@ struct DeployTests {
         let result = await hivemind(
             "app", "deploy", "web", "--image", "x", daemon: daemon, options: .init(isInterrupted: true))
         #expect(result.status == 130)
-        #expect(result.err.contains("goes on"))
+        #expect(result.err.contains("continues"))
         #expect(!daemon.log.contains { $0.hasPrefix("DELETE") })
     }
 
@@ -332,7 +332,7 @@ struct DeployTests {
             .fail("GET /v1/operations/op1", away)
         let fake = FakeTerminal()
         let result = await hivemind("app", "deploy", "web", "--image", "x", daemon: daemon, fake: fake)
-        #expect(result.status == 3 && result.err.contains("did not answer for 60s"), "\(result)")
+        #expect(result.status == 3 && result.err.contains("did not respond for 60s"), "\(result)")
         #expect(result.err.contains("hint: start it"), "\(result)")
         #expect(fake.terminal(daemon, .init()).elapsed() >= .seconds(60))
     }

@@ -29,11 +29,11 @@ import Testing
     }
 
     @Test(arguments: [
-        (["--gpus", "0"], "not a number from 1 on"), (["--gpus", "some"], "not a number from 1 on"),
+        (["--gpus", "0"], "not a positive number"), (["--gpus", "some"], "not a positive number"),
         (["--gpus", "count=1,device=0"], "--gpus"), (["--gpus", "driver=mine"], "--reserve-device VENDOR/CLASS=1"),
-        (["--gpus", "options=x"], "`options` is not known"), (["--gpus", ""], "something is missing"),
+        (["--gpus", "options=x"], "unknown field `options`"), (["--gpus", ""], "a value is missing"),
         (["--reserve-device", "intel.com/npu"], "intel.com/npu=1"),
-        (["--gpus", "1", "--reserve-device", "nvidia.com/gpu=1"], "name each kind once"),
+        (["--gpus", "1", "--reserve-device", "nvidia.com/gpu=1"], "specify each kind once"),
     ])
     func `what names no devices is refused before anything is asked`(flags: [String], hint: String) async {
         let daemon = FakeDaemon()
@@ -127,7 +127,7 @@ import Testing
         let info = await hivemind("node", "info", "alpha", daemon: FakeDaemon().on("GET /v1/nodes/alpha", .ok(node)))
         #expect(info.out.contains("nvidia.com/gpu=0, Tesla T4, 16 GiB, task t1\n"), "\(info)")
         #expect(info.out.contains("nvidia.com/gpu=1, free\n"), "\(info)")
-        #expect(info.out.contains("nvidia.com/gpu=2, gone, task t2 has it\n"), "\(info)")
+        #expect(info.out.contains("nvidia.com/gpu=2, missing, but assigned to task t2\n"), "\(info)")
         let daemon = FakeDaemon().on("GET /v1/nodes", .ok(Sample.list(node)))
         #expect(await hivemind("node", "ls", "-o", "wide", daemon: daemon).out.contains("1/2 nvidia.com/gpu"))
     }

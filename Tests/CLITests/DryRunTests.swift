@@ -68,6 +68,7 @@ struct DryRunTests {
     @Test func `a verb without it says so and sends nothing`() async {
         let daemon = FakeDaemon()
         let result = await hivemind("cluster", "leave", "--dry-run", daemon: daemon)
-        #expect(result.status == 2 && result.err.contains("has no --dry-run") && daemon.log.isEmpty, "\(result)")
+        #expect(
+            result.status == 2 && result.err.contains("does not support --dry-run") && daemon.log.isEmpty, "\(result)")
     }
 }

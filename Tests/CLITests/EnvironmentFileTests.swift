@@ -32,11 +32,12 @@ struct EnvironmentFileTests {
     }
 
     @Test(arguments: [
-        ("A=1\nB=\"x", "my.env:2: `B`: the quote \" is not closed"), ("A='x' y", "my.env:1: `A`: `y` stands behind"),
+        ("A=1\nB=\"x", "my.env:2: `B`: unclosed quote \""), ("A='x' y", "my.env:1: `A`: unexpected `y` after"),
         ("A=1\n\nB=\"pa$word\"", "my.env:3: `B`: the variable `word` is not set"), ("A=\"${x\"", "`${` is not closed"),
-        ("A=\"${x:?say x}\"", "`x` is not set: say x"), ("A=\"${x!}\"", "`${x!}` cannot be understood"),
-        ("A B=1", "my.env:1: `A B`: a name has no white space"), ("=1", "a variable without a name"),
-        ("A: 1", "a name has no white space"), ("\"A\"=1\nNOPE", "my.env:2: `NOPE`: your environment"),
+        ("A=\"${x:?say x}\"", "`x` is not set: say x"), ("A=\"${x!}\"", "invalid substitution `${x!}`"),
+        ("A B=1", "my.env:1: `A B`: a variable name must not contain white space"), ("=1", "missing variable name"),
+        ("A: 1", "a variable name must not contain white space"),
+        ("\"A\"=1\nNOPE", "my.env:2: `NOPE` has no value and is not set"),
     ])
     func `what cannot be meant so is refused with its line`(text: String, cause: String) {
         let error = #expect(throws: CLIError.self) { try read(text) }
@@ -55,8 +56,8 @@ struct EnvironmentFileTests {
         for bytes in saved { #expect(try TextFile.text(bytes, name: "f") == text, "\(bytes.prefix(4))") }
         let refused: [([UInt8], String)] = [
             (Array("A=1\nB=".utf8) + [0xfc], "f:2: is not UTF-8"),
-            (zip(low, high).flatMap { [$0, $1] }, "f:1: has zero bytes"),
-            ([0xff, 0xfe, 0x41], "begins like UTF-16"), ([0xff, 0xfe, 0x00, 0xdc], "begins like UTF-16"),
+            (zip(low, high).flatMap { [$0, $1] }, "f:1: contains NUL bytes"),
+            ([0xff, 0xfe, 0x41], "not valid UTF-16"), ([0xff, 0xfe, 0x00, 0xdc], "not valid UTF-16"),
         ]
         for (bytes, cause) in refused {
             let error = #expect(throws: CLIError.self) { try TextFile.text(bytes, name: "f") }

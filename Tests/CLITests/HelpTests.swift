@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
 import ArgumentParser
 import Model
+import TestSupport
 import Testing
 
 @testable import RootCommand
@@ -45,6 +47,38 @@ struct HelpTests {
         #expect(result.status == 0)
         #expect(result.out.contains("USAGE: hivemind"))
         #expect(result.err.isEmpty)
+    }
+
+    @Test(arguments: [[], ["--help"], ["-h"], ["help"]] as [[String]])
+    func `the top-level help fits on two screens and names every command`(words: [String]) async throws {
+        let text = await hivemind(words).out
+        let lines = text.split(separator: "\n", omittingEmptySubsequences: false).dropLast()
+        #expect(lines.count <= 48 && lines.allSatisfy { $0.count <= 80 }, "\(text)")
+        let first = try #require(lines.firstIndex(of: "Common commands:"))
+        #expect(lines[first + 1].hasPrefix("  deploy "))
+        let names = Set(text.split { " ,\n".contains($0) }.map(String.init))
+        for command in Hivemind.configuration.subcommands {
+            #expect(names.contains(command._commandName), "\(command._commandName)")
+        }
+    }
+
+    @Test func `the full list and the dump have every command`() async {
+        let list = await hivemind("help", "all").out
+        let dump = await hivemind("--experimental-dump-help").out
+        for command in Hivemind.configuration.subcommands {
+            let name = command._commandName
+            #expect(list.contains("\n  \(name)") && dump.contains("\"\(name)\""), "\(name)")
+        }
+        #expect(list.contains("SUBCOMMANDS:"))
+    }
+
+    @Test func `the help and the reference explain every exit code alike`() async throws {
+        let help = await hivemind("--help").out
+        let reference = try Repository.text("docs/reference/cli.md")
+        for status in CLIExitStatus.allCases {
+            #expect(help.contains("\(status.rawValue) \(status.meaning)"), "\(status)")
+            #expect(reference.contains("| \(status.rawValue) | \(status.meaning)"), "\(status)")
+        }
     }
 
     @Test(arguments: ["deploy", "stop", "start", "restart", "rollback", "rename", "rm"])

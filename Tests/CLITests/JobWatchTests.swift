@@ -89,7 +89,7 @@ import Testing
 
     @Test func `the number of a copy is no parameter`() async {
         let result = await hivemind("job", "retry", "work", "--param", "HIVEMIND_REPLICA=9", daemon: FakeDaemon())
-        #expect(result.status != 0 && result.err.contains("would hide the number"), "\(result)")
+        #expect(result.status != 0 && result.err.contains("is reserved"), "\(result)")
     }
 
     @Test func `schedules that do not mean what they seem to are doubted`() {

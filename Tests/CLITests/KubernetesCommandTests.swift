@@ -39,7 +39,7 @@ import Testing
         ] {
             let daemon = Self.daemon()
             let result = await hivemind(arguments, daemon: daemon, options: Self.options(Self.web))
-            #expect(result.status == 0 && result.out.contains("app `web` runs"), "\(result)")
+            #expect(result.status == 0 && result.out.contains("app `web` is running"), "\(result)")
             #expect(result.err.contains("containers[web].stdin: the container has no standard input"), "\(result)")
             #expect(daemon.log.filter { $0.hasPrefix("PUT") } == ["PUT /v1/configs/site.motd", "PUT /v1/apps/web"])
             #expect(try daemon.written.first?.services.first?.labels[OriginLabel.kubernetes] == "kube")
@@ -54,7 +54,7 @@ import Testing
         #expect(refused.err.contains("--partly") && daemon.log.isEmpty)
         let partly = await hivemind(
             "import", "kube", "web.yaml", "--partly", daemon: daemon, options: Self.options(text))
-        #expect(partly.status == 0 && partly.err.contains("left out: Certificate/tls"), "\(partly)")
+        #expect(partly.status == 0 && partly.err.contains("skipped: Certificate/tls"), "\(partly)")
     }
 
     @Test func `a dry run shows what would be made, and asks nobody`() async throws {
@@ -93,7 +93,7 @@ import Testing
         let chart = await hivemind("import", "kube", "-", options: Self.options("kind: {{ .Values.kind }}\n"))
         #expect(chart.status == 2 && chart.err.contains("helm template"), "\(chart)")
         let nothing = await hivemind("import", "kube")
-        #expect(nothing.status == 2 && nothing.err.contains("which manifests"), "\(nothing)")
+        #expect(nothing.status == 2 && nothing.err.contains("no manifests were specified"), "\(nothing)")
         let link = await hivemind("import", "kube", "https://example.org/a.yaml")
         #expect(link.status == 2 && link.err.contains("curl"), "\(link)")
     }

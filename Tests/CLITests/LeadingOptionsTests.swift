@@ -37,6 +37,6 @@ struct LeadingOptionsTests {
 
     @Test func `without a command behind them they say so`() async {
         let result = await hivemind("--socket", "ps")
-        #expect(result.status == 2 && result.err.contains("no command follows `--socket`"), "\(result)")
+        #expect(result.status == 2 && result.err.contains("missing command after `--socket`"), "\(result)")
     }
 }

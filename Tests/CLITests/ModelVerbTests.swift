@@ -136,7 +136,7 @@ struct ModelVerbTests {
         daemon.on("POST /v1/hub/refresh", .ok(ItemList(items: [renewed], index: 9)))
         daemon.on("POST /v1/hub/refresh", .ok(ItemList(items: [renewed, silent], index: 9)))
         let search = await hivemind("model", "search", "m", daemon: daemon)
-        #expect(search.out.contains("a/M") && search.err.contains("the hub is silent"), "\(search)")
+        #expect(search.out.contains("a/M") && search.err.contains("the model hub is not responding"), "\(search)")
         let one = await hivemind("model", "refresh", "a/M", daemon: daemon)
         #expect(one.status == 0 && one.out.contains("new") && one.out.contains("c0ffee"), "\(one)")
         let all = await hivemind("model", "refresh", daemon: daemon)

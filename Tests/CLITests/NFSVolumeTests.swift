@@ -21,7 +21,7 @@ import Testing
     }
 
     @Test(arguments: [
-        (["type=nfs", "device=:/x"], "server is missing"), (["type=nfs", "o=addr=nas"], "no device"),
+        (["type=nfs", "device=:/x"], "server is missing"), (["type=nfs", "o=addr=nas"], "no `device`"),
         (["type=nfs", "o=addr=nas", "device=x"], "absolute"), (["type=cifs", "o=password=sesame"], "password"),
         (["type=ext4"], "ext4"),
     ])

@@ -63,14 +63,14 @@ import Testing
             .on("GET /v1/services", .ok(Sample.list(Sample.app().services[0])))
             .on("DELETE /v1/external-services/pay", .empty)
         let made = await hivemind("service", "create", "pay", "--external", "pay.example.org:443", daemon: daemon)
-        #expect(made.out.hasPrefix("`pay` leads to pay.example.org:443"), "\(made)")
+        #expect(made.out.hasPrefix("`pay` points to pay.example.org:443"), "\(made)")
         let all = await hivemind("service", "ls", daemon: daemon).out
         #expect(all.contains("nginx:1.27") && all.contains("pay.default.hive.internal"), "\(all)")
         #expect(await hivemind("service", "ls", "-o", "name", daemon: daemon).out == "web\n")
         #expect(await hivemind("service", "ls", "--external", "-o", "name", daemon: daemon).out == "pay\n")
         for verb in ["rm", "remove"] {
             let gone = await hivemind("service", verb, "pay", "--yes", daemon: daemon)
-            #expect(gone.out == "external service `pay` is gone\n", "\(gone)")
+            #expect(gone.out == "external service `pay` is deleted\n", "\(gone)")
         }
     }
 }

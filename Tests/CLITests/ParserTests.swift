@@ -41,21 +41,23 @@ struct ParserTests {
 
     @Test(
         arguments: [
-            ("target=80,mode=host", "the port of the node must be named"), ("mode=host", "target=80"),
+            ("target=80,mode=host", "requires a published port"), ("mode=host", "target=80"),
             ("target=80,mode=bridge", "neither ingress nor host"), ("target=80,host=1", "unknown field `host`"),
-            ("target=80,target=81", "`target` is given twice"), ("target=80,published=x", "`x` is not a number"),
+            ("target=80,target=81", "`target` is specified twice"), ("target=80,published=x", "`x` is not a number"),
             ("target=80,published=1,protocol=sctp", "neither tcp nor udp"), ("target=80,,", "`` is not NAME=VALUE"),
             ("", "the container port is missing"), (":80", "the host port is missing"),
-            ("80:", "the container port is missing"), ("0:80", "within 1 to 65535"), ("80:65536", "within 1 to 65535"),
+            ("80:", "the container port is missing"), ("0:80", "between 1 and 65535"),
+            ("80:65536", "between 1 and 65535"),
             ("http", "not a number"), ("-1:80", "ranges"), ("8000-8010:80", "ranges"),
             ("80/sctp", "neither tcp nor udp"),
-            ("80/tcp/udp", "more than one `/`"), ("127.0.0.1:80", "only one port beside"),
-            ("[::1]:80", "only one port beside"), ("[::1]80:80", "behind the address"), ("[::1]", "behind the address"),
-            ("[::1]:1:2:3", "behind the address"), ("[127.0.0.1]:80:80", "not an address"),
-            ("[::x]:80:80", "not an address"),
+            ("80/tcp/udp", "more than one `/`"), ("127.0.0.1:80", "requires both a host port"),
+            ("[::1]:80", "requires both a host port"), ("[::1]80:80", "after the address"),
+            ("[::1]", "after the address"),
+            ("[::1]:1:2:3", "after the address"), ("[127.0.0.1]:80:80", "not a valid IP address"),
+            ("[::x]:80:80", "not a valid IP address"),
             ("٨٠", "not a number"),
-            ("localhost:8080:80", "not an address"), ("127.0.0.1:x:80", "not a number"),
-            ("127.0.0.300:80:80", "not an address"),
+            ("localhost:8080:80", "not a valid IP address"), ("127.0.0.1:x:80", "not a number"),
+            ("127.0.0.300:80:80", "not a valid IP address"),
         ] as [(String, String)])
     func `bad ports are refused with the cause`(text: String, cause: String) {
         expectRefusal(cause) { try PortParser.port(text) }
@@ -82,11 +84,12 @@ struct ParserTests {
     }
 
     @Test(arguments: [
-        ("8000-8010:80", "11 ports of the node do not fit one"), ("80:80-81", "`80` does not fit 2 ports"),
-        ("80-82:80-81", "does not fit"), ("127.0.0.1:80-81", "does not fit"), ("81-80", "not a range"),
-        ("-1:80", "not a range"), ("1-65536", "not a range"), ("0-1", "not a range"), ("1-2-3", "not a range"),
+        ("8000-8010:80", "cannot map 11 host ports to one"), ("80:80-81", "`80` do not match the 2 container ports"),
+        ("80-82:80-81", "do not match"), ("127.0.0.1:80-81", "do not match"), ("81-80", "not a valid port range"),
+        ("-1:80", "not a valid port range"), ("1-65536", "not a valid port range"), ("0-1", "not a valid port range"),
+        ("1-2-3", "not a valid port range"),
         ("20000-22000:20000-22000/udp", "2001 ports, more than 200"), ("80-81/sctp", "neither tcp nor udp"),
-        ("my-host:80:80", "not an address"), ("my-host:80-81:80-81", "not an address"),
+        ("my-host:80:80", "not a valid IP address"), ("my-host:80-81:80-81", "not a valid IP address"),
     ])
     func `bad ranges of ports are refused with the cause`(text: String, cause: String) {
         expectRefusal(cause) { try PortParser.ports(text) }
@@ -200,10 +203,10 @@ struct ParserTests {
     }
 
     @Test(arguments: [
-        ("data", "only one of source and target"), ("/data", "only one of source and target"),
+        ("data", "both a source and a target"), ("/data", "both a source and a target"),
         (":/data", "no source"), ("data:data", "not an absolute path"), ("data:/d:rx", "neither ro nor rw"),
-        ("a:/b:ro:z", "more than three"), ("a:/b:nocopy", "always gets what the image has"),
-        ("Data:/d", "not a volume name"), ("~/x:/d", "did not expand"),
+        ("a:/b:ro:z", "more than three"), ("a:/b:nocopy", "nocopy is not supported"),
+        ("Data:/d", "not a valid volume name"), ("~/x:/d", "did not expand"),
         ("data-{node}:/d", "only one `{replica}` is allowed"), ("data-{replica:/d", "has invalid braces"),
     ])
     func `bad mounts are refused with the cause`(text: String, cause: String) {
@@ -213,7 +216,7 @@ struct ParserTests {
     @Test(arguments: [
         ("t", "not an absolute path"), ("/t:64m", "neither size="), ("/t:size=x", "not a size"),
         ("/t:mode=9", "not octal"),
-        ("/t:exec", "cannot be run"), ("/t:uid=5", "every user may write"),
+        ("/t:exec", "cannot run"), ("/t:uid=5", "writable by every user"),
     ])
     func `bad memory mounts are refused with the cause`(text: String, cause: String) {
         expectRefusal(cause) { try MountParser.tmpfs(text) }
@@ -229,8 +232,10 @@ struct ParserTests {
     }
 
     @Test func `bad variables are refused`() {
-        expectRefusal("no such variable") { try EnvironmentParser.variable("NOPE", flag: "--env") { _ in nil } }
-        expectRefusal("without a name") { try EnvironmentParser.variable("=x", flag: "--env") { _ in nil } }
+        expectRefusal("not set in your environment") {
+            try EnvironmentParser.variable("NOPE", flag: "--env") { _ in nil }
+        }
+        expectRefusal("missing variable name") { try EnvironmentParser.variable("=x", flag: "--env") { _ in nil } }
     }
 
     private func expectRefusal<Value>(

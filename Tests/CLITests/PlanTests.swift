@@ -34,7 +34,8 @@ import Testing
         let result = await hivemind("app", "plan", "web", "--image", "web:2", daemon: daemon)
         #expect(result.status == 0, "\(result)")
         for words in [
-            "new on a x2, b; 1 stays", "web:2, on its nodes, from its registry", "web:1", "plan \(Self.id)\n",
+            "new on a x2, b; 1 unchanged", "web:2, already on the nodes, from the registry", "web:1",
+            "plan \(Self.id)\n",
         ] {
             #expect(result.out.contains(words), "\(result.out)")
         }
@@ -56,7 +57,8 @@ import Testing
         let gone = ServicePlanView(name: "old", action: .removed, changes: [])
         let text = DeployPlan.text(Self.plan(lost, gone, stopped), [], .plain)
         for words in [
-            "it stops first: two must not write `/data`", "1 without a node", "web: no node has room",
+            "service stops before its replacement starts: two must not write `/data`", "1 without a node",
+            "web: no node has room",
             "db: nobody has `db:1`", "removed",
         ] {
             #expect(text.contains(words), "\(text)")
@@ -101,11 +103,11 @@ import Testing
             .on("GET /v1/routes", .ok(ItemList<WebRouteView>(items: [], index: 1)))
         let file = directory.file("compose.yaml")
         let result = await hivemind("app", "plan", "-f", file, daemon: daemon)
-        #expect(result.status == 0 && result.out.contains("shop.example.com would lead to web"), "\(result)")
+        #expect(result.status == 0 && result.out.contains("shop.example.com would route to web"), "\(result)")
         #expect(!daemon.log.contains { $0.hasPrefix("PUT") })
         for more in [["--replicas", "3"], ["--image", "nginx"], ["--env", "A=1"], ["--domain", "a.example.com"]] {
             let both = await hivemind(["app", "plan", "-f", file] + more, daemon: daemon)
-            #expect(both.status == 2 && both.err.contains("says itself what runs"), "\(both)")
+            #expect(both.status == 2 && both.err.contains("cannot be combined with a Compose file"), "\(both)")
         }
     }
 }

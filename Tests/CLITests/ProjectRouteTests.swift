@@ -184,7 +184,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("{before_release: a && b}", "no shell reads"), ("{before_release: {a: b}}", "expected a command"),
+        ("{before_release: a && b}", "needs a shell"), ("{before_release: {a: b}}", "expected a command"),
         ("{before_release_timeout: 1m}", "requires before_release"), ("{update_mode: green}", "blue-green"),
         ("{keep_old: long}", "keep_old"), ("{balance: least}", "round-robin"),
     ])

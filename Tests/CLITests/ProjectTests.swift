@@ -321,7 +321,7 @@ import Testing
 
         let untouched = FakeDaemon()
         let both = await hivemind(verb + ["-f", file, "--replicas", "3"], daemon: untouched)
-        #expect(both.status == 2 && both.err.contains("second file") && untouched.log.isEmpty, "\(both)")
+        #expect(both.status == 2 && both.err.contains("second Compose file") && untouched.log.isEmpty, "\(both)")
     }
 
     @Test func `up writes one app, says what it changes, and refuses before anything is written`() async throws {
@@ -362,7 +362,7 @@ import Testing
         let config = await hivemind(["app", "config", "-o", "json"] + words + [project.path], daemon: FakeDaemon())
         #expect(config.status == 0 && config.out.contains("\"\(project.path)/site\""), "\(config)")
         let nowhere = await hivemind(["app", "config"] + words + [project.file("no")], daemon: FakeDaemon())
-        #expect(nowhere.status == 2 && nowhere.err.contains("there is no directory"), "\(nowhere)")
+        #expect(nowhere.status == 2 && nowhere.err.contains("does not exist"), "\(nowhere)")
     }
 
     @Test func `a volume the file names is no surprise, though the image's would be called the same`() async throws {
@@ -414,7 +414,7 @@ import Testing
             #expect(result.err.contains("the app was changed"), "\(result)")
         }
         let forced = await hivemind(words + ["--force-recreate"], daemon: daemon)
-        #expect(forced.status == 2 && forced.err.contains("stay in the plan"), "\(forced)")
+        #expect(forced.status == 2 && forced.err.contains("tasks that the plan keeps"), "\(forced)")
     }
 
     @Test func `a dry run fails where up would refuse, and names a variable that is not set`() async throws {

@@ -114,7 +114,7 @@ import Testing
             .on("GET /v1/apps/web", .ok(app)).on("GET /v1/apps", .ok(ItemList<AppView>(items: [], index: 1)))
             .on("DELETE /v1/apps/web", .ok(app, status: 202))
         let result = await hivemind("down", directory.path, "--profile", "x", "--no-wait", daemon: daemon)
-        #expect(result.status == 0 && result.err.contains("what other profiles ran: b\n"), "\(result)")
+        #expect(result.status == 0 && result.err.contains("services of other profiles: b\n"), "\(result)")
     }
 
     @Test func `a directory with nothing in it is as good as none`() throws {

@@ -94,7 +94,7 @@ import Testing
         #expect(result.status == 0, "\(result)")
         #expect(daemon.log == ["POST /v1/images/pull", Self.put, "POST /v1/images/pull"])
         #expect(try sent(daemon) == RegistryLoginRequest(username: "ada", password: Secret("open sesame")))
-        let lines = result.err.split(separator: "\n").filter { $0.contains("wants a login") }
+        let lines = result.err.split(separator: "\n").filter { $0.contains("requires a login: saved") }
         #expect(lines.count == 1)
         for text in [file, "reg.example:5000", "`ada`", "hivemind image logout reg.example:5000"] {
             #expect(lines.first?.contains(text) == true, "\(result.err)")
@@ -133,7 +133,7 @@ import Testing
         #expect(others.log.count == 1)
         let broken = Self.pulling()
         let unread = await pull(broken, "no JSON")
-        #expect(unread.status == 5 && unread.err.contains("/h/.docker/config.json is not what Docker writes"))
+        #expect(unread.status == 5 && unread.err.contains("/h/.docker/config.json: not a valid Docker config"))
         let silent = Self.pulling()
         let unheard = await pull(silent, #"{"credsStore": "pass"}"#, helpers: ["pass": nil])
         #expect(unheard.status == 5 && unheard.err.contains("did not answer") && silent.log.count == 1)
@@ -141,7 +141,7 @@ import Testing
             .on(Self.put, .problem(Problem(.registryDenied, "it does not take this login")))
         let result = await pull(wrong, Self.config)
         #expect(result.status == 5 && result.err.contains("registry refuses team/app"), "\(result)")
-        #expect(result.err.contains("config.json is no help: it does not take this login"))
+        #expect(result.err.contains("config.json: it does not take this login"))
     }
 
     // MARK: The daemon's settings
@@ -184,6 +184,6 @@ import Testing
         let error = #expect(throws: CLIError.self) {
             try command.daemonConfiguration(FakeTerminal().terminal(FakeDaemon(), .init()))
         }
-        #expect(error?.exit == .usage && error?.hint?.contains("write") == true, "\(String(describing: error))")
+        #expect(error?.exit == .usage && error?.hint?.hasPrefix("use ") == true, "\(String(describing: error))")
     }
 }

@@ -96,7 +96,7 @@ import Testing
         let endless = await hivemind("secret", "set", "db", "--file", "/dev/zero", daemon: daemon)
         #expect(endless.status == 1 && endless.err.contains("longer than 500 KiB, the most a secret"), "\(endless)")
         let config = await hivemind("config", "set", "site", "--file", "/dev/zero", daemon: daemon)
-        #expect(config.err.contains("longer than 1 MiB, the most a config"), "\(config)")
+        #expect(config.err.contains("larger than 1 MiB, the limit for a config"), "\(config)")
         let long = String(repeating: "\n", count: 3 << 20)
         let escaped = await hivemind("config", "set", "site", daemon: daemon, options: .init(input: long))
         #expect(escaped.err.contains("3145728 bytes, more than 1048576"), "\(escaped)")
@@ -184,6 +184,6 @@ import Testing
         let left = try removals.applied(to: service)
         #expect(left.secrets == nil && left.configs == nil)
         let losses = Loss.all(from: [service], to: [left]).map(\.text)
-        #expect(losses.contains("`web` loses the secret b in the variable B"), "\(losses)")
+        #expect(losses.contains("`web` loses the secret b in environment variable B"), "\(losses)")
     }
 }

@@ -100,7 +100,7 @@ struct ServiceRunTests {
         try await inProject { options in
             let daemon = daemon()
             let result = await hivemind("app", "run", "frnt", "ls", daemon: daemon, options: options)
-            #expect(result.status == 2 && result.err.contains("there are front, db, mail"), "\(result)")
+            #expect(result.status == 2 && result.err.contains("use one of front, db, mail"), "\(result)")
             let written = try daemon.written
             #expect(written.isEmpty)
         }

@@ -107,7 +107,7 @@ import Testing
 
     @Test(arguments: [
         (["exec"], "no app specified"), (["exec", "web"], "no command specified"),
-        (["exec", "web.", "ls"], "names no replica"),
+        (["exec", "web.", "ls"], "invalid replica number"),
         (["exec", "--privileged", "web", "ls"], "unknown option `--privileged`"),
         (["cp", "a", "b"], "neither the source nor the destination"),
         (["cp", "web:/a", "db:/b"], "between two containers"),

@@ -58,7 +58,7 @@ struct UpdateTests {
         spec.health = nil
         let result = await hivemind(
             "app", "update", "web", "--health-timeout", "1s", daemon: Self.daemon(Sample.app(of: spec)))
-        #expect(result.status == 2 && result.err.contains("no health check of its own"), "\(result)")
+        #expect(result.status == 2 && result.err.contains("defines no health check"), "\(result)")
     }
 
     @Test func `a first health check has the start period that a deploy gives it`() async throws {
@@ -143,9 +143,10 @@ struct UpdateTests {
     }
 
     @Test(arguments: [
-        (["--env-rm", "C"], "there is A, B"), (["--port-rm", "9"], "there is 8080:80/tcp, 8443:443/tcp"),
+        (["--env-rm", "C"], "use one of: A, B"), (["--port-rm", "9"], "use one of: 8080:80/tcp, 8443:443/tcp"),
         (["--port-rm", "8080/udp"], "8080:80/tcp"), (["--volume-rm", "dat"], "volume data on /data"),
-        (["--spread-rm", "rack"], "there is none"), (["--reset", "hostname"], "hivemind service info"), ([], "--image"),
+        (["--spread-rm", "rack"], "no entries of this kind"), (["--reset", "hostname"], "hivemind service info"),
+        ([], "--image"),
         (["--yes"], "--image"), (["--service", "db"], "--service: web"),
     ])
     func `an update that says nothing, or takes away what is not there, ends with 2`(
@@ -207,13 +208,16 @@ struct UpdateTests {
                 $0.image = "nginx:1.28"; $0.imageDigest = nil; $0.replicas = 5; $0.environment["C"] = "3"
             } == [])
         #expect(losses { $0.ports[0].hostPort = nil } == [], "the daemon keeps the host port")
-        #expect(losses { $0.replicas = 1 } == [Loss(isGrave: true, text: "`web` goes from 3 replicas to 1")])
+        #expect(losses { $0.replicas = 1 } == [Loss(isGrave: true, text: "`web` scales down from 3 replicas to 1")])
         #expect(losses { $0.ports.removeLast() } == [Loss(isGrave: true, text: "`web` loses port 8443:443/tcp")])
         #expect(
             losses { $0.mounts.removeFirst() } == [
                 Loss(isGrave: true, text: "`web` no longer mounts volume data on /data")
             ])
-        #expect(losses { $0.environment = [:] } == [Loss(isGrave: false, text: "`web` loses the variables A, B")])
+        #expect(
+            losses { $0.environment = [:] } == [
+                Loss(isGrave: false, text: "`web` loses the environment variables A, B")
+            ])
         #expect(losses { $0.labels = [:] } == [Loss(isGrave: false, text: "`web` loses the label tier")])
         #expect(losses { $0.resources.memoryBytes = nil } == [Loss(isGrave: false, text: "`web` loses its --memory")])
         #expect(losses { $0.placement = nil } == [Loss(isGrave: false, text: "`web` loses its --constraint")])
@@ -228,7 +232,7 @@ struct UpdateTests {
         global.mode = .global
         #expect(
             Loss.all(from: [global], to: [other]) == [
-                Loss(isGrave: true, text: "`db` goes from one replica on every node to 1")
+                Loss(isGrave: true, text: "`db` changes from one replica on every node to 1 replica")
             ])
     }
 
@@ -248,7 +252,7 @@ struct UpdateTests {
     @Test func `on a terminal a deploy asks before ports, mounts or replicas go`() async throws {
         let daemon = Self.daemon(Sample.app(of: Self.full))
         let no = await hivemind(Self.short, daemon: daemon, options: .init(isTTY: true, answers: ["n"]))
-        #expect(no.status == 1 && no.err.contains("deploy `web` all the same? [y/N]"), "\(no)")
+        #expect(no.status == 1 && no.err.contains("deploy `web` anyway? [y/N]"), "\(no)")
         #expect(try daemon.written.isEmpty)
         #expect(await hivemind(Self.short + ["--yes"], daemon: daemon, options: .init(isTTY: true)).status == 0)
         #expect(await hivemind(Self.short, daemon: daemon, options: .init(isTTY: true, answers: ["y"])).status == 0)
@@ -260,7 +264,7 @@ struct UpdateTests {
 
     @Test func `a deploy takes no replicas from a service that follows its use`() async throws {
         let there = ServiceSpec(name: "web", image: "x", replicas: 5)
-        for (max, warning) in [(10, nil), (4, "`web` goes from 5 replicas to 4")] as [(Int, String?)] {
+        for (max, warning) in [(10, nil), (4, "`web` scales down from 5 replicas to 4")] as [(Int, String?)] {
             let rule = AutoscaleView(
                 app: ObjectKey(name: "web"), service: "web", AutoscaleRequest(min: 2, max: max, cpuPercent: 70),
                 replicas: 5)
@@ -324,7 +328,7 @@ struct UpdateTests {
             name: "web", image: "x", mounts: [MountSpec(source: .volume("data"), target: "/data")])
         var two = one
         two.replicas = 2
-        let text = "warning: 3 replicas write volume data at the same time: databases lose data that way"
+        let text = "warning: 3 replicas write to volume data at the same time, which can corrupt a database"
         let commands = [
             ["app", "scale", "web", "3"], ["app", "update", "web", "--replicas", "3"],
             ["app", "deploy", "web", "--image", "x", "--volume", "data:/data", "--replicas", "3"],
@@ -361,7 +365,7 @@ struct UpdateTests {
         }
         #expect(sources(.volume("data")) { _ in } == ["volume data"])
         #expect(sources(.volume("data-{replica}")) { _ in } == [])
-        #expect(sources(.bind("/srv")) { _ in } == ["/srv of a node"])
+        #expect(sources(.bind("/srv")) { _ in } == ["host path /srv"])
         #expect(sources(.bind("/srv")) { $0.placement = Placement(maxReplicasPerNode: 1) } == [])
         #expect(
             sources(.bind("/srv")) {

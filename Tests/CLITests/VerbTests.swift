@@ -81,7 +81,7 @@ struct VerbTests {
         let going = FakeDaemon().on("GET /v1/volumes", .ok(volumes)).on("DELETE /v1/apps/web", .empty)
             .on("GET /v1/apps/web", .ok(Sample.app(of: one)), .problem(Problem(.notFound, "app `web` does not exist")))
         let deleted = await hivemind("app", "delete", "web", "--yes", daemon: going)
-        #expect(deleted.err.contains("its data stays in volumes data-1, data-2, data-10"), "\(deleted)")
+        #expect(deleted.err.contains("data is kept in volumes data-1, data-2, data-10"), "\(deleted)")
     }
 
     @Test(arguments: [

@@ -75,6 +75,40 @@ import Testing
         #expect(deleting.status == .deleting && deleting.reason == stuck.reason)
     }
 
+    @Test func `a completed replica is counted, and the watch starts when every other one is ready`() throws {
+        let state = try StateMachine(path: nil), key = ObjectKey(name: "shop")
+        let now = Timestamp(milliseconds: 1_700_000_000_000)
+        var index: UInt64 = 0
+        func apply(_ change: Change) throws {
+            index += 1
+            _ = try state.apply([StateMachine.Input(index: index, term: 1, command: Command(at: now, change: change))])
+        }
+        func picture() throws -> AppPicture { try #require(try state.read { try AppPicture($0, key) }) }
+        let subnet = try #require(IPv4Subnet("10.210.0.0/24"))
+        try apply(
+            .putNode(
+                NodeRow(
+                    id: "n1", name: "n1", member: 1, address: "10.0.0.1", subnet: subnet, cpuMillis: 1000,
+                    memoryBytes: 1 << 30, version: "1")))
+        let services = [ServiceSpec(name: "web", image: "web"), ServiceSpec(name: "setup", image: "web", restart: .no)]
+        try apply(.putApp(PutApp(spec: AppSpec(key: key, services: services))))
+        let web = NewTask(id: "t1", app: key, service: "web", generation: 1, node: "n1", address: subnet[2])
+        let setup = NewTask(id: "t2", app: key, service: "setup", generation: 1, node: "n1", address: subnet[3])
+        try apply(.assignTasks(AssignTasks(tasks: [web, setup])))
+        try apply(.recordTasks(RecordTasks(reports: [TaskReport(task: "t2", status: TaskStatus(state: .stopped))])))
+        #expect(Rollout.remainingWatch(try picture(), now: now) == nil)
+
+        let status = TaskStatus(state: .running, ready: true, pid: 7, restarts: 0, startedAt: now)
+        try apply(.recordTasks(RecordTasks(reports: [TaskReport(task: "t1", status: status)])))
+        var serving = try picture()
+        #expect(Rollout.remainingWatch(serving, now: now + 3_000) == 7_000)
+        serving.minHealthyMilliseconds = 60_000
+        #expect(Rollout.remainingWatch(serving, now: now + 3_000) == 57_000)
+        let counts = Views.app(serving, placement: nil, now: now).replicas
+        #expect(counts == ReplicaCounts(desired: 2, running: 1, ready: 1, completed: 1))
+        #expect(counts.summary == "1 of 1 ready, 1 completed")
+    }
+
     @Test func `a rollback names the secrets, host paths and routes that it did not restore`() throws {
         var wanted = ServiceSpec(name: "web", image: "web")
         wanted.secrets = ["db", "shop.key", "shop.same"].map { FileSpec(name: $0, target: "/\($0)", version: 1) }

@@ -81,7 +81,7 @@ extension BlackBox {
             try await withSharedNode("files") { daemon, registry in
                 let image = try await registry.push(.owner)
                 let deployed = try await daemon.cli("app", "deploy", "db", "--image", image).checked()
-                #expect(deployed.stderr.contains("`/data` is kept in volume `db-data`"), "\(deployed)")
+                #expect(deployed.stderr.contains("`/data` is stored in volume `db-data`"), "\(deployed)")
                 let first = try await daemon.waitRunning("db", 1)[0]
                 try await daemon.inContainer(first, "sh", "-c", "echo kept >/tmp/own; echo kept >/data/own").checked()
                 try await Shell.run(["kill", "-9", "\(first.pid)"]).checked()
@@ -102,7 +102,7 @@ extension BlackBox {
                 #expect(other.stderr.contains("app `db` also writes to volume `db-data`"), "\(other)")
                 try await daemon.delete("db2")
                 let deleted = try await daemon.cli("app", "delete", "db", "--yes").checked()
-                #expect(deleted.stderr.contains("its data stays in volume db-data"), "\(deleted)")
+                #expect(deleted.stderr.contains("data is kept in volume db-data"), "\(deleted)")
 
                 // Well for a moment each time is not well.
                 let good = try await registry.push(.sleeper)

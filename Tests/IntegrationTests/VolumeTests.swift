@@ -110,7 +110,7 @@ extension BlackBox {
                     }
                 }
                 let three = try await daemon.cli(deploy).checked()
-                #expect(!three.stderr.contains("lose data"), "\(three)")
+                #expect(!three.stderr.contains("corrupt a database"), "\(three)")
                 try await check(3)
                 let down = try await daemon.cli("app", "scale", "db", "1").checked()
                 #expect(down.stderr.contains("volumes data-2, data-3 stay"), "\(down)")
@@ -125,7 +125,7 @@ extension BlackBox {
                     #expect(files == "\(replica)\nown", "nobody else was there")
                 }
                 let deleted = try await daemon.cli("app", "delete", "db", "--yes").checked()
-                #expect(deleted.stderr.contains("its data stays in volumes data-1, data-2, data-3"), "\(deleted)")
+                #expect(deleted.stderr.contains("data is kept in volumes data-1, data-2, data-3"), "\(deleted)")
             }
         }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import DaemonSupport
 package import Model
 internal import NodeAgent
 internal import Orchestrator
