@@ -25,7 +25,8 @@ REJECTED = {
     r"pass(?:es|ed)? over": "`skip` or `ignore`",
     r"web pages?": "`web UI`",
     r"(?:lie|lies|lay|stands?) (?:in|on|below|there)": "`is stored in` or `appears in`",
-    r"leads? (?:to|nowhere)": "`routes to`, `resolves to` or `points to`",
+    # Released tables have the heading LEADS TO.
+    r"(?!(?-i:LEADS))leads? (?:to|nowhere)": "`routes to`, `resolves to` or `points to`",
     r"in vain": "`failed`",
     r"looks? after": "`manage` or `acknowledge`",
     r"mend(?:s|ed)?": "`repair`",
@@ -36,7 +37,7 @@ REJECTED = {
     r"rights": "`permissions`",
     r"packed": "`compressed`",
     r"(?:is|are|was|were|falls?|fell|been) silent": "`unreachable` or `not responding`",
-    r"(?<!certificate )(?<!certification )authorit(?:y|ies)": "`certificate authority` or `CA`",
+    r"(?<!certificate )(?<!route )authorit(?:y|ies)": "`certificate authority` or `CA`",
 }
 PATTERN = re.compile("|".join(rf"(?<![\w./:-])({words})(?![\w/=-]|\.\w)" for words in REJECTED), re.IGNORECASE)
 ADVICE = list(REJECTED.values())
