@@ -65,7 +65,8 @@ public struct JoinToken: Hashable, Sendable, CustomStringConvertible, CustomRefl
         }
         guard body.first == Self.format else {
             throw Problem(
-                .badRequest, "the join token has format \(body.first ?? 0), but this build reads format \(Self.format)",
+                .badRequest,
+                "the join token has format \(body.first ?? 0), but this version reads format \(Self.format)",
                 hint: "install the version that the cluster runs")
         }
         var rest = body.dropFirst()

@@ -118,7 +118,7 @@ struct DailyVerbTests {
         let several = Sample.app(of: ServiceSpec(name: "db", image: "x"), ServiceSpec(name: "web", image: "x"))
         let daemon = FakeDaemon().on("POST /v1/apps/web/rename", .ok(Sample.app("shop")), .ok(several))
         let result = await hivemind("rename", "web", "shop", daemon: daemon)
-        #expect(result.status == 0 && result.out == "app `web` is renamed to `shop`\n", "\(result)")
+        #expect(result.status == 0 && result.out == "app `web` renamed to `shop`\n", "\(result)")
         #expect(
             result.err.contains("until the app's next release") && !result.err.contains("DNS names of its services"))
         let more = await hivemind("app", "rename", "web", "shop", daemon: daemon)

@@ -70,7 +70,7 @@ import Testing
         #expect(await hivemind("service", "ls", "--external", "-o", "name", daemon: daemon).out == "pay\n")
         for verb in ["rm", "remove"] {
             let gone = await hivemind("service", verb, "pay", "--yes", daemon: daemon)
-            #expect(gone.out == "external service `pay` is deleted\n", "\(gone)")
+            #expect(gone.out == "external service `pay` deleted\n", "\(gone)")
         }
     }
 }

@@ -97,7 +97,8 @@ package struct ServiceOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Restart policy for a container that exits (default always; no restart for `run` and jobs).",
+            "Restart policy for a container that exits (default: always, except for `run` and jobs, which are not "
+                + "restarted).",
             valueName: "policy"))
     package var restart: RestartPolicy?
 
@@ -135,7 +136,8 @@ package struct ServiceOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Signal that stops the container, by name or number (default the image's).", valueName: "signal"))
+            "Signal that stops the container, by name or number (default: the image's stop signal).",
+            valueName: "signal"))
     package var stopSignal: String?
 
     @Option(

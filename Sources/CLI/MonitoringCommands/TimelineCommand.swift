@@ -31,7 +31,7 @@ package struct TimelineCommand: AsyncParsableCommand {
     var at: String?
     @Option(
         name: [.customShort("n"), .long],
-        help: ArgumentHelp("Maximum number of events to show; the newest are kept.", valueName: "n"))
+        help: ArgumentHelp("Show at most this many of the most recent events.", valueName: "n"))
     package var limit: Int = 200
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") package var read: ReadOption

@@ -113,7 +113,7 @@ package struct UpdateOptions: ParsableArguments {
         let hint = "run it through a shell: \(name) \"sh -c '…'\""
         let split: CommandText.Words
         do throws(CommandText.Failure) { split = try CommandText.split(text) } catch {
-            let what = error == .bracket ? "an unquoted bracket" : "an unclosed quote"
+            let what = error == .bracket ? "an unquoted parenthesis" : "an unclosed quote"
             throw .usage("\(name) has \(what), and the command is not run by a shell", hint: hint)
         }
         guard split.dropped.isEmpty else {

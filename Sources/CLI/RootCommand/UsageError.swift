@@ -59,7 +59,7 @@ enum UsageError {
         if isStranger, message.contains("'--dry-run'") {
             let verb = path.map { $0._commandName }.joined(separator: " ")
             return .usage(
-                "`\(verb)` does not support --dry-run: nothing was done",
+                "`\(verb)` does not support --dry-run: nothing was changed",
                 hint: "the command is read-only, or its effect cannot be simulated; \(help)")
         }
         let ends: [any ParsableCommand.Type] = [

@@ -74,7 +74,8 @@ extension NodeBackend {
             let slots = JobQueue.slots(try state.nodes())
             let stuck = try state.jobsWithoutTask().count
             if stuck > 0, try state.runningJobCount() - stuck < slots {
-                return Reason(.waiting, "waiting for a node with enough free resources, as are other jobs")
+                return Reason(
+                    .waiting, "waiting for a node with enough free resources; other jobs are also waiting for one")
             }
             return Reason(
                 .waiting,

@@ -235,7 +235,7 @@ package struct Autoscaler: Service {
         backend.record(
             Act(
                 at: Clock.now(), actor: "autoscale",
-                what: "stay at \(subject.most) of \(plural(wanted, "replica")): quota reached", kind: "app",
+                what: "scaling limited to \(subject.most) of \(plural(wanted, "replica")): quota reached", kind: "app",
                 namespace: row.app.namespace, name: row.app.name))
         log.notice(
             "autoscaling is limited by a quota",

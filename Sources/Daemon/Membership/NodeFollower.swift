@@ -228,7 +228,9 @@ package final class NodeFollower: Service {
                     removed: known.removed,
                     members: Set(known.membership.members))
             } catch {
-                log.warning("removed nodes stay connected until the next change", metadata: ["error": "\(error)"])
+                log.warning(
+                    "cannot update the peer list; removed nodes stay connected until the next change",
+                    metadata: ["error": "\(error)"])
             }
         }
     }

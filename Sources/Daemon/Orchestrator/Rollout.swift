@@ -357,7 +357,7 @@ public struct Rollout: Sendable {
         }
         return replicas.old.contains { picture.moving.contains($0.id) }
             ? Reason(.replaced, "moved to another node to spread the service more evenly")
-            : Reason(.replaced, "another task has its replica number")
+            : Reason(.replaced, "replaced by another task with the same replica number")
     }
 
     /// Tasks of the present release that others are to take the place of: on nodes that are to be empty, on worse ones than

@@ -105,21 +105,21 @@ public struct BackupCheck {
         guard format.format == BackupHead.format else {
             throw Problem(
                 .conflict,
-                "\(name) has format \(format.format), but this build (\(BuildInfo.version)) reads format "
+                "\(name) has format \(format.format), but this version (\(BuildInfo.version)) reads format "
                     + "\(BackupHead.format)",
                 hint: "install the version that wrote it\(format.version.map { ": \($0)" } ?? "")")
         }
         guard let decoded = try? JSON.decode(BackupHead.self, from: head) else { throw Self.damaged(name) }
         guard let manifest = Self.manifest(head) else {
             throw Problem(
-                .conflict, "this build cannot read the snapshot manifest in \(name)",
+                .conflict, "this version cannot read the snapshot manifest in \(name)",
                 hint: "install the version that wrote it: \(decoded.version)")
         }
         guard acceptsAnySchema || FeatureLevel(rawValue: manifest.schemaVersion) != nil else {
             let schemas = "\(FeatureLevel.first.rawValue) to \(FeatureLevel.newest.rawValue)"
             throw Problem(
                 .conflict,
-                "the state in \(name) has schema \(manifest.schemaVersion), but this build reads schemas \(schemas)",
+                "the state in \(name) has schema \(manifest.schemaVersion), but this version reads schemas \(schemas)",
                 hint: "install the version that wrote it: \(decoded.version)")
         }
         guard total == offset + manifest.bytes + UInt64(BackupFile.sumBytes) else { throw Self.damaged(name) }

@@ -57,7 +57,8 @@ struct AppAutoscale: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Target value of the --command metric per replica.", valueName: "n"))
     var perReplica: Int?
     @Option(
-        help: ArgumentHelp("Service in whose container --command runs (default the scaled service).", valueName: "name")
+        help: ArgumentHelp(
+            "Service in whose container --command runs (default: the scaled service).", valueName: "name")
     )
     var commandIn: String?
     @Option(
@@ -68,7 +69,7 @@ struct AppAutoscale: AsyncParsableCommand {
     var off = false
     @Option(
         help: ArgumentHelp(
-            "Service to autoscale (default the only service, or the one with the app's name).", valueName: "name"))
+            "Service to autoscale (default: the only service, or the one with the app's name).", valueName: "name"))
     var service: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption

@@ -89,13 +89,13 @@ package struct AppDelete: AsyncParsableCommand {
                     hint: "run `hivemind app ls\(output.context)` to see its progress")
             }
         }
-        let result = wait.isNotWaiting ? "is being deleted" : "is deleted"
+        let result = wait.isNotWaiting ? "is being deleted" : "deleted"
         try output.show(json: reply.body, names: [name]) { _ in "app `\(name)` \(result)\n" }
         // One that another app has stays.
         for volume in going where kept.contains(volume) {
             _ = try await client.send(VolumeAPI.delete, volume)
             kept.removeAll { $0 == volume }
-            output.note("volume `\(volume)` is deleted with all its data")
+            output.note("volume `\(volume)` deleted with all its data")
         }
         if !kept.isEmpty {
             output.note(

@@ -19,9 +19,9 @@ struct AppDiff: AsyncParsableCommand {
             """)
 
     @OptionGroup var app: AppNameArgument
-    @Option(help: ArgumentHelp("Release to compare from (default the release before --to).", valueName: "n"))
+    @Option(help: ArgumentHelp("Release to compare from (default: the release before --to).", valueName: "n"))
     var release: Int?
-    @Option(help: ArgumentHelp("Release to compare to (default the current release).", valueName: "n"))
+    @Option(help: ArgumentHelp("Release to compare to (default: the current release).", valueName: "n"))
     var to: Int?
     @Flag(help: "Show the values of environment variables.") var showEnv = false
     @OptionGroup(title: "Common") var global: GlobalOptions

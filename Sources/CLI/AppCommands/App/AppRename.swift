@@ -33,7 +33,7 @@ package struct AppRename: AsyncParsableCommand {
         let client = global.client(namespace: scope.namespace)
         let name = try await AppWords.app(name, client)
         let answer = try await client.call(AppAPI.rename, name, body: RenameRequest(name: newName))
-        try output.show(json: answer.body, names: [newName]) { _ in "app `\(name)` is renamed to `\(newName)`\n" }
+        try output.show(json: answer.body, names: [newName]) { _ in "app `\(name)` renamed to `\(newName)`\n" }
         guard name != newName else { return }
         output.note(
             "the old name `\(name)` resolves only until the app's next release: switch clients to `\(newName)` "

@@ -24,7 +24,7 @@ struct AppScale: AsyncParsableCommand {
     var replicas: Int?
     @Option(
         help: ArgumentHelp(
-            "Service to scale, same as APP/SERVICE (default the only service, or the one with the app's name).",
+            "Service to scale, same as APP/SERVICE (default: the only service, or the one with the app's name).",
             valueName: "name"
         ))
     var service: String?

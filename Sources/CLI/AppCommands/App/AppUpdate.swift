@@ -28,7 +28,7 @@ struct AppUpdate: AsyncParsableCommand {
     @Option(
         name: .customLong("service"),
         help: ArgumentHelp(
-            "Service to update (default the only service, or the one with the app's name).", valueName: "name"))
+            "Service to update (default: the only service, or the one with the app's name).", valueName: "name"))
     var serviceName: String?
     @OptionGroup(title: "Service options") var service: ServiceOptions
     @OptionGroup(visibility: .hidden) var docker: DockerOptions

@@ -117,7 +117,7 @@ struct KubeWays: Sendable {
             for policy in wanted {
                 guard let old = known.first(where: { $0.name == policy.name }) else {
                     try await put(policy, as: policy.name)
-                    tell("network policy `\(policy.name)` is created")
+                    tell("network policy `\(policy.name)` created")
                     continue
                 }
                 guard !Self.isSame(old, policy) else {
@@ -130,7 +130,7 @@ struct KubeWays: Sendable {
                 try await remove(policy.name, namespace)
                 try await put(policy, as: policy.name)
                 try await remove(keeper, namespace)
-                tell("network policy `\(policy.name)` is updated")
+                tell("network policy `\(policy.name)` updated")
             }
             let apps = Set(wanted.map(\.spec.to.app))
             for other in known.filter({ other in
@@ -161,7 +161,7 @@ struct KubeWays: Sendable {
             for limit in wanted {
                 guard let old = known.first(where: { $0.name == limit.name }) else {
                     try await put(limit, as: limit.name)
-                    tell("network policy `\(limit.name)` is created")
+                    tell("network policy `\(limit.name)` created")
                     continue
                 }
                 guard old.from != limit.spec.from.description || old.to != limit.spec.to.map(\.description) else {
@@ -174,7 +174,7 @@ struct KubeWays: Sendable {
                 try await remove(limit.name, namespace)
                 try await put(limit, as: limit.name)
                 try await remove(keeper, namespace)
-                tell("network policy `\(limit.name)` is updated")
+                tell("network policy `\(limit.name)` updated")
             }
         }
         for namespace in plan.egressClosed {

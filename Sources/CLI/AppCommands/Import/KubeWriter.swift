@@ -36,7 +36,7 @@ struct KubeWriter: Sendable {
         for file in plan.files {
             let isFirst = try await uploads.comesFirst(file.file, in: file.namespace, client(file.namespace))
             if isFirst { try await file.file.put(client(file.namespace)) }
-            tell("\(file.file.kind.rawValue) `\(file.file.name)` is written\(isFirst ? "" : " with its app")")
+            tell("\(file.file.kind.rawValue) `\(file.file.name)` written\(isFirst ? "" : " with its app")")
         }
         try await ways.putExternals(plan)
         // An app is guarded from its first moment.
@@ -179,7 +179,7 @@ struct KubeWriter: Sendable {
             let made: Answer<JobView> = try await LoginHandover(client: client, terminal: terminal).retrying {
                 try await client.call(JobAPI.create, body: body, timeout: .seconds(300))
             }
-            tell("job `\(made.value.id)` is started")
+            tell("job `\(made.value.id)` started")
         }
     }
 

@@ -65,7 +65,7 @@ struct AppRun: AsyncParsableCommand {
     var build = false
     @Option(
         help: ArgumentHelp(
-            "App name for the one-off container (default derived from the service name).", valueName: "name"))
+            "App name for the one-off container (default: derived from the service name).", valueName: "name"))
     var name: String?
     /// As it is anyway.
     @Flag(name: [.customShort("i"), .long], help: .hidden) var interactive = false

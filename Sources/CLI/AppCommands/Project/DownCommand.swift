@@ -101,7 +101,7 @@ package struct DownCommand: AsyncParsableCommand {
         for file in plan.files + plan.unreadFiles + dropped where file.name.hasPrefix("\(plan.app).") {
             _ = try await file.remove(client)
         }
-        if let reply { try output.show(json: reply.body, names: [plan.app]) { _ in "app `\(plan.app)` is deleted\n" } }
+        if let reply { try output.show(json: reply.body, names: [plan.app]) { _ in "app `\(plan.app)` deleted\n" } }
         let unchosen = Set(project.leftOut.map { ObjectName.make($0) })
         let along = (current?.services ?? []).map(\.name).filter { unchosen.contains($0) }
         if !along.isEmpty {

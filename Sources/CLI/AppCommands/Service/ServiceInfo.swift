@@ -13,7 +13,7 @@ struct ServiceInfo: AsyncParsableCommand {
 
     @OptionGroup var services: NamesArgument
     @Option(
-        help: ArgumentHelp("App that the service belongs to (default the app with the same name).", valueName: "name"))
+        help: ArgumentHelp("App that the service belongs to (default: the app with the same name).", valueName: "name"))
     var app: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var read: ReadOption

@@ -31,7 +31,7 @@ struct ServiceRemove: AsyncParsableCommand {
         try output.terminal.confirm("delete \(kind) \(EachOf.list(names))", yes: yes)
         try await EachOf.run(names) { name in
             let reply = try await client.send(ExternalServiceAPI.delete, name)
-            try output.show(json: reply.body, names: [name]) { _ in "external service `\(name)` is deleted\n" }
+            try output.show(json: reply.body, names: [name]) { _ in "external service `\(name)` deleted\n" }
         }
         output.next("service ls")
     }

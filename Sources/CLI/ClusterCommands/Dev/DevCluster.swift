@@ -34,7 +34,7 @@ struct DevCluster: Codable {
         -> DevCluster
     {
         guard (1...nodesMax).contains(count) else {
-            throw .usage("a dev cluster must have 1 to \(nodesMax) nodes", hint: "use, for example, --nodes 3")
+            throw .usage("a dev cluster must have 1 to \(nodesMax) nodes", hint: "use a value such as --nodes 3")
         }
         guard directory.hasPrefix("/"), directory.utf8.count <= 70 else {
             throw .usage(

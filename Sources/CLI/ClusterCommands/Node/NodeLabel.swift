@@ -32,7 +32,7 @@ struct NodeLabel: AsyncParsableCommand {
                 wanted[String(text.dropLast())] = .some(nil)
             } else {
                 throw CLIError.usage(
-                    "invalid label `\(text)`: expected name=value or name-", hint: "use, for example, zone=a")
+                    "invalid label `\(text)`: expected name=value or name-", hint: "use a label such as zone=a")
             }
         }
         let view = try await global.client().call(NodeAPI.patch, name, body: NodePatch(labels: wanted))

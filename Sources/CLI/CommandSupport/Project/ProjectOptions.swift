@@ -12,9 +12,9 @@ extension ArgumentHelp {
     package static let projectVariables = ArgumentHelp(
         "Read variables from this file instead of .env; repeatable.", valueName: "file")
     package static let projectProfile = ArgumentHelp("Enable a Compose profile; repeatable.", valueName: "name")
-    package static let projectName = ArgumentHelp("Name of the app (default the directory name).", valueName: "name")
+    package static let projectName = ArgumentHelp("Name of the app (default: the directory name).", valueName: "name")
     package static let projectDirectory = ArgumentHelp(
-        "Base directory for relative paths (default the directory of the first Compose file).", valueName: "directory")
+        "Base directory for relative paths (default: the directory of the first Compose file).", valueName: "directory")
 }
 
 /// Which Compose file is meant, in the words of `docker compose`.
@@ -32,7 +32,7 @@ package struct ProjectOptions: ParsableArguments {
     @Option(help: .projectDirectory, completion: .directory) package var projectDirectory: String?
 
     @Argument(
-        help: "Directory of the Compose file (default the current directory or a parent).", completion: .directory)
+        help: "Directory of the Compose file (default: the current directory or a parent).", completion: .directory)
     package var directory: String?
 
     package init() {}

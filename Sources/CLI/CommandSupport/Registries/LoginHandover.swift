@@ -49,11 +49,11 @@ package struct LoginHandover: Sendable {
                 // Some registries answer "denied" for an image that does not exist: the login is not needed after all.
                 do {
                     _ = try await client.send(RegistryAPI.delete, registry)
-                    terminal.note("the login did not help and was removed from the cluster")
+                    terminal.note("the login did not grant access to the image and was removed from the cluster")
                 } catch let kept as CLIError {
                     terminal.note(
-                        "warning: the login did not help and cannot be removed from the cluster: "
-                            + "\(kept.message.printable)")
+                        "warning: the login did not grant access to the image and cannot be removed from the "
+                            + "cluster: \(kept.message.printable)")
                 }
                 throw error
             }

@@ -17,8 +17,8 @@ struct JobRun: AsyncParsableCommand {
 
             With --replicas, the job runs several copies, and all of them must succeed.
             HIVEMIND_REPLICA holds the number of each copy, starting at 1. A job reports
-            progress by printing a line such as `::progress 42 words`, and a result for
-            `hivemind job result` by printing `::result TEXT`.
+            progress by printing a line such as `::progress 42 loading` (42 percent done),
+            and a result for `hivemind job result` by printing `::result TEXT`.
 
             Examples:
               hivemind job run migrate --image shop:1.4 -- ./manage.py migrate
@@ -30,7 +30,7 @@ struct JobRun: AsyncParsableCommand {
     @OptionGroup(title: "Job options") var options: JobOptions
     @Option(help: ArgumentHelp("Start only after the job with this ID has completed; repeatable.", valueName: "id"))
     var after: [String] = []
-    @Option(help: ArgumentHelp("When to pull the image (default missing).", valueName: "when"))
+    @Option(help: ArgumentHelp("When to pull the image (default: missing).", valueName: "when"))
     var pull: PullPolicy?
     @OptionGroup(title: "Service options") var service: ServiceOptions
     @OptionGroup(visibility: .hidden) var docker: DockerOptions

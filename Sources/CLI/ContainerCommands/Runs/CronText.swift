@@ -82,7 +82,7 @@ enum CronText {
         block.add("next", cron.nextAt.map { "\(next(cron, now: now)), \($0)" } ?? next(cron, now: now))
         if let clock = ZoneClock.named(cron.zone, from: now) {
             let coming: String = times(of: cron.schedule, from: cron.nextAt, on: clock)
-            if !coming.isEmpty { block.add("next times", "\(coming) (\(cron.zone))") }
+            if !coming.isEmpty { block.add("next runs", "\(coming) (\(cron.zone))") }
         }
         block.add("last", cron.lastAt?.description)
         block.add("last job", cron.lastJob.map { "\($0) \(cron.lastState?.rawValue ?? "")" })

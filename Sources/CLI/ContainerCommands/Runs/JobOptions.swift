@@ -25,7 +25,8 @@ struct JobOptions: ParsableArguments {
     var borrow = false
     @Option(
         help: ArgumentHelp(
-            "File in the container whose last line reports the job's progress, such as `42 words`.", valueName: "path")
+            "File in the container whose last line reports the job's progress, as a percentage and a description, "
+                + "such as `42 loading`.", valueName: "path")
     )
     var progressFile: String?
     @OptionGroup var parameters: ParameterOption

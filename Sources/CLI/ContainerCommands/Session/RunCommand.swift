@@ -33,7 +33,7 @@ package struct RunCommand: AsyncParsableCommand {
     @Option(
         help: ArgumentHelp("Name of the app to create (default: generated from the image name).", valueName: "name"))
     package var name: String?
-    @Option(help: ArgumentHelp("When to pull the image (default always).", valueName: "when"))
+    @Option(help: ArgumentHelp("When to pull the image (default: always).", valueName: "when"))
     var pull: PullPolicy?
     @OptionGroup(title: "Service options") package var service: ServiceOptions
     @OptionGroup(visibility: .hidden) var docker: DockerOptions

@@ -11,8 +11,8 @@ struct AlertList: AsyncParsableCommand {
         discussion: """
             Alerts fire for apps that have too few replicas, crash repeatedly or run out of
             memory, and for unreachable nodes, disks that are filling up, expiring
-            certificates, schedules whose last job failed, and voters that the quorum
-            cannot afford to lose. `hivemind alert rule ls` lists all rules.
+            certificates, schedules whose last job failed, and a cluster that would lose
+            quorum if one more voter failed. `hivemind alert rule ls` lists all rules.
 
             Example:
               hivemind alert ls

@@ -19,8 +19,8 @@ struct AuditList: AsyncParsableCommand {
         discussion: """
             The audit log records every change made through the API or CLI, and every
             command run or file copied in a container. It keeps the last 20,000 entries, is
-            the same on every node, and cannot be edited. Many writes of the same kind
-            within one second are one entry.
+            the same on every node, and cannot be edited. Writes of the same kind within
+            one second may be combined into one entry.
 
             Example:
               hivemind audit ls --since 24h
@@ -30,7 +30,7 @@ struct AuditList: AsyncParsableCommand {
     var since: String?
     @Option(
         name: [.customShort("n"), .long],
-        help: ArgumentHelp("Maximum number of entries to show; the newest are kept.", valueName: "n"))
+        help: ArgumentHelp("Show at most this many of the most recent entries.", valueName: "n"))
     var limit: Int = 200
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions

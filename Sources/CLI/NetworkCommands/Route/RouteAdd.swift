@@ -173,7 +173,7 @@ package struct RouteAdd: AsyncParsableCommand {
             let parts = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
             guard parts.count == 2 else {
                 throw .usage(
-                    "invalid --header `\(text)`: expected NAME: VALUE", hint: "use, for example, 'X-Team: shop'")
+                    "invalid --header `\(text)`: expected NAME: VALUE", hint: "use a header such as 'X-Team: shop'")
             }
             let value = parts[1].drop { $0 == " " }
             spec.headers = (spec.headers ?? [:]).merging([String(parts[0]): String(value)]) { $1 }

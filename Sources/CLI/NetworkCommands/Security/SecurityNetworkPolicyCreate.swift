@@ -10,7 +10,7 @@ struct SecurityNetworkPolicyCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "create", abstract: "Create an ingress or egress network policy.",
         discussion: """
-            A policy lists who may connect to an app. Several policies for one app add up.
+            A policy lists who may connect to an app. Policies for one app are additive.
             The services of an app can connect to each other, unless a policy targets one
             of them with --to APP/SERVICE; then the other services must be listed too. If
             --to includes a container port, the listed callers can reach only that port.

@@ -12,9 +12,9 @@ struct ConfigSet: AsyncParsableCommand {
         discussion: """
             The contents come from an argument, a file or standard input.
 
-            Apps that use the config as a file or environment variable are updated
-            immediately, one task at a time. If an app becomes unhealthy, it rolls back to
-            the previous version and the command exits with code 8.
+            Apps that use the config are updated immediately, one task at a time. If an app
+            becomes unhealthy, it rolls back to the previous version and the command exits
+            with code 8.
 
             Every write gives the config a new version ID, which `config ls` shows. The ID
             increases with each write, but it is not a count of versions.

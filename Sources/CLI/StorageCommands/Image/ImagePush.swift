@@ -85,8 +85,8 @@ struct ImagePush: AsyncParsableCommand {
             do throws(CLIError) { verb.from = try ImageBuild.builder(terminal) } catch {
                 throw CLIError(
                     error.exit,
-                    "cannot push `\(image)`: it has no registry host, and docker, podman or buildah is not installed "
-                        + "on this machine",
+                    "cannot push `\(image)`: it has no registry host, and none of docker, podman and buildah is "
+                        + "installed on this machine",
                     hint: "push an archive instead; or, to push an image from the node to a registry: hivemind "
                         + "push \(image) HOST/NAME:TAG")
             }

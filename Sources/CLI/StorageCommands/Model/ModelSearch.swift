@@ -27,7 +27,8 @@ struct ModelSearch: AsyncParsableCommand {
 
     func run() async throws {
         guard !query.isEmpty else {
-            throw CLIError.usage("no search term specified", hint: "run, for example, `hivemind model search qwen3`")
+            throw CLIError.usage(
+                "no search term specified", hint: "add a search term, as in `hivemind model search qwen3`")
         }
         guard (1...100).contains(limit ?? 20) else {
             throw CLIError.usage(

@@ -148,7 +148,7 @@ package enum AppSchema {
             [
                 Field(
                     "constraints", .list(.text(pattern: "(==|!=)"), most: Validation.constraintsMax),
-                    "Conditions that the node must all meet, such as node.labels.zone == eu."),
+                    "Constraints that the node must meet, such as node.labels.zone == eu."),
                 Field(
                     "spread", .list(.text(most: 63), most: Validation.spreadMax),
                     "Node labels across whose values the replicas are spread."),
@@ -414,7 +414,7 @@ package enum AppSchema {
         Field("network_of", .text(), "Another service of the app whose network this service shares."),
         Field(
             "facts", .map(words(ContainerFact.self)),
-            "Environment variables that are set from facts about the task once it is placed on a node."),
+            "Environment variables that are set from task or node metadata after the task is scheduled."),
         Field("host_processes", .flag, "Share the node's PID namespace."),
         Field(
             "log_size", .number(65536...10_737_418_240), "Maximum log size of a container in bytes. Default: 30 MiB."),

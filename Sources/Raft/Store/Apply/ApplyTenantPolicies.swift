@@ -89,15 +89,15 @@ extension StateView {
         return policy.map {
             Problem(
                 .forbidden,
-                "an administrator's egress policy `\($0.key.name)` allows calls to `\(service.name)`, "
-                    + "so a token that is bound to namespace `\(service.namespace)` cannot set its address",
+                "an administrator's egress policy `\($0.key.name)` allows calls to `\(service.name)`, so a token "
+                    + "that is limited to namespace `\(service.namespace)` cannot set its address",
                 hint: Applier.askAdministrator)
         }
     }
 }
 
 extension Applier {
-    fileprivate static let askAdministrator = "ask an operator who is not bound to a namespace to change it"
+    fileprivate static let askAdministrator = "ask an operator who is not limited to a namespace to change it"
 
     func changeTenantPolicy(_ change: TenantPolicyChange) throws -> Applied.Outcome {
         let level = try StateMachine.level(db)
@@ -181,7 +181,8 @@ extension Applier {
     private static func refused(_ rule: String, _ action: String) -> Applied.Outcome {
         .refused(
             Problem(
-                .forbidden, "an administrator set \(rule), so a token that is bound to the namespace cannot \(action)",
+                .forbidden,
+                "an administrator set \(rule), so a token that is limited to the namespace cannot \(action)",
                 hint: askAdministrator))
     }
 
