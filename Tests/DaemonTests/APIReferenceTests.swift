@@ -12,7 +12,7 @@ import Testing
     private struct Row: Hashable, Comparable, CustomStringConvertible {
         /// What stands in a path for a name counts, what it is called does not.
         var path: String
-        /// The role it takes, or `anybody`.
+        /// The role it takes, or `anyone`.
         var who: String
 
         var description: String { "\(path): \(who)" }
@@ -38,7 +38,7 @@ import Testing
             }
             return Row(
                 path: "\(route.method.rawValue) \(parts.isEmpty ? "/" : parts.joined())",
-                who: route.isPublic ? "anybody" : Authorization.need(route.verb, route.kind).role.rawValue)
+                who: route.isPublic ? "anyone" : Authorization.need(route.verb, route.kind).role.rawValue)
         }
         #expect(documented.sorted() == served.sorted())
     }
