@@ -68,7 +68,7 @@ extension BlackBox {
         @Test(arguments: [
             "README.md", "docs/how-to/back-up-a-volume.md",
             "docs/how-to/coming-from-docker.md", "docs/how-to/give-secrets-to-apps.md",
-            "docs/how-to/serve-a-domain.md",
+            "docs/how-to/serve-a-domain.md", "docs/how-to/autoscaling.md",
             "docs/how-to/bring-a-compose-file.md", "docs/how-to/run-jobs.md",
             "docs/how-to/watch-what-apps-use.md", "docs/how-to/share-a-cluster.md",
             "docs/how-to/bring-kubernetes-manifests.md",
@@ -186,13 +186,14 @@ extension BlackBox {
         }
 
         @Test func `every command about placing apps works, and what is drained or uneven moves`() async throws {
-            let document = try Document("docs/how-to/place-apps-on-nodes.md")
-            try #require(document.script.contains("hivemind app rebalance"))
+            let pages = ["place-apps-on-nodes", "resource-limits", "persistent-volumes"]
+            let script = try pages.map { try Document("docs/how-to/\($0).md").script }.joined()
+            try #require(script.contains("hivemind app rebalance") && script.contains("data-{replica}"))
             try await withDevCluster("placing", nodes: 3, runtime: "simulated") { cluster in
                 let node = cluster.nodes[0]
                 let programs = Repository.binary.split(separator: "/").dropLast().joined(separator: "/")
                 let output = try await Shell.run(
-                    ["bash", "-euxo", "pipefail", "-c", "PATH=/\(programs):$PATH\n" + document.script],
+                    ["bash", "-euxo", "pipefail", "-c", "PATH=/\(programs):$PATH\n" + script],
                     environment: ["HIVEMIND_SOCKET": node.socket], directory: cluster.directory.path,
                     timeout: .seconds(180))
                 #expect(output.succeeded, "\(output.stderr)\n\(output.stdout)")
