@@ -1,0 +1,86 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A user who searches the manual for a common term must find it at the top of its page or in a heading."""
+
+import re
+import unittest
+
+import planted
+
+# Pages below docs/, and the terms that must find them.
+TERMS = {
+    "explanation/concepts": ["concept", "task", "replica", "release", "Swarm", "Nomad"],
+    "explanation/security": ["threat model", "audit log"],
+    "how-to/autoscaling": ["autoscaling", "scale to zero"],
+    "how-to/back-up-a-volume": ["backup", "restore", "S3", "restic"],
+    "how-to/back-up-and-restore": ["cluster backup"],
+    "how-to/bring-a-compose-file": ["Docker Compose", "dry run"],
+    "how-to/bring-in-a-release": ["rolling update", "zero downtime", "canary", "blue-green", "rollback", "migration"],
+    "how-to/bring-kubernetes-manifests": ["Kubernetes", "kubectl"],
+    "how-to/coming-from-docker": ["Docker command", "exec"],
+    "how-to/environment-variables": ["environment variable"],
+    "how-to/find-out-why-a-deploy-failed": ["troubleshoot", "exit code"],
+    "how-to/form-a-cluster": ["create a cluster", "join", "encrypt"],
+    "how-to/give-secrets-to-apps": ["secret", "config", "Vault"],
+    "how-to/high-availability": ["high availability", "failover", "quorum"],
+    "how-to/install-a-model": ["Hugging Face"],
+    "how-to/live-with-docker-and-firewalls": ["firewall", "ufw", "nftables"],
+    "how-to/logs": ["logs", "log rotation"],
+    "how-to/mount-nfs": ["NFS", "shared storage"],
+    "how-to/persistent-volumes": ["persistent volume", "storage"],
+    "how-to/place-apps-on-nodes": ["scheduling", "constraint", "GPU", "taint", "drain"],
+    "how-to/recover-a-lost-quorum": ["quorum loss"],
+    "how-to/remove-hivemind": ["uninstall"],
+    "how-to/resource-limits": ["resource limit", "CPU", "memory", "reservation"],
+    "how-to/rotate-certificates": ["certificate rotation"],
+    "how-to/run-a-node": ["install", "IPv6"],
+    "how-to/run-jobs": ["batch job", "cron job"],
+    "how-to/say-who-may-call-whom": ["network policy", "egress"],
+    "how-to/send-logs-and-alerts": ["alert", "notification", "webhook", "log forwarding", "OpenTelemetry"],
+    "how-to/serve-a-domain": ["ingress", "HTTPS", "TLS certificate", "Let's Encrypt", "reverse proxy", "access log"],
+    "how-to/serve-a-model": ["LLM", "inference", "OpenAI"],
+    "how-to/service-discovery": ["service discovery", "load balancing", "DNS", "published port"],
+    "how-to/share-a-cluster": ["namespace", "quota", "multi-tenancy"],
+    "how-to/tell-when-an-app-is-well": ["health check", "readiness", "liveness", "restart policy", "graceful shutdown"],
+    "how-to/upgrade": ["upgrade"],
+    "how-to/use-a-cluster-from-elsewhere": ["remote access", "API token", "RBAC"],
+    "how-to/use-a-private-registry": ["private registry", "mirror"],
+    "how-to/use-the-web-page": ["web UI", "dashboard"],
+    "how-to/watch-what-apps-use": ["metrics", "monitoring", "Prometheus", "Grafana"],
+    "reference/daemon": ["configuration file", "systemd"],
+    "reference/kubernetes": ["Helm"],
+    "reference/requirements": ["system requirements", "port", "kernel"],
+    "reference/routes": ["basic authentication"],
+    "tutorials/first-app": ["getting started"],
+}
+
+
+def prominent_text(markdown):
+    """The title, headings and first paragraph of a page, without code blocks and link targets."""
+    text = re.sub(r"^```.*?^```|\[|\]\([^)]*\)", "", markdown, flags=re.MULTILINE | re.DOTALL)
+    blocks = [" ".join(block.split()) for block in re.split(r"\n\n+", text) if block.strip()]
+    headings = [block for block in blocks if block.startswith("#")]
+    paragraphs = [block for block in blocks if not block.startswith(("#", "|"))]
+    return "\n".join(headings + paragraphs[:1])
+
+
+def finds(term, markdown):
+    """Whether a word of the prominent text starts with the term, so that `port` finds `ports` but not `import`."""
+    return re.search(rf"\b{re.escape(term)}", prominent_text(markdown), re.IGNORECASE) is not None
+
+
+class ManualSearch(unittest.TestCase):
+    def test_each_term_finds_its_page(self):
+        for page, terms in TERMS.items():
+            markdown = (planted.ROOT / f"docs/{page}.md").read_text(encoding="utf-8")
+            for term in terms:
+                with self.subTest(page=page, term=term):
+                    self.assertTrue(finds(term, markdown), "not in the title, a heading or the first paragraph")
+
+    def test_only_prominent_text_counts(self):
+        page = (
+            "# Import\n\n```sh\n# comment\n\ncode\n```\n\nFirst\n[words](target.md).\n\nSecond.\n\n## Health checks\n"
+        )
+        for term in ["import", "first words", "health check"]:
+            self.assertTrue(finds(term, page), term)
+        for term in ["port", "comment", "code", "target", "second"]:
+            self.assertFalse(finds(term, page), term)
