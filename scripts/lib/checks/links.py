@@ -10,7 +10,7 @@ from .tree import Tree, Violation
 
 def slug(heading: str) -> str:
     """The anchor that GitHub gives a heading."""
-    text = re.sub(r"[`*_]|\[([^]]*)\]\([^)]*\)", lambda match: match.group(1) or "", heading).strip().lower()
+    text = re.sub(r"[`*]|\[([^]]*)\]\([^)]*\)", lambda match: match.group(1) or "", heading).strip().lower()
     return re.sub(r"[^\w\- ]", "", text).replace(" ", "-")
 
 
