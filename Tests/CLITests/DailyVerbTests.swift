@@ -250,7 +250,7 @@ struct DailyVerbTests {
         let daemon = FakeDaemon().on("GET /v1/alert-rules", .ok(ItemList(items: [view], index: 1)))
             .on("PUT /v1/alert-rules/node_down", .ok(view))
         let list = await hivemind("alert", "rule", "ls", daemon: daemon)
-        for word in ["node_down", "off", "a node does not answer"] { #expect(list.out.contains(word), "\(list)") }
+        for word in ["node_down", "off", "a node is not responding"] { #expect(list.out.contains(word), "\(list)") }
         let off = await hivemind("alert", "rule", "disable", "node_down", daemon: daemon)
         #expect(off.out == "alert rule `node_down` disabled\n", "\(off)")
         guard case .bytes(let bytes)? = daemon.requests.last?.body else {

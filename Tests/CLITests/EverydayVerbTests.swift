@@ -127,7 +127,7 @@ struct EverydayVerbTests {
         #expect(DockerVerbs.translated(["prune", "--volumes"]) == ["system", "prune", "--volumes"])
         #expect(DockerVerbs.translated(["compose", "prune"]) == nil)
         let result = await hivemind("app", "logs", "web", "-f", "--previous")
-        #expect(result.status == 2 && result.err.contains("--previous has an end"), "\(result)")
+        #expect(result.status == 2 && result.err.contains("cannot be combined with --previous"), "\(result)")
     }
 
     @Test func `BuildKit is told the same in its own words`() {

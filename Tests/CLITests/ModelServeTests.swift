@@ -125,7 +125,7 @@ import Testing
         let files = ["a.yaml": Self.file.replacing("runtime: vllm", with: "runtime: llama.cpp\nfile: q5.gguf")]
         for (model, volume, word) in [
             (weights(.copying, "model-qwen"), APIReply.ok(Self.volume()), "model info qwen"),
-            (weights(.ready, "model-qwen"), .ok(Self.volume()), "it has q4.gguf"),
+            (weights(.ready, "model-qwen"), .ok(Self.volume()), "such as q4.gguf"),
             (weights(.ready, "model-qwen-1", "model-qwen-2"), .problem(Problem(.notFound, "no")), "qwen-{replica}"),
         ] {
             let daemon = DeployTests.daemon(Sample.rollout(.succeeded), isNew: true)

@@ -88,7 +88,8 @@ struct ParserTests {
         ("80-82:80-81", "do not match"), ("127.0.0.1:80-81", "do not match"), ("81-80", "not a valid port range"),
         ("-1:80", "not a valid port range"), ("1-65536", "not a valid port range"), ("0-1", "not a valid port range"),
         ("1-2-3", "not a valid port range"),
-        ("20000-22000:20000-22000/udp", "2001 ports, more than 200"), ("80-81/sctp", "neither tcp nor udp"),
+        ("20000-22000:20000-22000/udp", "2001 ports, more than the limit of 200"),
+        ("80-81/sctp", "neither tcp nor udp"),
         ("my-host:80:80", "not a valid IP address"), ("my-host:80-81:80-81", "not a valid IP address"),
     ])
     func `bad ranges of ports are refused with the cause`(text: String, cause: String) {
@@ -97,7 +98,7 @@ struct ParserTests {
 
     @Test func `a port for this machine alone gets told how to write it`() {
         let error = #expect(throws: CLIError.self) { try PortParser.port("localhost:8080:80") }
-        #expect(error?.hint == "write 127.0.0.1:8080:80")
+        #expect(error?.hint == "use 127.0.0.1:8080:80")
     }
 
     @Test(

@@ -31,7 +31,7 @@ struct PruneTests {
         for words in [["image", "prune", "--yes"], ["system", "prune", "--yes"]] {
             let result = await hivemind(words, daemon: daemon)
             #expect(result.status == 0 && result.out == "nothing was removed\n", "\(result)")
-            #expect(result.err.contains("image `docker.io/library/old:1` stays: it is being read"))
+            #expect(result.err.contains("image `docker.io/library/old:1` was not removed: it is being read"))
         }
         let dry = await hivemind("system", "prune", "--dry-run", daemon: daemon)
         #expect(dry.out.contains("3 MiB") && daemon.log.last == "GET /v1/system/prune", "\(dry)")

@@ -94,7 +94,8 @@ import Testing
         #expect(large.status == 1 && large.err.contains("512001 bytes, more than 512000"), "\(large)")
         // Of a file that is not read to its end the limit is named that holds, not that of reading.
         let endless = await hivemind("secret", "set", "db", "--file", "/dev/zero", daemon: daemon)
-        #expect(endless.status == 1 && endless.err.contains("longer than 500 KiB, the most a secret"), "\(endless)")
+        #expect(
+            endless.status == 1 && endless.err.contains("larger than 500 KiB, the limit for a secret"), "\(endless)")
         let config = await hivemind("config", "set", "site", "--file", "/dev/zero", daemon: daemon)
         #expect(config.err.contains("larger than 1 MiB, the limit for a config"), "\(config)")
         let long = String(repeating: "\n", count: 3 << 20)

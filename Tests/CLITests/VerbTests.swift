@@ -77,7 +77,7 @@ struct VerbTests {
             .on("GET /v1/apps/web", .ok(Sample.app(of: one)))
             .on("POST /v1/apps/web/scale", .ok(Sample.app(of: one), status: 202))
         let scaled = await hivemind("app", "scale", "web", "1", daemon: daemon)
-        #expect(scaled.status == 0 && scaled.err.contains("volumes data-2, data-10 stay,"), "\(scaled)")
+        #expect(scaled.status == 0 && scaled.err.contains("volumes data-2, data-10 are kept"), "\(scaled)")
         let going = FakeDaemon().on("GET /v1/volumes", .ok(volumes)).on("DELETE /v1/apps/web", .empty)
             .on("GET /v1/apps/web", .ok(Sample.app(of: one)), .problem(Problem(.notFound, "app `web` does not exist")))
         let deleted = await hivemind("app", "delete", "web", "--yes", daemon: going)

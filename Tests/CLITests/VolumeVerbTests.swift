@@ -18,7 +18,7 @@ struct VolumeVerbTests {
         let daemon = FakeDaemon().on("POST /v1/volumes/data/move", .ok(Self.move(.copying), status: 202))
             .on("GET /v1/volumes/data/move", .ok(Self.move(.starting)), .ok(Self.move(.done)))
         let result = await hivemind("volume", "move", "data", "--to", "beta", daemon: daemon)
-        #expect(result.status == 0 && result.out == "volume `data` is on `beta`\n", "\(result)")
+        #expect(result.status == 0 && result.out == "volume `data` moved to `beta`\n", "\(result)")
         #expect(result.err.contains("also moving `conf`") && result.err.contains("50 %"), "\(result.err)")
         #expect(result.err.contains("starting the apps on `beta`"))
     }

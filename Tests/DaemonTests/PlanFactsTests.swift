@@ -50,7 +50,7 @@ import Testing
     @Test func `a plan that does not hold any more names what is different`() throws {
         let id = try Self.facts().id
         let cases: [(PlanFacts, String)] = [
-            (try Self.facts(version: 9), "version 7, now 9"), (try Self.facts(version: 0), "the app was deleted"),
+            (try Self.facts(version: 9), "version ID 7, now 9"), (try Self.facts(version: 0), "the app was deleted"),
             (try Self.facts(image: "web:2"), "the requested services differ"),
             (try Self.facts(digest: "sha256:b"), "points to a different image"),
             (try Self.facts(config: 4), "a secret or config"),

@@ -49,7 +49,9 @@ extension BlackBox {
                     return tasks.allSatisfy { text.contains($0) }
                 }
                 try await cluster.kill9(third)
-                try await eventually("it says who is missing") { try seen().contains("note: node `node3`") }
+                try await eventually("it says who is missing") {
+                    try seen().contains("cannot get logs from node `node3`")
+                }
                 try await eventually("so do tables, with the rows of the others") {
                     try cluster.directory.read("stats.log").split(separator: "\n").contains { line in
                         let table = try JSONValue(parsing: String(line))

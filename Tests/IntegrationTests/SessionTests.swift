@@ -144,7 +144,7 @@ extension BlackBox {
             try await daemon.cli("volume", "backup", "kept", file, "--stop").checked()
             _ = try await run("rm /data/a; echo 2 >/data/b")
             let busy = try await daemon.cli("volume", "restore", "kept", file, "--yes")
-            #expect(busy.status == 7 && busy.stderr.contains("`keeper` is running and uses"), "\(busy)")
+            #expect(busy.status == 7 && busy.stderr.contains("is in use by running app `keeper`"), "\(busy)")
             let other = try await daemon.cli("volume", "restore", "kept", "/etc/passwd", "--yes", "--stop")
             #expect(other.status == 1 && other.stderr.contains("is not a tar file"), "\(other)")
             try await Shell.run(["sh", "-c", "head -c 700 \(file) >\(file).cut; gzip -k \(file)"]).checked()

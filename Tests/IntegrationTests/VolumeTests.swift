@@ -113,7 +113,7 @@ extension BlackBox {
                 #expect(!three.stderr.contains("corrupt a database"), "\(three)")
                 try await check(3)
                 let down = try await daemon.cli("app", "scale", "db", "1").checked()
-                #expect(down.stderr.contains("volumes data-2, data-3 stay"), "\(down)")
+                #expect(down.stderr.contains("volumes data-2, data-3 are kept"), "\(down)")
                 try await check(1)
                 try await daemon.cli("app", "scale", "db", "3").checked()
                 try await check(3)

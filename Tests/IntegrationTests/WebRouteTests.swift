@@ -231,6 +231,12 @@ extension BlackBox {
                         "python3", "-c", question, "\(daemon.dataDirectory)/web/control.sock"
                     ).stdout.contains("table: asked")
                 }
+                // An idle service has one replica before it sleeps. With several, the proxy does not hold requests.
+                try await daemon.cli("app", "scale", "shop", "1").checked()
+                try await eventually("the proxy holds requests") {
+                    try String(contentsOfFile: "\(daemon.dataDirectory)/web/haproxy.cfg", encoding: .utf8)
+                        .contains("retries 60")
+                }
                 try await daemon.cli("app", "scale", "shop", "0").checked()
                 #expect(try await daemon.cli("app", "ls").checked().stdout.contains("asleep"))
                 #expect(

@@ -12,7 +12,7 @@ package struct LogsCommand: AsyncParsableCommand {
         commandName: "logs", abstract: "Show container logs from any node.",
         discussion: """
             Lines from several tasks are merged by time and prefixed with the task. With
-            -f, output continues until Ctrl-C. With -o json, each line is one JSON document.
+            -f, output continues until Ctrl-C. With -o json, each line is a JSON document.
 
             Examples:
               hivemind logs web -f

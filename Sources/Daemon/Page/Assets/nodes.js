@@ -9,7 +9,7 @@ import { all, forget, isRead, keep, known, may, mayAll, need, one, renew, tasks 
 import { table } from './table.js';
 import { bytes, cores, nodeState, percent, plural, prose, state, taskState, when } from './words.js';
 
-export const nodeLink = node => `Recent events`;
+export const nodeLink = node => `#/nodes/${encodeURIComponent(node.name ?? node)}`;
 
 const change = async (node, body) => {
   keep('node', await ask('PATCH', at('nodes', node), { body }));
