@@ -234,7 +234,7 @@ extension BlackBox {
                 // An idle service has one replica before it sleeps. With several, the proxy does not hold requests.
                 try await daemon.cli("app", "scale", "shop", "1").checked()
                 try await eventually("the proxy holds requests") {
-                    try String(contentsOfFile: "\(daemon.dataDirectory)/web/haproxy.cfg", encoding: .utf8)
+                    try await daemon.node.run("cat", "\(daemon.dataDirectory)/web/haproxy.cfg").stdout
                         .contains("retries 60")
                 }
                 try await daemon.cli("app", "scale", "shop", "0").checked()
