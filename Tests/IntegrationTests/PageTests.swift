@@ -271,9 +271,10 @@ extension BlackBox {
                 }
             }
             _ = try await browser.run("location.hash = '#/nodes'")
+            // The previous list stays on the page until the next frame, so the link must be that of a node.
+            let link = "document.querySelector('.space > .row a[href^=\"#/nodes/\"]')"
             try await eventually("the node is listed") {
-                try await browser.run("(e => e ? (e.click(), true) : false)(document.querySelector('.space > .row a'))")
-                    .bool == true
+                try await browser.run("(e => e ? (e.click(), true) : false)(\(link))").bool == true
             }
             try await browser.click("drain")
             try await browser.click("confirm")

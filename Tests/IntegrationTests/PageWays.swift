@@ -181,7 +181,7 @@ extension BlackBox.Page {
                 ("settings", "settings-cluster", "30s", "change-cluster"),
                 ("settings/quotas", "settings-quotas", "shop", "new-quota"),
                 ("settings/logs", "settings-cluster", "30s", "tab-logs"),
-                ("alerts", "rule-clock_apart", "On", "turn-clock_apart"),
+                ("alerts", "rule-clock_apart", "Enabled", "turn-clock_apart"),
             ]
             for (place, mark, text, hidden) in offers {
                 try await go(place)
