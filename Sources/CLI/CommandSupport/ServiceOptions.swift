@@ -82,7 +82,7 @@ package struct ServiceOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Spread replicas over the values of this node label, with priority over zones; repeatable.",
+            "Spread replicas over the values of this node label first, then over zones; repeatable.",
             valueName: "label"))
     var spread: [String] = []
 

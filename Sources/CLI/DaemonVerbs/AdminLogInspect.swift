@@ -14,7 +14,7 @@ package struct AdminLogInspect: DaemonVerb {
               hivemind admin log inspect -o json
             """)
 
-    @Option(help: ArgumentHelp("Number of most recent records to list (default 0).", valueName: "n"))
+    @Option(help: ArgumentHelp("Number of most recent records to list.", valueName: "n"))
     package var records = 0
     @OptionGroup(title: "Common") package var options: OfflineOptions
 

@@ -14,7 +14,7 @@ package struct AdminStopContainers: DaemonVerb {
               sudo hivemind admin stop-containers --limit 5s
             """)
 
-    @Option(help: ArgumentHelp("Maximum time to wait for a container to stop (default 30s).", valueName: "time"))
+    @Option(help: ArgumentHelp("Maximum time to wait for a container to stop.", valueName: "time"))
     package var limit = "30s"
     @OptionGroup(title: "Common") package var options: OfflineOptions
 

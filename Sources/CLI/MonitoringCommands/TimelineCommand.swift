@@ -27,7 +27,8 @@ package struct TimelineCommand: AsyncParsableCommand {
     package var since: String?
     @Option(
         help: ArgumentHelp(
-            "Show events around this time: 03:10 (the most recent, in UTC) or an RFC 3339 time.", valueName: "time"))
+            "Show events around this time: 03:10 (UTC, within the last 24 hours) or an RFC 3339 time.",
+            valueName: "time"))
     var at: String?
     @Option(
         name: [.customShort("n"), .long],

@@ -11,8 +11,8 @@ package struct TopCommand: AsyncParsableCommand {
         commandName: "top", abstract: "List the processes running in a task.",
         discussion: """
             A target is APP, APP/SERVICE, APP.N (replica N) or a task ID. If several tasks
-            match, the first ready one is used. The image does not need `ps`. The default
-            is all tasks of the app in the current directory's Compose file.
+            match, the first ready one is used. The image does not need `ps`. Without a
+            target, shows all tasks of the app in the current directory's Compose file.
             Column names are the same as for ps:
             \(ProcessColumn.allCases.map(\.rawValue).joined(separator: ", ")).
 

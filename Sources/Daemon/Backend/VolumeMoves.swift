@@ -104,7 +104,8 @@ extension NodeBackend {
         let (row, nodes) = try await state.read { (try $0.volumeMove(of: key), try $0.nodes()) }
         guard let row else {
             throw Problem(
-                .notFound, "volume `\(key)` has not been moved", hint: "hivemind volume move \(key.name) --to NODE")
+                .notFound, "volume `\(key)` has no current or past move",
+                hint: "hivemind volume move \(key.name) --to NODE")
         }
         func name(_ id: NodeID) -> String { nodes.first { $0.id == id }?.name ?? id.raw }
         return VolumeMoveView(

@@ -75,7 +75,7 @@ package enum JobRoutes {
             Route(JobAPI.delete, dryRun: .supported) { request in
                 if let model = try InstallationRequest(request, backend).named() {
                     throw Problem(
-                        .conflict, "cannot delete an installation while its model exists",
+                        .conflict, "cannot delete the install job of a model while the model exists",
                         hint: "hivemind model rm \(model.name)")
                 }
                 return APIReply(.noContent, index: try await backend.removeJob(try request.key("job")))

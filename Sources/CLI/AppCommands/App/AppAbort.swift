@@ -8,9 +8,9 @@ struct AppAbort: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "abort", abstract: "Abort a rollout and roll back.",
         discussion: """
-            Returns all replicas to the previous release. Replicas that still run it are
-            not restarted. This also works after a blue-green switch, as long as the old
-            tasks are kept. After that, use `hivemind app rollback`.
+            Returns all replicas to the previous release. Replicas that were not updated
+            are not restarted. This also works after a blue-green switch, as long as the old
+            tasks are kept. Once they are gone, use `hivemind app rollback`.
 
             Example:
               hivemind app abort web

@@ -14,8 +14,8 @@ package struct AppRollback: AsyncParsableCommand {
             the current one. The rollback is a new release with the exact images of the old
             one, even if their tags have moved. It restores the files, configs and secrets
             that `up` or `import` deployed with that release. Replica counts, volumes and
-            routes are not changed. Neither are other secrets and configs, unless they are
-            the only difference. Waits for the rollout and uses the same exit codes as
+            routes are not changed. Other secrets and configs are restored only if nothing
+            else differs. Waits for the rollout and uses the same exit codes as
             `hivemind app deploy`.
 
             Examples:

@@ -25,8 +25,8 @@ struct ClusterInit: AsyncParsableCommand {
     @Flag(
         inversion: .prefixedNo,
         help: """
-            Enable or disable encryption of container traffic between nodes. The command fails if the choice \
-            cannot be applied.
+            Enable or disable encryption of container traffic between nodes. The command fails if this \
+            setting cannot be applied.
             """)
     var encrypt: Bool?
     @OptionGroup var address: AdvertiseOptions

@@ -29,8 +29,8 @@ struct NodeDrain: AsyncParsableCommand {
     @Flag(
         help:
             """
-            Also move the volumes that keep tasks on the node. Each app is down while it stops, its last \
-            changes are copied and it restarts.
+            Also move the volumes that keep tasks on the node. Each app is down during the switch: it stops, \
+            its last changes are copied, and it restarts.
             """
     )
     var moveVolumes = false

@@ -20,8 +20,8 @@ struct QuotaSet: AsyncParsableCommand {
             limit. While a CPU or memory quota is set, a service that has neither a
             reservation nor a limit is rejected.
 
-            Stored objects have default limits in every namespace that has a quota or a
-            namespace token with write access.
+            The default limits under STORED OBJECTS apply to every namespace that has a
+            quota, or a token that is restricted to it and has write access.
 
             Examples:
               hivemind quota set team --cpus 8 --memory 16Gi --tasks 100
@@ -39,7 +39,7 @@ struct QuotaSet: AsyncParsableCommand {
     var memory: String?
     @Option(help: ArgumentHelp("Maximum number of apps.", valueName: "n"))
     var apps: Int?
-    @Option(help: ArgumentHelp("Maximum number of desired tasks, including the tasks of jobs.", valueName: "n"))
+    @Option(help: ArgumentHelp("Maximum number of tasks that should run, including those of jobs.", valueName: "n"))
     var tasks: Int?
     @Option(help: ArgumentHelp("Maximum number of volumes, regardless of their size.", valueName: "n"))
     var volumes: Int?

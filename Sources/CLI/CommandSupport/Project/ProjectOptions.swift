@@ -10,7 +10,7 @@ package import Projects
 extension ArgumentHelp {
     // Also of the verb whose `-p` is a port.
     package static let projectVariables = ArgumentHelp(
-        "Read variables from this file instead of .env; repeatable.", valueName: "file")
+        "Read Compose variables from this file instead of .env; repeatable.", valueName: "file")
     package static let projectProfile = ArgumentHelp("Enable a Compose profile; repeatable.", valueName: "name")
     package static let projectName = ArgumentHelp("Name of the app (default: the directory name).", valueName: "name")
     package static let projectDirectory = ArgumentHelp(

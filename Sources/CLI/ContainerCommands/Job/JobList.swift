@@ -10,8 +10,9 @@ struct JobList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List jobs, newest first.",
         discussion: """
-            For each job name, the last 20 finished jobs are kept, and up to 1000 are kept
-            for an hour. Model installations are listed too, as NAME.install.
+            For each job name, the last 20 finished jobs are kept. Up to 1000 are kept
+            during the first hour after they finish.
+            Model installations are listed too, as NAME.install.
 
             Examples:
               hivemind job ls

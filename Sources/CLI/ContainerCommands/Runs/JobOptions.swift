@@ -8,7 +8,7 @@ internal import Parse
 
 /// What a job has beside what runs.
 struct JobOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("Number of times to retry a failed job, 0 to 100 (default 0).", valueName: "n"))
+    @Option(help: ArgumentHelp("Number of times to retry a failed job, 0 to 100.", valueName: "n"))
     var retries: Int = 0
     @Option(
         help: ArgumentHelp(
@@ -19,9 +19,9 @@ struct JobOptions: ParsableArguments {
     var deadline: String?
     @Option(help: ArgumentHelp("Number of copies to run at the same time (default: all --replicas).", valueName: "n"))
     var parallel: Int?
-    @Option(help: ArgumentHelp("Queue priority, -100 to 100; higher starts first (default 0).", valueName: "n"))
+    @Option(help: ArgumentHelp("Queue priority, -100 to 100; higher starts first.", valueName: "n"))
     var priority: Int = 0
-    @Flag(help: "If no device is free, borrow one from a served model until the job finishes.")
+    @Flag(help: "If no GPU or other device is free, stop replicas of a served model and use theirs until the job ends.")
     var borrow = false
     @Option(
         help: ArgumentHelp(

@@ -32,7 +32,7 @@ package struct ExecCommand: AsyncParsableCommand {
     @Option(
         name: [.customShort("e"), .long],
         help: ArgumentHelp(
-            "Set an environment variable; a name alone passes your own value; repeatable.", valueName: "name[=value]"))
+            "Set an environment variable; NAME alone uses your shell's value; repeatable.", valueName: "name[=value]"))
     var env: [String] = []
     @Option(
         name: [.customShort("u"), .long], help: ArgumentHelp("User to run the command as.", valueName: "user[:group]"))

@@ -24,7 +24,7 @@ package struct RunCommand: AsyncParsableCommand {
               hivemind run -d --name backup --volume data:/data:ro registry:5000/backup:3
             """)
 
-    @Flag(name: .customLong("rm"), help: "Remove the container's app when it exits.")
+    @Flag(name: .customLong("rm"), help: "Remove the container and its app when the container exits.")
     var isRemoved = false
     @Flag(name: [.customShort("i"), .long], help: "Pass standard input to the container.")
     var interactive = false

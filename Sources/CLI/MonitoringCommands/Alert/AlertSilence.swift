@@ -16,7 +16,7 @@ struct AlertSilence: AsyncParsableCommand {
     var ids: [String]
     @Option(
         name: [.customLong("for"), .long],
-        help: ArgumentHelp("Duration of the silence (default 1h).", valueName: "duration"))
+        help: ArgumentHelp("Duration of the silence.", valueName: "duration"))
     var duration: String = "1h"
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption

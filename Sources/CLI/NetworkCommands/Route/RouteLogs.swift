@@ -13,7 +13,7 @@ struct RouteLogs: AsyncParsableCommand {
         discussion: """
             Each line shows the time the request finished, the client, user, method,
             requested URL, status, duration, bytes sent and the replica that responded. `-`
-            marks a missing value. If the request failed, a final word gives the reason.
+            marks a missing value. If the request failed, the last field gives the reason.
             Query strings are logged only for routes with --log-queries. With -o json, each
             line is a JSON document.
 

@@ -19,8 +19,8 @@ struct SecurityNetworkPolicyCreate: AsyncParsableCommand {
             Without a range, the app's published ports are closed to them; 0.0.0.0/0 allows
             all. Containers are matched only by name, never by address.
 
-            A policy only restricts. If the target is on Compose networks, a caller must
-            also be on one of them: see --network of `job run` and `cron create`.
+            A policy does not override Compose networks. If the target is on any, a caller
+            must be on one of them: see --network of `job run` and `cron create`.
 
             With --egress, the policy limits outgoing connections: the app or service in
             --from can connect only to the --to targets. A target is an app, a service, a

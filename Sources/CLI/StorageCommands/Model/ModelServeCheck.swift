@@ -72,7 +72,11 @@ struct ModelServeCheck: Sendable {
             return [Item("weights", .pass, "in \(names.count == 1 ? "volume `\(name)`" : "\(names.count) volumes")")]
         }
         if size == 0 {
-            return [Item("weights", .fail, "volume `\(names[0])` is empty", hint: "install weights into it")]
+            return [
+                Item(
+                    "weights", .fail, "volume `\(names[0])` is empty",
+                    hint: "copy weights into it, or download a model with `hivemind model install`")
+            ]
         }
         if let memory = model.memoryBytes, memory < size, model.devices.isEmpty, model.gpus == nil {
             return [

@@ -35,7 +35,7 @@ struct RegularBackup: ParsableArguments {
     var after: String?
     @Flag(help: "Also start a backup immediately. Requires --schedule.")
     var now = false
-    @Flag(help: "With --schedule off, also forget the target and its endpoint. Existing backups are kept.")
+    @Flag(help: "With --schedule off, also remove the saved target and endpoint. Existing backups are kept.")
     var forget = false
 
     var isEmpty: Bool { given == nil && schedule == nil && to == nil && !creates && before == nil && after == nil }
