@@ -106,7 +106,10 @@ package struct ReadOption: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Read consistency (default linearizable for one object, local for lists).",
+            """
+            How current the data must be: linearizable (confirmed by a majority), leader, or local (this node's \
+            copy). The default is linearizable for one object and local for lists.
+            """,
             valueName: "level"))
     package var consistency: Consistency?
 
