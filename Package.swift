@@ -372,6 +372,24 @@ let targets: [Target] = [
         uses: ["CAllocator", "CCrashReports", "CICUData", "DaemonTools"]),
     program("LogCapture", "Sources/Runtime/LogCapture", optimized: true, uses: ["CCrashReports"]),
 
+    // The feature store.
+    module("HopsModel", "Sources/Hops/Model", optimized: true, uses: ["ByteText", "JSONTree", "Spelling"]),
+    module("HopsFiles", "Sources/Hops/Files", optimized: true, uses: ["HopsModel", "Programs"]),
+    module(
+        "HopsStorage", "Sources/Hops/Storage", optimized: true, uses: ["ByteText", "HopsFiles", "HopsModel", "GRDB"]),
+    module("HopsInput", "Sources/Hops/Input", uses: ["ByteText", "HopsModel", "HopsStorage"]),
+    module("HopsGroups", "Sources/Hops/Groups", uses: ["HopsFiles", "HopsInput", "HopsModel", "HopsStorage"]),
+    module("HopsTerminal", "Sources/Hops/Terminal", uses: ["ByteText", "HopsFiles", "HopsModel", "ArgumentParser"]),
+    module(
+        "HopsGroupCommands", "Sources/Hops/GroupCommands",
+        uses: ["HopsGroups", "HopsModel", "HopsTerminal", "ArgumentParser"]),
+    program(
+        "HopsExecutable", "Sources/Hops/Executable",
+        uses: [
+            "CCrashReports", "CICUData", "HopsGroupCommands", "HopsGroups", "HopsModel", "HopsStorage", "HopsTerminal",
+            "ArgumentParser",
+        ]),
+
     // Tests.
     module("TestSupport", "Tests/Support", optimized: true, uses: ["Model", "Raft"]),
     module("DiskSimulation", "Tests/DiskSimulation", optimized: true, uses: ["Store", "TestSupport"]),
@@ -435,6 +453,7 @@ let package = Package(
         .executable(name: "hivemind", targets: ["ClientExecutable"]),
         .executable(name: "hivemindd", targets: ["DaemonExecutable"]),
         .executable(name: "hivemind-log", targets: ["LogCapture"]),
+        .executable(name: "hops", targets: ["HopsExecutable"]),
         .library(name: "APIClient", targets: ["APIClient", "APIModel", "Model"]),
     ],
     dependencies: [

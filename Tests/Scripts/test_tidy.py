@@ -215,6 +215,19 @@ class GraphTests(unittest.TestCase):
         self.assertEqual(found(Module("CLinux", "Sources/Network/CLinux")), [])
         self.assertEqual(found(Module("M", "Sources/M", products={"Yams": "Yams"})), [])
 
+    def test_links_between_hops_and_the_other_programs_are_found(self):
+        listed = [
+            Module("CLI", "Sources/CLI", ["HopsModel"]),
+            Module("HopsModel", "Sources/Hops/Model"),
+            Module("Hops", "Sources/Hops/Executable", ["HopsModel", "Logs"]),
+            Module("Logs", "Sources/Daemon/Logs"),
+        ]
+        manifest = Manifest({module.name: module for module in listed}, {"hivemind": ["CLI"], "hops": ["Hops"]})
+        self.assertEqual(
+            messages(modules.feature_store_links(manifest)),
+            ["`hivemind` must not link HopsModel: CLI -> HopsModel", "`hops` must not link Logs: Hops -> Logs"],
+        )
+
     def test_a_module_that_benchmarks_declares_differently_is_found(self):
         manifest = manifest_of(Module("A", "Sources/A", ["B"], excluded=["B"]))
         for dependencies, excluded, count in [(["B"], ["B"], 0), ([], ["B"], 1), (["B"], [], 1)]:

@@ -30,6 +30,8 @@ SYSTEM_MODULES: dict[str, set[str]] = {
     # Dispatch delivers Ctrl-C as an event, because a signal handler may not call our code.
     "Sources/CLI/": USUAL | {"Dispatch"},
     "Sources/CLI/Compose/": set(),
+    "Sources/Hops/": USUAL | {"Dispatch"},
+    "Sources/Hops/Model/": set(),
 }
 # Modules whose types appear in the interface of a product.
 COMPANIONS = {
@@ -43,6 +45,8 @@ COMPANIONS = {
 CLIENT = "hivemind"
 SERVER_FOLDERS = ("Sources/Daemon/", "Sources/Raft/", "Sources/Network/")
 SERVER_PACKAGES = ("swift-nio", "hummingbird", "grdb", "grpc")
+HOPS = "hops"
+HOPS_FOLDER = "Sources/Hops/"
 # Wraps system calls and links no library.
 C_SHIM = "CLinux"
 
@@ -88,6 +92,15 @@ def server_code_in_client(manifest: Manifest) -> Iterator[Violation]:
             links = [chain]
         for link in links:
             yield Violation("Package.swift", 1, f"`{CLIENT}` must not link {link[-1]}: {' -> '.join(link)}")
+
+
+def feature_store_links(manifest: Manifest) -> Iterator[Violation]:
+    """`hops` is a program of its own: no other product links its modules, and it links none of the daemon's."""
+    for program, roots in manifest.programs.items():
+        forbidden = SERVER_FOLDERS if program == HOPS else (HOPS_FOLDER,)
+        for name, chain in manifest.chains_from(roots).items():
+            if name != C_SHIM and f"{manifest.modules[name].folder}/".startswith(forbidden):
+                yield Violation("Package.swift", 1, f"`{program}` must not link {name}: {' -> '.join(chain)}")
 
 
 def outdated_copies(benchmarks: Manifest, manifest: Manifest) -> Iterator[Violation]:

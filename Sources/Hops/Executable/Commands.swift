@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import ArgumentParser
+internal import HopsGroupCommands
+internal import HopsTerminal
+
+struct RootCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "hops", abstract: "A feature store and model registry.",
+        discussion: "`hops --version` prints the version of this program.",
+        subcommands: [
+            GroupCommand.self,
+            JobCommand.self,
+        ])
+    @OptionGroup var global: GlobalOptions
+}
+
+struct GroupCommand: ParsableCommand {
+    private static let verbs: [[any ParsableCommand.Type]] = [
+        groupVerbs
+    ]
+    static let configuration = CommandConfiguration(
+        commandName: "fg", abstract: "Manage feature groups.", subcommands: verbs.flatMap { $0 })
+}

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import HopsGroups
+internal import HopsModel
+internal import HopsStorage
+internal import HopsTerminal
+
+/// The handlers of all operations, one feature per line.
+let allHandlers: [Handler] = [
+    groupHandlers,
+    jobHandlers,
+].flatMap { $0 }
+
+/// The parts of a store that feature modules supply.
+func storeExtensions() -> StoreExtensions {
+    StoreExtensions()
+}
+
+/// Chooses the client for a command.
+func makeClient(_ settings: Settings) throws -> any StoreClient {
+    switch settings.location {
+    case .directory(let root):
+        let store = try FeatureStore(root: root, project: settings.project, extensions: storeExtensions())
+        return LocalClient(store: store, handlers: allHandlers)
+    case .host(let host):
+        throw HopsError(.unreachable, "cannot use `\(host)`: this hops has no HTTP client", hint: "use --store")
+    }
+}

@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import HopsFiles
+internal import HopsInput
+internal import HopsModel
+public import HopsStorage
+
+public let groupHandlers: [Handler] = [
+    Handler(GroupOperations.list) { _, context in try context.store.list(FeatureGroup.self).map { counted($0, context) }
+    },
+    Handler(GroupOperations.get) { request, context in
+        counted(try context.store.get(FeatureGroup.self, request), context)
+    },
+    Handler(GroupOperations.create) { request, context in counted(try context.store.create(makeGroup(request)), context)
+    },
+    Handler(GroupOperations.delete, perform: delete),
+    Handler(GroupOperations.preview, perform: preview),
+    Handler(
+        GroupOperations.insert,
+        jobName: { try jobName(Reference($0.name, version: $0.version), "offline_fg_materialization", $1) },
+        perform: insert),
+    Handler(GroupOperations.commits) { request, context in
+        try context.store.commits(of: context.store.get(FeatureGroup.self, request))
+    },
+    Handler(GroupOperations.compact, jobName: { try jobName($0, "compaction", $1) }) { request, context in
+        let group = try context.store.get(FeatureGroup.self, request)
+        try context.compact(group)
+        return group.reference
+    },
+]
+
+public let jobHandlers: [Handler] = [
+    Handler(JobOperations.list) { _, context in try context.store.jobs() },
+    Handler(JobOperations.status) { request, context in
+        let runs = try context.store.jobRuns(name: request.name)
+        if let run = runs.first(where: { $0.id == request.id ?? $0.id }) { return run }
+        let names = try context.store.jobs().map(\.name)
+        throw HopsError(
+            .notFound, "job `\(request.name)` not found", hint: HopsError.hint(for: request.name, among: names))
+    },
+]
+
+private func jobName(_ reference: Reference, _ work: String, _ store: FeatureStore) throws -> String {
+    let group = try store.get(FeatureGroup.self, reference)
+    return "\(group.name)_\(group.version)_\(work)"
+}
+
+/// The count is left out if the data cannot be read, so that users can still list and inspect the group.
+private func counted(_ group: FeatureGroup, _ context: StoreContext) -> FeatureGroup {
+    var group = group
+    if group.type != .external { group.numRows = try? context.rowCount(of: group) }
+    return group
+}
+
+private func makeGroup(_ request: CreateGroupRequest) throws -> FeatureGroup {
+    var features = (request.features ?? []).map { Feature($0.name, $0.type) }
+    if features.isEmpty {
+        let time = request.eventTime.map(Name.folded)
+        features = request.primaryKey.filter { Name.folded($0) != time }.map { Feature($0, .string) }
+        if let time { features.append(Feature(time, .timestamp)) }
+    }
+    var group = try FeatureGroup(
+        name: request.name, version: request.version ?? 1, features: features, primaryKey: request.primaryKey,
+        eventTime: request.eventTime, partitionKey: request.partitionKey ?? [], embeddings: request.embeddings ?? [],
+        online: request.onlineEnabled ?? false, ttlSeconds: request.ttlSeconds)
+    group.description = request.description ?? ""
+    group.timeTravelFormat = request.timeTravelFormat?.uppercased() ?? "DELTA"
+    guard ["DELTA", "NONE"].contains(group.timeTravelFormat) else {
+        throw HopsError(.invalid, "invalid format `\(group.timeTravelFormat)`", hint: "use DELTA or NONE")
+    }
+    return group
+}
+
+private func delete(_ request: Reference, _ context: StoreContext) throws -> Reference {
+    let group = try context.store.get(FeatureGroup.self, request)
+    guard try request.version != nil || context.store.list(FeatureGroup.self, name: group.name).count == 1 else {
+        throw HopsError(
+            .invalid, "feature group `\(group.name)` has several versions", hint: "choose one with --version")
+    }
+    try context.store.delete([group])
+    return group.reference
+}
+
+private func preview(_ request: PreviewRequest, _ context: StoreContext) throws -> RowResult {
+    let group = try context.store.get(FeatureGroup.self, Reference(request.name, version: request.version))
+    let limit = request.limit ?? 10
+    guard limit >= 0 else { throw HopsError(.invalid, "the number of rows must not be negative") }
+    let rows = try context.relation(of: group, limit: group.type == .external ? limit : nil)
+    let order = (group.primaryKey + group.identity).sqlNames
+    return try context.result(
+        of: "SELECT * FROM (\(rows)) ORDER BY \(order) LIMIT \(min(limit, 1 << 60))", format: request.format)
+}
+
+private func insert(_ request: InsertRequest, _ context: StoreContext) throws -> InsertReply {
+    let group = try context.store.get(FeatureGroup.self, Reference(request.name, version: request.version))
+    let isOnlineOnly = request.onlineOnly ?? false
+    guard group.type != .external else {
+        throw HopsError(
+            .invalid, "cannot insert into `\(group.name)`: an external group reads its rows from a connector")
+    }
+    guard [request.file != nil, request.rows != nil, request.generate != nil].count(where: { $0 }) == 1 else {
+        throw HopsError(.invalid, "give exactly one of `file`, `rows` and `generate`")
+    }
+    if isOnlineOnly { try context.syncOnline(group) }
+    var file = request.file
+    if let rows = request.rows {
+        let transfer = context.store.newTransfer(name: "rows.json")
+        try Files.write(transfer.path) { try $0.write(Value.list(rows).jsonBytes) }
+        file = transfer.file
+    }
+    // Generated keys follow the existing ones, so they are generated again if another writer commits first.
+    for _ in 0..<100 {
+        context.progress(0.1, "reading the rows")
+        let head = try context.store.head(of: group)
+        let batch =
+            try file.map { try context.prepare(parquet: readInput($0, for: group, in: context), for: group) }
+            ?? context.prepare(
+                query: sampleRows(request.generate ?? 0, for: group, asOf: head, in: context), for: group)
+        var reply = InsertReply(
+            featureGroup: group.name, version: group.version, rows: batch.rows, job: context.job?.name)
+        guard batch.rows > 0 else { return reply }
+        context.progress(0.6, "writing \(batch.rows) rows")
+        if isOnlineOnly {
+            try context.writeOnlineOnly(batch, to: group)
+        } else {
+            guard let commit = try context.commit(batch, to: group, expectedHead: file == nil ? head : nil) else {
+                continue
+            }
+            reply.commit = commit.id
+        }
+        reply.warnings = context.warnings.isEmpty ? nil : context.warnings
+        return reply
+    }
+    throw HopsError(.conflict, "other writers keep changing `\(group.name)`", hint: "try again later")
+}

@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+public struct Feature: Codable, Hashable, Sendable {
+    public var name: String
+    public var type: FeatureType
+    public var description = ""
+    public var primary = false
+    public var partition = false
+
+    public init(_ name: String, _ type: FeatureType) {
+        self.name = name
+        self.type = type
+    }
+}
+
+public struct Embedding: Codable, Hashable, Sendable {
+    public enum Metric: String, Codable, Sendable { case l2 = "l2_norm", cosine, dotProduct = "dot_product" }
+
+    public var name: String
+    public var dimension: Int
+    public var similarityFunctionType: Metric
+}
+
+/// A versioned table of features. Its schema never changes.
+public struct FeatureGroup: StoredRecord, Hashable {
+    public enum Kind: String, Codable, Sendable { case stored, derived, external }
+    public struct EmbeddingIndex: Codable, Hashable, Sendable { public var features: [Embedding] }
+
+    public static let kind = "feature group"
+    public static let folder = RecordFolder.groups
+
+    public var id: Int64 = 0
+    public var name: String
+    public var version: Int
+    public var description = ""
+    public var created = Timestamp(microseconds: 0)
+    public var type = Kind.stored
+    public var onlineEnabled = false
+    public var timeTravelFormat = "DELTA"
+    public var eventTime: String?
+    public var ttlSeconds: Int64?
+    /// The number of rows after upserts. It is set in replies only.
+    public var numRows: Int64?
+    public var features: [Feature]
+    public var embeddingIndex: EmbeddingIndex?
+    public var parents: [Reference] = []
+    /// The definition of a derived or external group. The module that creates the group chooses its shape.
+    public var source: Value?
+
+    /// Normalizes and validates a definition. An embedding adds its feature and enables the online store.
+    public init(
+        name: String, version: Int = 1, features: [Feature], primaryKey: [String], eventTime: String? = nil,
+        partitionKey: [String] = [], embeddings: [Embedding] = [], online: Bool = false, ttlSeconds: Int64? = nil
+    ) throws(HopsError) {
+        try Name.checkVersion(version)
+        self.name = try Name.normalized(name, of: Self.kind)
+        self.version = version
+        self.features = features
+        self.ttlSeconds = ttlSeconds
+        onlineEnabled = online || !embeddings.isEmpty
+        guard features.count <= 10000 else { throw HopsError(.invalid, "a feature group has at most 10000 features") }
+        var names: Set<String> = []
+        for index in features.indices {
+            let name = try Name.normalized(features[index].name, of: "feature")
+            guard names.insert(name).inserted else { throw HopsError(.invalid, "feature `\(name)` is listed twice") }
+            self.features[index] = Feature(name, features[index].type)
+            self.features[index].description = features[index].description
+        }
+        for embedding in embeddings { try add(embedding) }
+        guard !primaryKey.isEmpty else {
+            throw HopsError(.invalid, "a primary key is required", hint: "add --primary-key")
+        }
+        for key in primaryKey { self.features[try keyIndex(key)].primary = true }
+        for key in partitionKey { self.features[try keyIndex(key)].partition = true }
+        if let eventTime {
+            let feature = try feature(eventTime)
+            guard [.timestamp, .date, .bigint, .int].contains(feature.type) else {
+                throw HopsError(
+                    .invalid, "event time `\(feature.name)` has type \(feature.type)",
+                    hint: "give it the type timestamp, date or bigint")
+            }
+            self.eventTime = feature.name
+        }
+        if let ttlSeconds {
+            guard eventTime != nil else {
+                throw HopsError(.invalid, "a TTL needs an event time", hint: "add --event-time")
+            }
+            guard (1...31_536_000_000).contains(ttlSeconds) else {
+                throw HopsError(.invalid, "the TTL must be between 1 second and 1000 years")
+            }
+        }
+    }
+
+    public var fields: [Field] { features.map { Field($0.name, $0.type) } }
+    /// In the order of the features.
+    public var primaryKey: [String] { features.filter(\.primary).map(\.name) }
+    public var partitionKey: [String] { features.filter(\.partition).map(\.name) }
+    public var embeddings: [Embedding] { embeddingIndex?.features ?? [] }
+    /// A row replaces an earlier row that is equal in these features.
+    public var identity: [String] { features.filter { $0.primary || $0.partition || $0.name == eventTime }.map(\.name) }
+
+    /// - Throws: an error with a suggestion if the group has no such feature.
+    public func feature(_ name: String) throws(HopsError) -> Feature { features[try index(of: name)] }
+
+    /// A SQL expression for the event time in microseconds, or nil without an event time.
+    ///
+    /// An integer counts seconds, milliseconds, microseconds or nanoseconds since 1970; its size tells which.
+    public func eventMicrosecondsSQL(table: String? = nil) -> String? {
+        guard let feature = features.first(where: { $0.name == eventTime }) else { return nil }
+        let column = (table.map { $0.sqlName + "." } ?? "") + feature.name.sqlName
+        guard feature.type.isInteger else { return "epoch_us(\(column)::TIMESTAMP)" }
+        let size = "abs(\(column)::DOUBLE)"
+        return "(CASE WHEN \(size) < 1e11 THEN \(column)::BIGINT * 1000000 WHEN \(size) < 1e14 "
+            + "THEN \(column)::BIGINT * 1000 WHEN \(size) < 1e17 THEN \(column) ELSE \(column) // 1000 END)"
+    }
+
+    private func index(of name: String) throws(HopsError) -> Int {
+        let folded = Name.folded(name)
+        guard let index = features.firstIndex(where: { $0.name == folded }) else {
+            throw HopsError(
+                .invalid, "feature group `\(self.name)` has no feature `\(name)`",
+                hint: HopsError.hint(for: folded, among: features.map(\.name)))
+        }
+        return index
+    }
+
+    private func keyIndex(_ name: String) throws(HopsError) -> Int {
+        let index = try index(of: name)
+        guard !features[index].type.isNested else {
+            throw HopsError(.invalid, "feature `\(name)` of type \(features[index].type) cannot be a key")
+        }
+        return index
+    }
+
+    private mutating func add(_ given: Embedding) throws(HopsError) {
+        var embedding = given
+        embedding.name = try Name.normalized(given.name, of: "feature")
+        let name = embedding.name
+        guard (1...65536).contains(embedding.dimension) else {
+            throw HopsError(.invalid, "the dimension of embedding `\(name)` must be between 1 and 65536")
+        }
+        guard !embeddings.contains(where: { $0.name == name }) else {
+            throw HopsError(.invalid, "embedding `\(name)` is listed twice")
+        }
+        if !features.contains(where: { $0.name == name }) { features.append(Feature(name, .array(.float))) }
+        guard [.array(.float), .array(.double)].contains(try feature(name).type) else {
+            throw HopsError(.invalid, "embedding `\(name)` must have the type array<float> or array<double>")
+        }
+        embeddingIndex = EmbeddingIndex(features: embeddings + [embedding])
+    }
+}

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import GRDB
+internal import HopsFiles
+public import HopsModel
+
+/// Checked rows in a scratch file, ready to be committed.
+public struct Batch {
+    let path: String
+    /// After duplicates were removed.
+    public let rows: Int64
+}
+
+extension StoreContext {
+    private static let compactionFileCount = 32
+
+    /// Prepares the result of a query that has a column for each feature. The columns are cast to the features' types.
+    public func prepare(query: String, for group: FeatureGroup) throws -> Batch {
+        let columns = group.features.map { "CAST(\($0.name.sqlName) AS \($0.type.sql)) AS \($0.name.sqlName)" }
+        let path = try scratchPath(".parquet")
+        try engine.copy("SELECT \(columns.joined(separator: ", ")) FROM (\(query)\n)", to: path)
+        return try prepare(parquet: path, for: group)
+    }
+
+    /// Checks keys, event times and embeddings, and keeps the last of the rows with one identity.
+    /// - Parameter path: a scratch file with exactly the group's features, in order and with their types.
+    public func prepare(parquet path: String, for group: FeatureGroup) throws -> Batch {
+        var rules = group.primaryKey.map { ("\($0.sqlName) IS NULL", "column `\($0)`: a primary key must not be null") }
+        if let time = group.eventTime, let microseconds = group.eventMicrosecondsSQL() {
+            rules.append(("\(microseconds) IS NULL", "column `\(time)`: an event time must not be null or infinite"))
+        }
+        for embedding in group.embeddings {
+            let name = embedding.name.sqlName
+            let finite = "len(list_filter(\(name), lambda x: isfinite(x)))"
+            rules.append(
+                (
+                    "len(\(name)) != \(embedding.dimension) OR \(finite) != \(embedding.dimension)",
+                    "column `\(embedding.name)`: the embedding must have \(embedding.dimension) finite numbers"
+                ))
+        }
+        // A row number from `read_parquet` would collide with a feature named `file_row_number`.
+        let numbered = "(SELECT *, row_number() OVER () AS _hops_row FROM \(Engine.parquet([path])))"
+        let checks = rules.map { "count(*) FILTER (\($0.0))" }.joined(separator: ", ")
+        let counts = try engine.run(
+            """
+            SELECT count(*) AS total, count(DISTINCT hash(\(group.identity.sqlNames))) AS hashes, [\(checks)] AS faults
+            FROM \(Engine.parquet([path]))
+            """
+        ).first
+        for (rule, faults) in zip(rules, counts?["faults"]?.list ?? []) where faults.integer != 0 {
+            let row = try engine.run("SELECT min(_hops_row) AS n FROM \(numbered) WHERE \(rule.0)").first?["n"]
+            throw HopsError(.invalid, "row \(row?.plainText ?? "?"), \(rule.1)")
+        }
+        let total = counts?["total"]?.integer ?? 0
+        if counts?["hashes"]?.integer == total { return Batch(path: path, rows: total) }
+        let unique = try scratchPath(".parquet")
+        let query = """
+            SELECT * EXCLUDE (_hops_row) FROM \(numbered)
+            WHERE _hops_row IN (SELECT max(_hops_row) FROM \(numbered) GROUP BY \(group.identity.sqlNames))
+            """
+        return Batch(path: unique, rows: try engine.copy(query, to: unique).rows)
+    }
+
+    /// Adds rows to a group atomically, then updates the online store and compacts if that is due.
+    /// - Parameters:
+    ///   - replacing: the rows replace all earlier ones, which stay readable as of earlier commits.
+    ///   - expectedHead: commits only if this is still the newest commit.
+    /// - Returns: nil if `expectedHead` is outdated.
+    @discardableResult
+    public func commit(_ batch: Batch, to group: FeatureGroup, replacing: Bool = false, expectedHead: Int64? = nil)
+        throws -> Commit?
+    {
+        try Files.sync(batch.path)
+        let commit: Commit? = try store.catalog.write { db in
+            guard try store.exists(group.id, in: db) else { throw FeatureStore.deleted(group) }
+            let head = try store.head(of: group, in: db)
+            guard expectedHead ?? head == head else { return nil }
+            return try append(batch, to: group, replacing: replacing || head == 0, in: db)
+        }
+        if commit != nil { finishCommit(to: group) }
+        return commit
+    }
+
+    /// Creates a group together with its first rows, in one transaction.
+    public func create(_ group: FeatureGroup, parents: [Int64], rows batch: Batch) throws -> FeatureGroup {
+        try Files.sync(batch.path)
+        let created = try store.catalog.write { db in
+            let created = try store.insert(group, parents: parents, owner: nil, files: nil, in: db)
+            _ = try append(batch, to: created, replacing: true, in: db)
+            return created
+        }
+        finishCommit(to: created)
+        return created
+    }
+
+    private func append(_ batch: Batch, to group: FeatureGroup, replacing: Bool, in db: Database) throws -> Commit {
+        let (bytes, time) = (Files.size(batch.path), Timestamp.now)
+        try db.execute(
+            sql:
+                "INSERT INTO commits (group_id, row_count, bytes, time, replaces, total_rows) VALUES (?, ?, ?, ?, ?, ?)",
+            arguments: [group.id, batch.rows, bytes, time.microseconds, replacing, replacing ? batch.rows : nil])
+        let id = db.lastInsertedRowID
+        try Files.move(batch.path, to: store.commitPath(group.id, id))
+        return Commit(id: id, rows: batch.rows, bytes: bytes, time: time)
+    }
+
+    /// The rows are committed, so a failure here is only a warning. The next write or online read repeats the step.
+    private func finishCommit(to group: FeatureGroup) {
+        do {
+            if group.onlineEnabled {
+                progress(0.8, "updating the online store")
+                try syncOnline(group)
+            }
+            if try files(of: group).count >= Self.compactionFileCount { try compact(group) }
+        } catch {
+            let reason = HopsError(wrapping: error).message
+            warnings.append("the rows are stored, but the online update or compaction is postponed: \(reason)")
+        }
+    }
+}

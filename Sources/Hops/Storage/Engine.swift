@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import ByteText
+internal import HopsFiles
+public import HopsModel
+
+/// Runs SQL in DuckDB. Each call starts a child process, which takes about 0.1 s.
+public struct Engine: Sendable {
+    /// The SQL can read and write only these directories and files.
+    public var directories: [String]
+    public var files: [String] = []
+    /// Statements that run before each call, such as `ATTACH ...;`. They must print no rows.
+    public var setup = ""
+    let spillDirectory: String
+
+    /// Runs statements and passes on each row as the engine prints it: a JSON object.
+    public func lines(_ sql: String, each receive: ([UInt8]) throws -> Void) throws {
+        let memoryBytes = try EngineSettings.memoryBytes()
+        let script = """
+            SET autoinstall_known_extensions = false; SET autoload_known_extensions = false; SET TimeZone = 'UTC';
+            SET memory_limit = '\(memoryBytes)B'; SET temp_directory = \(spillDirectory.sqlText);
+            SET threads = least(current_setting('threads'), \(max(1, memoryBytes >> 27)));
+            SET allowed_directories = \(directories.map { $0 + "/" }.sqlList); SET allowed_paths = \(files.sqlList);
+            SET enable_external_access = false; SET lock_configuration = true;
+            \(setup)
+            \(sql)
+            ;
+
+            """
+        var splitter = LineSplitter()
+        var environment: [String: String] = [:]
+        for name in ["PATH", "HOME", "LD_LIBRARY_PATH"] { environment[name] = environmentValue(name) }
+        let outcome = try ChildProcess.run(
+            EngineSettings.program(), ["-init", "/dev/null", "-batch", "-bail", "-jsonlines"], environment: environment,
+            input: Array(script.utf8), timeout: .seconds(parseSeconds(environmentValue("HOPS_QUERY_TIMEOUT") ?? "6h"))
+        ) { chunk in try splitter.feed(chunk) { if !$0.isEmpty { try receive($0) } } }
+        guard outcome.status == 0 else { throw Self.error(status: outcome.status, output: outcome.errors) }
+    }
+
+    /// Runs statements and returns the rows of all of them as objects. Decimals are text here.
+    @discardableResult
+    public func run(_ sql: String) throws -> [Value] {
+        var rows: [Value] = []
+        try lines(sql) { rows.append(try Value(json: $0)) }
+        return rows
+    }
+
+    /// Streams the rows of one query as canonical values.
+    /// - Returns: the columns. A type that no feature can have is reported as `string`.
+    @discardableResult
+    public func stream(_ query: String, each receive: (_ columns: [Field], _ row: [Value]) throws -> Void) throws
+        -> [Field]
+    {
+        var columns: [Field]?
+        try lines("\(Self.describe(query));\n\(query)") { line in
+            let object = try Value(json: line)
+            guard let columns else { return columns = Self.columns(in: object) }
+            try receive(columns, zip(columns, object.members ?? []).map { $0.type.canonical($1.value) })
+        }
+        return columns ?? []
+    }
+
+    /// The result of one query that is known to be small.
+    public func query(_ query: String) throws -> RowSet {
+        var rows: [[Value]] = []
+        return RowSet(columns: try stream(query) { rows.append($1) }, rows: rows)
+    }
+
+    public func columns(of query: String) throws -> [Field] { Self.columns(in: try run(Self.describe(query)).first) }
+
+    /// Writes the result of a query to a file.
+    /// - Returns: the columns and the number of rows.
+    @discardableResult
+    public func copy(_ query: String, to path: String, options: String = "FORMAT parquet") throws -> (
+        columns: [Field], rows: Int64
+    ) {
+        let lines = try run("\(Self.describe(query));\nCOPY (\(query)\n) TO \(path.sqlText) (\(options), RETURN_FILES)")
+        return (Self.columns(in: lines.first), lines.last?["Count"]?.integer ?? 0)
+    }
+
+    /// A table expression for Parquet files.
+    public static func parquet(_ paths: [String], options: String = "") -> String {
+        // Without the option, a directory named `a=b` would add a column.
+        "read_parquet(\(paths.sqlList), hive_partitioning = false\(options.isEmpty ? "" : ", " + options))"
+    }
+
+    private static func describe(_ query: String) -> String {
+        "SELECT list([column_name, column_type]) AS columns FROM (DESCRIBE \(query)\n)"
+    }
+
+    private static func columns(in description: Value?) -> [Field] {
+        (description?["columns"]?.list ?? []).compactMap(\.list).map {
+            Field($0[0].plainText, FeatureType(sql: $0[1].plainText) ?? .string)
+        }
+    }
+
+    private static func error(status: Int32, output: String) -> HopsError {
+        let lines = output.splitBytes(at: "\n").prefix {
+            !$0.hasBytePrefix("LINE ") && !$0.hasBytePrefix("hint: -agent")
+        }
+        let text = String(lines.prefix(4).joined(separator: " ").prefix(1000))
+        for kind in ["Invalid Input", "Conversion", "Binder", "Parser", "Catalog", "Out of Range", "Permission"]
+        where text.hasBytePrefix("\(kind) Error: ") {
+            return HopsError(.invalid, String(decoding: text.utf8.dropFirst(kind.utf8.count + 8), as: UTF8.self))
+        }
+        let (killed, fileTooLarge): (Int32, Int32) = (128 + 9, 128 + 25)
+        let fullDisk = ["No space left", "quota exceeded", "File too large", "max_temp_directory_size"]
+        if status == fileTooLarge || fullDisk.contains(where: output.containsBytes) {
+            return HopsError(.diskFull, "the disk of the store is full", hint: "free some disk space and try again")
+        }
+        if status == killed || text.hasBytePrefix("Out of Memory") {
+            return HopsError(
+                .failed,
+                status == killed ? "DuckDB was killed, probably for lack of memory" : "DuckDB ran out of memory",
+                hint: "set HOPS_MEMORY_LIMIT to the memory that it may use, for example 4GB")
+        }
+        return HopsError(.failed, "DuckDB failed: \(text.isEmpty ? "exit code \(status)" : text)")
+    }
+}

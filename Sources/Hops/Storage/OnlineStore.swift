@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import HopsFiles
+public import HopsModel
+
+/// The newest row of one primary key.
+public struct OnlineRow: Sendable {
+    public var key: String
+    /// Microseconds; zero in a group without an event time.
+    public var eventTime: Int64
+    /// Orders rows with equal event times: twice the commit ID, plus one for an online-only row written after it.
+    public var sequence: Int64
+    /// A JSON object with all features, as the engine prints it.
+    public var json: [UInt8]
+
+    public init(key: String, eventTime: Int64, sequence: Int64, json: [UInt8]) {
+        (self.key, self.eventTime, self.sequence, self.json) = (key, eventTime, sequence, json)
+    }
+
+    public var isOnlineOnly: Bool { sequence % 2 == 1 }
+
+    /// Canonical values, in the order of the features.
+    public func values(in group: FeatureGroup) throws -> [Value] {
+        var members: [String: Value] = [:]
+        for member in try Value(json: json).members ?? [] { members[member.name] = member.value }
+        return group.features.map { $0.type.canonical(members[$0.name] ?? .null) }
+    }
+}
+
+/// A key-value store for the newest rows. Implementations must be safe for several threads and processes.
+public protocol OnlineStore: Sendable {
+    /// The newest commit that was loaded completely, or zero.
+    func lastCommit(of group: FeatureGroup) throws -> Int64
+    /// Stores each row unless the stored one has a greater `(eventTime, sequence)`. Then records `commit`.
+    /// - Parameters:
+    ///   - commit: nil for online-only rows.
+    ///   - replacing: also removes the earlier rows, except for online-only ones.
+    func load(_ group: FeatureGroup, commit: Int64?, replacing: Bool, rows: ((OnlineRow) throws -> Void) throws -> Void)
+        throws
+    func read(_ group: FeatureGroup, keys: [String]) throws -> [OnlineRow?]
+    func scan(_ group: FeatureGroup, each receive: (OnlineRow) throws -> Void) throws
+    func drop(_ group: FeatureGroup) throws
+}
+
+extension FeatureGroup {
+    /// The key in the online store: a JSON list of `FeatureType.keyText`.
+    /// - Parameter values: one for each feature of `primaryKey`. Text is converted to the feature's type.
+    public func onlineKey(_ values: [Value]) throws -> String { try Self.onlineKey(values, features.filter(\.primary)) }
+
+    fileprivate static func onlineKey(_ values: some Sequence<Value>, _ keys: [Feature]) throws -> String {
+        let parts = try zip(keys, values).map { feature, value in
+            guard let text = feature.type.keyText(value) else {
+                throw HopsError(
+                    .invalid, "`\(value.plainText)` is not a valid \(feature.type) for the key `\(feature.name)`")
+            }
+            return Value.text(text)
+        }
+        return Value.list(parts).json
+    }
+
+    /// The `ORDER BY` terms that put the newest row of a key first. Offline reads must use the same order.
+    public var newestFirstSQL: String {
+        let columns = [eventMicrosecondsSQL(), commitColumn].compactMap { $0 } + partitionKey.map(\.sqlName)
+        return columns.map { $0 + " DESC" }.joined(separator: ", ")
+    }
+}
+
+extension StoreContext {
+    /// Reads the newest rows. It starts the engine only if a crash left the online store behind.
+    /// - Parameter keys: from `FeatureGroup.onlineKey`.
+    /// - Returns: for each key the values of all features, or nil if the key is unknown or its row is older than the TTL.
+    public func onlineRows(of group: FeatureGroup, keys: [String]) throws -> [[Value]?] {
+        try syncOnline(group, waits: false)
+        let oldest = group.ttlSeconds.map { Timestamp.now.microseconds - $0 * 1_000_000 } ?? .min
+        return try store.online.read(group, keys: keys).map { row in
+            guard let row, row.eventTime >= oldest else { return nil }
+            return try row.values(in: group)
+        }
+    }
+
+    /// Loads the commits that the online store lacks.
+    /// - Parameters:
+    ///   - waits: false returns immediately if another operation is loading this group.
+    ///   - fromStart: loads all rows again.
+    public func syncOnline(_ group: FeatureGroup, waits: Bool = true, fromStart: Bool = false) throws {
+        guard group.onlineEnabled else {
+            throw HopsError(.invalid, "feature group `\(group.name)` is not online", hint: "create it with --online")
+        }
+        guard try fromStart || store.online.lastCommit(of: group) != store.head(of: group),
+            let lock = try FileLock(store.directory(of: group), waits: waits)
+        else { return }
+        defer { withExtendedLifetime(lock) {} }
+        let (last, head) = try (store.online.lastCommit(of: group), store.head(of: group))
+        guard fromStart || last != head else { return }
+        // The online store is ahead if the catalog was restored from a backup.
+        let files = try files(of: group, after: fromStart || last > head ? 0 : last, upTo: head)
+        try load(Self.resolve(files, of: group), into: group, commit: head, replacing: files.isComplete)
+    }
+
+    /// Writes rows to the online store alone.
+    public func writeOnlineOnly(_ batch: Batch, to group: FeatureGroup) throws {
+        try syncOnline(group)
+        let rows =
+            "SELECT *, \(try store.head(of: group))::BIGINT AS \(commitColumn) FROM \(Engine.parquet([batch.path]))"
+        try load(rows, into: group, commit: nil, replacing: false)
+    }
+
+    private func load(_ rows: String, into group: FeatureGroup, commit: Int64?, replacing: Bool) throws {
+        let keys = group.features.filter(\.primary)
+        let columns = group.primaryKey + group.features.filter { !$0.primary }.map(\.name)
+        let time = group.eventMicrosecondsSQL() ?? "0"
+        var query = "SELECT * FROM (\(rows))"
+        if group.identity != group.primaryKey {
+            query +=
+                " QUALIFY row_number() OVER (PARTITION BY \(group.primaryKey.sqlNames) ORDER BY \(group.newestFirstSQL)) = 1"
+        }
+        // The rows go through a file, so that the online store is not locked while the engine works.
+        // Only the first members of a line are parsed. They are sorted because SQLite appends faster than it inserts.
+        let path = try scratchPath(".json")
+        try engine.run(
+            """
+            COPY (SELECT \(time) AS _hops_time, \(commitColumn) * 2 + \(commit == nil ? 1 : 0) AS _hops_sequence,
+                \(columns.sqlNames) FROM (\(query)) ORDER BY \(keys[0].name.sqlName)::VARCHAR) TO \(path.sqlText) (FORMAT json)
+            """)
+        try store.online.load(group, commit: commit, replacing: replacing) { put in
+            var splitter = LineSplitter()
+            try Files.read(path, removing: true) { chunk in
+                try splitter.feed(chunk) { try put(Self.onlineRow($0, keys: keys)) }
+            }
+        }
+    }
+
+    private static func onlineRow(_ line: [UInt8], keys: [Feature]) throws -> OnlineRow {
+        let values = try (Value(json: line, leadingMembers: 2 + keys.count).members ?? []).map { $0.value }
+        guard values.count > 2, let time = values[0].integer, let sequence = values[1].integer else {
+            throw HopsError(.failed, "DuckDB printed an unexpected row")
+        }
+        let prefix = #"{"_hops_time":\#(time),"_hops_sequence":\#(sequence)"#.utf8.count
+        var json = Array(line[prefix...])
+        json[0] = UInt8(ascii: "{")
+        return OnlineRow(
+            key: try FeatureGroup.onlineKey(values[2...], keys), eventTime: time, sequence: sequence, json: json)
+    }
+}

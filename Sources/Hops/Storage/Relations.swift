@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import GRDB
+internal import HopsFiles
+public import HopsModel
+
+/// The column of a relation that holds the ID of the commit that wrote the row.
+public let commitColumn = "_hops_commit"
+
+/// The files that hold a group at one commit.
+public struct GroupFiles: Sendable {
+    /// A snapshot: all rows up to some commit, with upserts resolved and with the column `commitColumn`.
+    public var snapshot: String?
+    /// The commits after the snapshot, oldest first. No file has two rows with the same identity.
+    public var commits: [(id: Int64, path: String)] = []
+    /// Whether the files start from an empty group, instead of continuing earlier commits.
+    var isComplete = true
+
+    public var count: Int { commits.count + (snapshot == nil ? 0 : 1) }
+}
+
+extension FeatureStore {
+    /// The ID of the newest commit, or zero. Record it to read the same rows again later.
+    public func head(of group: FeatureGroup) throws -> Int64 { try catalog.read { try head(of: group, in: $0) } }
+
+    /// Oldest first.
+    public func commits(of group: FeatureGroup) throws -> [Commit] {
+        try catalog.read { db in
+            try Row.fetchAll(db, sql: "SELECT * FROM commits WHERE group_id = ? ORDER BY id", arguments: [group.id]).map
+            {
+                Commit(
+                    id: $0["id"], rows: $0["row_count"], bytes: $0["bytes"], time: Timestamp(microseconds: $0["time"]))
+            }
+        }
+    }
+
+    func head(of group: FeatureGroup, in db: Database) throws -> Int64 {
+        try Int64.fetchOne(
+            db.cachedStatement(sql: "SELECT max(id) FROM commits WHERE group_id = ?"), arguments: [group.id]) ?? 0
+    }
+}
+
+extension StoreContext {
+    /// A query for the rows of a group, in no particular order. Of rows with one identity, the later commit wins.
+    /// - Parameters:
+    ///   - commit: nil for the newest rows; an external group then reads its source.
+    ///   - withCommit: adds `commitColumn` after the features.
+    ///   - limit: the most rows that the caller needs. An external source receives it.
+    public func relation(of group: FeatureGroup, asOf commit: Int64? = nil, withCommit: Bool = false, limit: Int? = nil)
+        throws -> String
+    {
+        let rows: String
+        if group.type == .external, commit == nil, let external = store.extensions.externalRows {
+            rows = "SELECT *, 0::BIGINT AS \(commitColumn) FROM (\(try external(group, limit, self))\n)"
+        } else {
+            rows = Self.resolve(try files(of: group, asOf: commit), of: group)
+        }
+        let columns = group.features.map(\.name) + (withCommit ? [commitColumn] : [])
+        return "SELECT \(columns.sqlNames) FROM (\(rows))" + (limit.map { " LIMIT \($0)" } ?? "")
+    }
+
+    /// The files stay in place while this context lives, unless the group is deleted.
+    public func files(of group: FeatureGroup, asOf commit: Int64? = nil) throws -> GroupFiles {
+        try files(of: group, after: 0, upTo: commit ?? .max)
+    }
+
+    /// The number of rows after upserts. It is counted once for each commit.
+    public func rowCount(of group: FeatureGroup) throws -> Int64 {
+        let head = try store.head(of: group)
+        guard head > 0 else { return 0 }
+        let known = try store.catalog.read {
+            try Int64.fetchOne($0, sql: "SELECT total_rows FROM commits WHERE id = ?", arguments: [head])
+        }
+        if let known { return known }
+        let count =
+            try engine.run("SELECT count(*) AS n FROM (\(relation(of: group, asOf: head)))").first?["n"]?.integer ?? 0
+        // This only saves a later query, so a full disk must not fail the read.
+        try? store.catalog.write {
+            try $0.execute(sql: "UPDATE commits SET total_rows = ? WHERE id = ?", arguments: [count, head])
+        }
+        return count
+    }
+
+    /// Writes a snapshot, so that reads need no upsert resolution. The commits stay, so earlier states remain readable.
+    /// - Returns: the newest commit that the snapshot includes.
+    @discardableResult
+    public func compact(_ group: FeatureGroup) throws -> Int64 {
+        let head = try store.head(of: group)
+        let files = try files(of: group, asOf: head)
+        guard files.count > 1 else { return head }
+        let path = try scratchPath(".parquet")
+        let rows = try engine.copy(Self.resolve(files, of: group), to: path).rows
+        try Files.sync(path)
+        try store.catalog.write { db in
+            guard try store.exists(group.id, in: db) else { throw FeatureStore.deleted(group) }
+            let newest = try Int64.fetchOne(
+                db, sql: "SELECT max(id) FROM commits WHERE group_id = ? AND has_snapshot", arguments: [group.id])
+            guard newest ?? 0 < head else { return }
+            try Files.move(path, to: store.snapshotPath(group.id, head))
+            try db.execute(
+                sql: "UPDATE commits SET has_snapshot = 0 WHERE group_id = ? AND has_snapshot", arguments: [group.id])
+            try db.execute(
+                sql: "UPDATE commits SET has_snapshot = 1, total_rows = ? WHERE id = ?", arguments: [rows, head])
+        }
+        return head
+    }
+
+    func files(of group: FeatureGroup, after first: Int64, upTo last: Int64) throws -> GroupFiles {
+        try ensureReaderLock()
+        var files = GroupFiles(isComplete: first == 0)
+        try store.catalog.read { db in
+            let rows = try Row.fetchCursor(
+                db,
+                sql:
+                    "SELECT id, replaces, has_snapshot FROM commits WHERE group_id = ? AND id > ? AND id <= ? ORDER BY id DESC",
+                arguments: [group.id, first, last])
+            while let row = try rows.next() {
+                let id: Int64 = row[0]
+                if first == 0, row[2] as Bool { return files.snapshot = store.snapshotPath(group.id, id) }
+                files.commits.append((id, store.commitPath(group.id, id)))
+                if row[1] as Bool { return files.isComplete = true }
+            }
+        }
+        files.commits.reverse()
+        return files
+    }
+
+    /// The oldest file is usually the largest. An anti join keeps its rows out of the costly window function.
+    static func resolve(_ files: GroupFiles, of group: FeatureGroup) -> String {
+        var later = files.commits[...]
+        func single(_ commit: (id: Int64, path: String)) -> String {
+            "SELECT *, \(commit.id)::BIGINT AS \(commitColumn) FROM \(Engine.parquet([commit.path]))"
+        }
+        guard let base = files.snapshot.map({ "SELECT * FROM \(Engine.parquet([$0]))" }) ?? later.popFirst().map(single)
+        else {
+            let nulls = group.features.map { "NULL::\($0.type.sql) AS \($0.name.sqlName), " }.joined()
+            return "SELECT \(nulls)0::BIGINT AS \(commitColumn) WHERE false"
+        }
+        guard let next = later.first else { return base }
+        let all = Engine.parquet(later.map(\.path), options: "filename = '_hops_file'")
+        let several = """
+            SELECT * EXCLUDE (_hops_file), parse_filename(_hops_file, true)::BIGINT AS \(commitColumn) FROM \(all)
+            QUALIFY row_number() OVER (PARTITION BY \(group.identity.sqlNames) ORDER BY \(commitColumn) DESC) = 1
+            """
+        let same = group.identity.map { "_hops_old.\($0.sqlName) IS NOT DISTINCT FROM _hops_new.\($0.sqlName)" }
+        return """
+            SELECT * FROM (\(base)) _hops_old ANTI JOIN \(all) _hops_new ON \(same.joined(separator: " AND "))
+            UNION ALL (\(later.count == 1 ? single(next) : several))
+            """
+    }
+}

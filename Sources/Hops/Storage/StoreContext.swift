@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import HopsFiles
+public import HopsModel
+internal import Synchronization
+
+/// The resources of one operation: scratch files, the engine and the job run. Only one thread may use it.
+public final class StoreContext {
+    public let store: FeatureStore
+    /// Steps that failed after a commit and that the store repeats later. Pass them on in the reply.
+    public internal(set) var warnings: [String] = []
+    public private(set) var job: JobRun?
+    private lazy var scratchName = Files.randomName()
+    private var scratchLock: FileLock?
+    private var readerLock: FileLock?
+    private var allowedFiles: [String] = []
+    private var usedUploads: [String] = []
+    private var observe: (JobRun) -> Void = { _ in }
+
+    /// Scratch files and locks last until the context is released.
+    public init(_ store: FeatureStore) { self.store = store }
+
+    deinit { release() }
+
+    /// An engine that can use the store's data, the scratch files, and the files that were allowed so far.
+    public var engine: Engine {
+        // On a full disk there is no scratch directory, but a query that does not spill still works.
+        try? ensureScratch()
+        let folders = RecordFolder.allCases.map { "\(store.directory)/\($0.rawValue)" }
+        return Engine(directories: folders + [scratch], files: allowedFiles, spillDirectory: scratch + "/spill")
+    }
+
+    /// A new path for a temporary file or directory, on the file system of the store.
+    public func scratchPath(_ suffix: String = "") throws -> String {
+        try ensureScratch()
+        return "\(scratch)/\(Files.randomName())\(suffix)"
+    }
+
+    /// Lets the engine use a file outside the store.
+    public func allow(_ path: String) { allowedFiles.append(path) }
+
+    /// The path of an uploaded file. It may be the user's own file, so never change or move it.
+    public func path(of upload: FileReference) throws -> String {
+        let lent = store.lentFiles.withLock { $0[upload.id] }
+        let path = try lent ?? store.transferPath(upload)
+        if lent == nil { usedUploads.append(path) }
+        allow(path)
+        return path
+    }
+
+    /// Reports the progress of a job, from 0 to 1. Each call writes to the catalog. It does nothing outside a job.
+    public func progress(_ fraction: Double, _ step: String? = nil) {
+        updateJob { ($0.progress, $0.message) = (fraction.isNaN ? 0 : min(max(fraction, 0), 1), step) }
+    }
+
+    func startJob(_ run: JobRun, observe: @escaping (JobRun) -> Void) throws {
+        try ensureScratch()
+        var run = run
+        run.id = try store.startJob(run, scratch: scratchName)
+        (job, self.observe) = (run, observe)
+        observe(run)
+    }
+
+    func updateJob(_ change: (inout JobRun) -> Void) {
+        guard var run = job else { return }
+        change(&run)
+        run.duration = (Timestamp.now.microseconds - run.submissionTime.microseconds) / 1000
+        job = run
+        // The outcome of the work must not depend on whether its status can be saved.
+        try? store.saveJob(run)
+        observe(run)
+    }
+
+    /// Keeps the sweep from removing snapshots that this operation may read.
+    func ensureReaderLock() throws {
+        if readerLock == nil { readerLock = try FileLock(store.directory + "/groups", shared: true) }
+    }
+
+    func release() {
+        if scratchLock != nil { Files.remove(scratch) }
+        usedUploads.forEach(Files.remove)
+        (scratchLock, readerLock, usedUploads) = (nil, nil, [])
+    }
+
+    private var scratch: String { "\(store.directory)/scratch/\(scratchName)" }
+
+    private func ensureScratch() throws {
+        // A sweep can remove the directory between its creation and the lock.
+        while scratchLock == nil {
+            try Files.ensureDirectory(scratch)
+            do {
+                let lock = try FileLock(scratch)
+                if Files.exists(scratch) { scratchLock = lock }
+            } catch let error as HopsError where error.code == .notFound { continue }
+        }
+    }
+}

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+public import ArgumentParser
+internal import ByteText
+internal import HopsFiles
+public import HopsModel
+internal import Synchronization
+
+/// The options of every command. The root command has them too, so they are accepted before and after the verb.
+public struct GlobalOptions: ParsableArguments, Sendable {
+    /// The program sets this at its start. Commands therefore depend on no implementation of the client.
+    private static let factory = Mutex<(@Sendable (Settings) throws -> any StoreClient)?>(nil)
+
+    @Flag(help: "Print JSON.") public var json = false
+    @Option(help: .init("Project to use (HOPS_PROJECT).", valueName: "name")) public var project: String?
+    @Option(help: .init("Address of a feature store server (HOPS_HOST).", valueName: "url")) public var host: String?
+    @Option(help: .init("API key for the server (HOPS_API_KEY).", valueName: "key")) public var apiKey: String?
+    @Option(help: .init("Directory of a local store (HOPS_STORE, default ~/.hops/store).", valueName: "directory"))
+    public var store: String?
+
+    public init() {}
+
+    public static func setClientFactory(_ make: @escaping @Sendable (Settings) throws -> any StoreClient) {
+        factory.withLock { $0 = make }
+    }
+
+    public var output: Output { Output(isJSON: json) }
+
+    public func client() throws -> any StoreClient {
+        guard let make = Self.factory.withLock({ $0 }) else { preconditionFailure("no client factory is set") }
+        return try make(settings())
+    }
+
+    /// Options take precedence over environment variables, and those over `~/.hops/config`.
+    public func settings() throws -> Settings {
+        guard store == nil || host == nil else { throw HopsError(.invalid, "give either --store or --host, not both") }
+        guard store != "", host != "" else { throw HopsError(.invalid, "--store and --host must not be empty") }
+        let config = try Settings.readConfig()
+        let levels = [
+            (store, host), (environmentValue("HOPS_STORE"), environmentValue("HOPS_HOST")),
+            (config["store"], config["host"]),
+        ]
+        let chosen = levels.lazy.compactMap { $0.map(Settings.Location.directory) ?? $1.map(Settings.Location.host) }
+            .first
+        var location = try chosen ?? .directory(Settings.directory() + "/store")
+        if case .directory(let path) = location, path.hasBytePrefix("~/"), let home = environmentValue("HOME") {
+            location = .directory(home + path.dropFirst())
+        }
+        return Settings(
+            location: location, isDefaultLocation: chosen == nil,
+            project: project ?? environmentValue("HOPS_PROJECT") ?? config["project"],
+            apiKey: apiKey ?? environmentValue("HOPS_API_KEY") ?? config["api_key"], config: config)
+    }
+}
+
+public struct Settings: Sendable {
+    public enum Location: Sendable { case directory(String), host(String) }
+
+    public var location: Location
+    /// Whether nothing chose a store or a host.
+    public var isDefaultLocation: Bool
+    public var project: String?
+    public var apiKey: String?
+    /// All entries of `~/.hops/config`.
+    public var config: [String: String]
+
+    /// `~/.hops`
+    public static func directory() throws -> String {
+        guard let home = environmentValue("HOME") else {
+            throw HopsError(.invalid, "HOME is not set", hint: "set HOME, or name a store with --store or HOPS_STORE")
+        }
+        return home + "/.hops"
+    }
+
+    /// Reads lines of the form `key: value`. A line that starts with `#` is a comment.
+    static func readConfig() throws -> [String: String] {
+        guard let path = try? directory() + "/config", Files.exists(path) else { return [:] }
+        var config: [String: String] = [:]
+        for (index, line) in try Files.text(path).splitBytes(at: "\n", omittingEmpty: false).map(\.trimmed).enumerated()
+        {
+            if line.isEmpty || line.hasBytePrefix("#") { continue }
+            guard let separator = line.firstIndex(where: { $0 == ":" || $0 == "=" }) else {
+                throw HopsError(
+                    .invalid, "invalid line \(index + 1) in `\(path)`", hint: "write each setting as `key: value`")
+            }
+            var value = String(line[separator...].dropFirst()).trimmed
+            if value.count > 1, value.first == value.last, value.first == "\"" || value.first == "'" {
+                value = String(value.dropFirst().dropLast())
+            }
+            config[String(line[..<separator]).trimmed.replacingBytes("-", with: "_")] = value.isEmpty ? nil : value
+        }
+        return config
+    }
+}
+
+/// The arguments `NAME [--version N]`.
+public struct NameAndVersion: ParsableArguments, Sendable {
+    @Argument(help: "Name.") public var name: String
+    @Option(help: .init("Version (default: the newest).", valueName: "n")) public var version: Int?
+
+    public init() {}
+
+    public var reference: Reference { Reference(name, version: version) }
+}

@@ -1,0 +1,82 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the built `hops` against a temporary store."""
+
+import json
+import os
+import subprocess
+import tempfile
+import time
+import unittest
+from pathlib import Path
+
+CHECKOUT = Path(__file__).resolve().parents[2]
+BUILD = CHECKOUT / os.environ.get("HIVEMIND_BUILD_DIR", ".build/release")
+HOPS = BUILD / "hops"
+CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "hivemind"
+TOOLS = CACHE / "hops-tools" / "bin"
+
+
+def wait_until(condition, what, seconds=60):
+    """Returns the first true result of `condition`."""
+    deadline = time.monotonic() + seconds
+    while not (result := condition()):
+        if time.monotonic() > deadline:
+            raise AssertionError(f"timed out waiting until {what}")
+        time.sleep(0.05)
+    return result
+
+
+class HopsTest(unittest.TestCase):
+    """Each test has its own `directory`, which is also HOME and the working directory, and its own `store`."""
+
+    def setUp(self):
+        self.directory = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="hops-test-")))
+        self.store = self.directory / "store"
+        self.env = {
+            "PATH": f"{TOOLS}:{BUILD}:{os.environ['PATH']}",
+            "HOME": str(self.directory),
+            "HOPS_STORE": str(self.store),
+        }
+
+    def start(self, *arguments, env=None, **options):
+        """Starts `hops`. The process is killed at the end of the test."""
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
+        command = [HOPS, *map(str, arguments)]
+        environment = self.env | (env or {})
+        process = subprocess.Popen(command, env=environment, cwd=self.directory, text=True, **(pipes | options))
+        self.enterContext(process)
+        self.addCleanup(process.kill)
+        return process
+
+    def run_hops(self, *arguments, stdin="", timeout=300, **options):
+        process = self.start(*arguments, **options)
+        stdout, stderr = process.communicate(stdin, timeout=timeout)
+        return subprocess.CompletedProcess(arguments, process.returncode, stdout, stderr)
+
+    def hops(self, *arguments, **options):
+        """Expects success and returns standard output."""
+        result = self.run_hops(*arguments, **options)
+        self.assertEqual(result.returncode, 0, f"hops {arguments}: {result.stderr}")
+        return result.stdout
+
+    def json(self, *arguments, **options):
+        return json.loads(self.hops(*arguments, "--json", **options))
+
+    def fails(self, *arguments, code=None, **options):
+        """Expects an error message and returns standard error."""
+        result = self.run_hops(*arguments, **options)
+        self.assertIn(result.returncode, [code] if code else range(1, 11), f"hops {arguments}: {result.stderr}")
+        self.assertRegex(result.stderr, r"(?m)^error: ")
+        return result.stderr
+
+    def write(self, name, content):
+        path = self.directory / name
+        path.write_bytes(content if isinstance(content, bytes) else content.encode())
+        return path
+
+    def insert(self, group, rows, *arguments):
+        return self.json("fg", "insert", group, *arguments, stdin=json.dumps(rows))
+
+    def rows(self, group, *arguments):
+        """All rows, sorted by primary key and event time."""
+        return self.json("fg", "preview", group, "--n", 10**9, *arguments)
