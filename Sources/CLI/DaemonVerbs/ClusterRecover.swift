@@ -9,7 +9,7 @@ package struct ClusterRecover: DaemonVerb {
             Run --dry-run on every surviving node and choose the node with the highest last
             entry: compare the term first, then the index.
 
-            Changes that were not replicated to this node are lost. All data on this node is
+            Changes that did not reach this node are lost. All data on this node is
             kept, and apps are not affected. The data directory is backed up first.
 
             Running nodes that joined with a token rejoin the new cluster automatically.

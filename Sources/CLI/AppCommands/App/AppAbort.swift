@@ -9,7 +9,7 @@ struct AppAbort: AsyncParsableCommand {
         commandName: "abort", abstract: "Abort a rollout and roll back.",
         discussion: """
             Returns all replicas to the previous release. Replicas that were not updated
-            are not restarted. This also works after a blue-green switch, as long as the old
+            are not restarted. This also works after a blue-green switch, while the old
             tasks are kept. Once they are gone, use `hivemind app rollback`.
 
             Example:
