@@ -383,11 +383,16 @@ let targets: [Target] = [
     module(
         "HopsGroupCommands", "Sources/Hops/GroupCommands",
         uses: ["HopsGroups", "HopsModel", "HopsTerminal", "ArgumentParser"]),
+    module(
+        "HopsRegistry", "Sources/Hops/Registry", uses: ["ByteText", "HopsFiles", "HopsModel", "HopsStorage", "Crypto"]),
+    module(
+        "HopsRegistryCommands", "Sources/Hops/RegistryCommands",
+        uses: ["ByteText", "HopsFiles", "HopsModel", "HopsRegistry", "HopsTerminal", "ArgumentParser"]),
     program(
         "HopsExecutable", "Sources/Hops/Executable",
         uses: [
-            "CCrashReports", "CICUData", "HopsGroupCommands", "HopsGroups", "HopsModel", "HopsStorage", "HopsTerminal",
-            "ArgumentParser",
+            "CCrashReports", "CICUData", "HopsGroupCommands", "HopsGroups", "HopsModel", "HopsRegistry",
+            "HopsRegistryCommands", "HopsStorage", "HopsTerminal", "ArgumentParser",
         ]),
 
     // Tests.

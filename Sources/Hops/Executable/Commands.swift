@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
 internal import HopsGroupCommands
+internal import HopsRegistryCommands
 internal import HopsTerminal
 
 struct RootCommand: ParsableCommand {
@@ -9,6 +10,7 @@ struct RootCommand: ParsableCommand {
         discussion: "`hops --version` prints the version of this program.",
         subcommands: [
             GroupCommand.self,
+            ModelCommand.self,
             JobCommand.self,
         ])
     @OptionGroup var global: GlobalOptions

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import HopsGroups
 internal import HopsModel
+internal import HopsRegistry
 internal import HopsStorage
 internal import HopsTerminal
 
@@ -8,6 +9,7 @@ internal import HopsTerminal
 let allHandlers: [Handler] = [
     groupHandlers,
     jobHandlers,
+    modelHandlers,
 ].flatMap { $0 }
 
 /// The parts of a store that feature modules supply.
