@@ -376,6 +376,12 @@ let targets: [Target] = [
     module("HopsModel", "Sources/Hops/Model", optimized: true, uses: ["ByteText", "JSONTree", "Spelling"]),
     module("HopsFiles", "Sources/Hops/Files", optimized: true, uses: ["HopsModel", "Programs"]),
     module(
+        "HopsCluster", "Sources/Hops/Cluster",
+        uses: [
+            "APIClient", "APIModel", "Archive", "ByteText", "HTTPClient", "HopsFiles", "HopsModel", "Model", "Threads",
+            "Crypto",
+        ]),
+    module(
         "HopsStorage", "Sources/Hops/Storage", optimized: true, uses: ["ByteText", "HopsFiles", "HopsModel", "GRDB"]),
     module("HopsInput", "Sources/Hops/Input", uses: ["ByteText", "HopsModel", "HopsStorage"]),
     module("HopsGroups", "Sources/Hops/Groups", uses: ["HopsFiles", "HopsInput", "HopsModel", "HopsStorage"]),

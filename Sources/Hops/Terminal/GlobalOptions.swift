@@ -63,6 +63,9 @@ public struct Settings: Sendable {
     /// All entries of `~/.hops/config`.
     public var config: [String: String]
 
+    /// Nil for a local store.
+    public var host: String? { if case .host(let host) = location { host } else { nil } }
+
     /// `~/.hops`
     public static func directory() throws -> String {
         guard let home = environmentValue("HOME") else {

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import Dispatch
+internal import HTTPClient
+internal import HopsModel
+internal import Synchronization
+
+/// Waits for asynchronous work. Call it on a plain thread, never in a task.
+/// - Throws: errors of Hivemind's client and of the HTTP client as `HopsError`, and others as they are.
+public func blocking<Value: Sendable>(_ work: @escaping @Sendable () async throws -> Value) throws -> Value {
+    let outcome = Outcome<Value>()
+    Task {
+        let result: Result<Value, any Error>
+        do { result = .success(try await work()) } catch { result = .failure(translated(error)) }
+        outcome.result.withLock { $0 = result }
+        outcome.isDone.signal()
+    }
+    outcome.isDone.wait()
+    return try outcome.result.withLock { $0 ?? .failure(CancellationError()) }.get()
+}
+
+private final class Outcome<Value: Sendable>: Sendable {
+    let result = Mutex<Result<Value, any Error>?>(nil)
+    let isDone = DispatchSemaphore(value: 0)
+}
+
+func translated(_ error: any Error) -> any Error {
+    if let error = error as? HTTPError {
+        let isUnreachable = [.couldNotConnect, .connectionLost, .tls].contains(error.code)
+        return HopsError(
+            error.code == .timeout ? .timedOut : isUnreachable ? .unreachable : .failed, error.message, hint: error.hint)
+    }
+    guard let error = error as? CLIError else { return error }
+    let codes: [CLIExitStatus: HopsError.Code] = [
+        .usage: .invalid, .connection: .unreachable, .authentication: .unauthenticated, .permission: .denied,
+        .notFound: .notFound, .conflict: .conflict, .timeout: .timedOut,
+    ]
+    guard error.exit == .connection else {
+        return HopsError(codes[error.exit] ?? .failed, error.message, hint: error.hint)
+    }
+    return HopsError(
+        .unreachable, "cannot reach the Hivemind cluster: \(error.message)",
+        hint: "check `hivemind status`; HIVEMIND_SOCKET or HIVEMIND_CONTEXT selects another cluster")
+}
