@@ -373,6 +373,7 @@ let targets: [Target] = [
     program("LogCapture", "Sources/Runtime/LogCapture", optimized: true, uses: ["CCrashReports"]),
 
     // The feature store.
+    .target(name: "CHopsUDF", path: "Sources/Hops/CHopsUDF", exclude: ["Assets"]),
     module("HopsModel", "Sources/Hops/Model", optimized: true, uses: ["ByteText", "JSONTree", "Spelling"]),
     module("HopsFiles", "Sources/Hops/Files", optimized: true, uses: ["HopsModel", "Programs"]),
     module(
@@ -394,11 +395,18 @@ let targets: [Target] = [
     module(
         "HopsRegistryCommands", "Sources/Hops/RegistryCommands",
         uses: ["ByteText", "HopsFiles", "HopsModel", "HopsRegistry", "HopsTerminal", "ArgumentParser"]),
+    module(
+        "HopsTransformations", "Sources/Hops/Transformations",
+        uses: ["ByteText", "CHopsUDF", "HopsFiles", "HopsModel", "HopsStorage", "Programs"]),
+    module(
+        "HopsTransformationCommands", "Sources/Hops/TransformationCommands",
+        uses: ["ByteText", "HopsFiles", "HopsModel", "HopsTerminal", "HopsTransformations", "ArgumentParser"]),
     program(
         "HopsExecutable", "Sources/Hops/Executable",
         uses: [
             "CCrashReports", "CICUData", "HopsGroupCommands", "HopsGroups", "HopsModel", "HopsRegistry",
-            "HopsRegistryCommands", "HopsStorage", "HopsTerminal", "ArgumentParser",
+            "HopsRegistryCommands", "HopsStorage", "HopsTerminal", "HopsTransformationCommands", "HopsTransformations",
+            "ArgumentParser",
         ]),
 
     // Tests.

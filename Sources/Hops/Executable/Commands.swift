@@ -3,6 +3,7 @@ internal import ArgumentParser
 internal import HopsGroupCommands
 internal import HopsRegistryCommands
 internal import HopsTerminal
+internal import HopsTransformationCommands
 
 struct RootCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -10,6 +11,7 @@ struct RootCommand: ParsableCommand {
         discussion: "`hops --version` prints the version of this program.",
         subcommands: [
             GroupCommand.self,
+            TransformationCommand.self,
             ModelCommand.self,
             JobCommand.self,
         ])

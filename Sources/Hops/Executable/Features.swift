@@ -4,11 +4,13 @@ internal import HopsModel
 internal import HopsRegistry
 internal import HopsStorage
 internal import HopsTerminal
+internal import HopsTransformations
 
 /// The handlers of all operations, one feature per line.
 let allHandlers: [Handler] = [
     groupHandlers,
     jobHandlers,
+    transformationHandlers,
     modelHandlers,
 ].flatMap { $0 }
 

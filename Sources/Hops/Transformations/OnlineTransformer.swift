@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+public import HopsModel
+
+/// Transforms rows of the online store without the engine. Threads can share it.
+public struct OnlineTransformer: Sendable {
+    fileprivate enum Step {
+        case builtIn(input: Int, @Sendable (Value) -> [Value])
+        case python(inputs: [Int], PythonCall)
+    }
+
+    /// The columns of the result.
+    public let fields: [Field]
+    fileprivate let steps: [Step]
+    /// The positions of `fields` in a row to which each step has appended its outputs.
+    fileprivate let kept: [Int]
+
+    /// - Parameter rows: each has one value for each field that was passed to `online`.
+    public func apply(rows: [[Value]]) throws -> [[Value]] {
+        guard !steps.isEmpty, !rows.isEmpty else { return rows }
+        var rows = rows
+        for step in steps {
+            switch step {
+            case .builtIn(let input, let evaluate):
+                for index in rows.indices { rows[index] += evaluate(rows[index][input]) }
+            case .python(let inputs, let call):
+                let arguments = rows.map { row in inputs.map { row[$0] } }
+                let results = try PythonPool.shared.withProcess { try call.run(rows: arguments, in: $0) }
+                for index in rows.indices { rows[index] += results[index] }
+            }
+        }
+        return rows.map { row in kept.map { row[$0] } }
+    }
+}
+
+extension [Transformation] {
+    public func online(fields: [Field], statistics: TransformationStatistics) throws -> OnlineTransformer {
+        var (names, steps) = (fields.map(\.name), [OnlineTransformer.Step]())
+        for item in applicable(to: fields) {
+            let (inputs, outputs) = (item.inputs.compactMap(names.firstIndex), item.outputs(statistics))
+            if let formula = try item.formula(statistics) {
+                steps.append(
+                    .builtIn(input: inputs[0], formula.evaluator(from: item.features[0].type, to: outputs[0].type)))
+            } else {
+                steps.append(.python(inputs: inputs, try PythonCall(item, statistics)))
+            }
+            names += outputs.map(\.name)
+        }
+        let result = outputFields(of: fields, statistics: statistics)
+        return OnlineTransformer(
+            fields: result, steps: steps, kept: result.compactMap { names.firstIndex(of: $0.name) })
+    }
+}

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import HopsFiles
+internal import HopsModel
+
+/// A Python function with its statistics and parameters. udf_runner.py describes the requests.
+struct PythonCall: Sendable {
+    let transformation: Transformation
+    /// A process loads the function once and keeps it under this key.
+    private let key = Files.randomName()
+    private let definition: Value
+
+    init(_ item: Transformation, _ all: TransformationStatistics) throws {
+        let statistics = try zip(item.definition.inputs, item.inputs)
+            .filter { item.definition.statistics.contains($0.0) }
+            .map { Value.Member($0, try Value(encoding: item.statistics(of: $1, in: all))) }
+        transformation = item
+        definition = .object([
+            .init("source", .text(item.definition.sourceCode ?? "")), .init("name", .text(item.function)),
+            .init("types", .list(item.features.map { Self.shape(of: $0.type) })),
+            .init("outputs", .list(item.outputs().map { .text($0.name) })), .init("statistics", .object(statistics)),
+            .init("context", item.parameters ?? .object([])),
+        ])
+    }
+
+    /// Transforms a file of JSON lines.
+    func run(from input: String, to output: String, in python: PythonProcess) throws {
+        _ = try send("file", [.init("input", .text(input)), .init("output", .text(output))], to: python)
+    }
+
+    /// - Returns: the outputs for each row.
+    func run(rows: [[Value]], in python: PythonProcess) throws -> [[Value]] {
+        let types = transformation.definition.outputTypes
+        let reply = try send("rows", [.init("rows", .list(rows.map(Value.list)))], to: python)
+        guard let results = reply.list?.compactMap(\.list), results.count == rows.count,
+            results.allSatisfy({ $0.count == types.count })
+        else { throw HopsError(.failed, "transformation `\(transformation)` returned an invalid reply") }
+        return results.map { zip(types, $0).map { $0.canonical($1) } }
+    }
+
+    private func send(_ verb: String, _ members: [Value.Member], to python: PythonProcess) throws -> Value {
+        let subject = "transformation `\(transformation)`"
+        if !python.loaded.contains(key) {
+            _ = try python.request("load", [.init("key", .text(key)), .init("call", definition)], subject: subject)
+            python.loaded.insert(key)
+        }
+        return try python.request(verb, [.init("key", .text(key))] + members, subject: subject)
+    }
+
+    private static func shape(of type: FeatureType) -> Value {
+        switch type {
+        case .array(let element): .list([shape(of: element)])
+        case .structure(let fields): .object(fields.map { .init($0.name, shape(of: $0.type)) })
+        case .decimal: .text("double")
+        default: .text(type.isInteger ? "bigint" : type.description)
+        }
+    }
+}
