@@ -408,6 +408,7 @@ let targets: [Target] = [
             "HopsRegistryCommands", "HopsStorage", "HopsTerminal", "HopsTransformationCommands", "HopsTransformations",
             "ArgumentParser",
         ]),
+    module("HopsJoins", "Sources/Hops/Joins", uses: ["ByteText", "HopsModel"]),
 
     // Tests.
     module("TestSupport", "Tests/Support", optimized: true, uses: ["Model", "Raft"]),

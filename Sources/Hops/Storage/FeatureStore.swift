@@ -26,6 +26,7 @@ public final class FeatureStore: Sendable {
     let extensions: StoreExtensions
     /// The users' own files, which a local client passes without a copy.
     let lentFiles = Mutex<[String: String]>([:])
+    let cache = Mutex<(version: Int64, items: [String: any Sendable])>((0, [:]))
 
     private static let schema = """
         CREATE TABLE records (

@@ -59,7 +59,9 @@ extension FeatureGroup {
 
     /// The `ORDER BY` terms that put the newest row of a key first. Offline reads must use the same order.
     public var newestFirstSQL: String {
-        let columns = [eventMicrosecondsSQL(), commitColumn].compactMap { $0 } + partitionKey.map(\.sqlName)
+        // Different counts of nanoseconds can be the same microsecond, so the event time itself comes last.
+        let last = partitionKey + [eventTime].compactMap { $0 }
+        let columns = [eventMicrosecondsSQL(), commitColumn].compactMap { $0 } + last.map(\.sqlName)
         return columns.map { $0 + " DESC" }.joined(separator: ", ")
     }
 }

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+public import HopsModel
+
+extension JoinPlan {
+    /// A DuckDB query for the columns of the plan, in no particular row order.
+    /// - Parameters:
+    ///   - relations: for each table, a query for its features and `_hops_commit`, with upserts resolved.
+    ///   - time: the time of the run.
+    ///   - materialize: runs a query and returns a query for its result. Several ASOF joins in one query would hold
+    ///     their sorted inputs in memory together, so each one runs on its own.
+    public func sql(relations: [String], time: Timestamp, materialize: (String) throws -> String) rethrows -> String {
+        var cells = carried(afterSteps: 0).map { "\($0.feature.sqlName) AS \($0.sqlName)" }
+        cells.append("\(tables[0].eventMicrosecondsSQL() ?? "0") AS _hops_time")
+        var rows = "SELECT \(cells.joined(separator: ", ")) FROM (\(relations[0]))"
+        for index in steps.indices {
+            if steps[index].match == .asOf, steps[..<index].contains(where: { $0.match == .asOf }) {
+                rows = try materialize(rows)
+            }
+            rows = join(index, left: rows, right: candidates(index, in: relations[index + 1], time: time))
+        }
+        let result = columns.map { "\($0.source.sqlName)::\($0.type.sql) AS \($0.name.sqlName)" }
+        return "SELECT \(result.joined(separator: ", ")) FROM (\(rows))"
+    }
+
+    /// The columns that the result or a later step needs.
+    private func carried(afterSteps count: Int) -> [ColumnSource] {
+        (columns.map(\.source) + steps[count...].flatMap { $0.keys.map(\.left) }).filter { $0.table <= count }
+            .withoutDuplicates
+    }
+
+    /// The right rows that a step can match. DuckDB's ASOF join picks any of tied rows, so ties are removed first.
+    private func candidates(_ index: Int, in relation: String, time: Timestamp) -> String {
+        let (step, group) = (steps[index], tables[index + 1])
+        var rows = "SELECT * FROM (SELECT *, \(group.eventMicrosecondsSQL() ?? "0") AS _hops_time FROM (\(relation)))"
+        if step.match == .newest, let ttl = group.ttlSeconds {
+            rows += " WHERE _hops_time >= \(time.microseconds - ttl * 1_000_000)"
+        }
+        guard hasTies(step: index) else { return rows }
+        let partition = step.match == .asOf ? step.keys.map(\.right) + ["_hops_time"] : group.entityKey
+        let order = (["_hops_time"] + tieBreakers(step: index)).map { $0.sqlName + " DESC NULLS LAST" }
+        let window = (partition.isEmpty ? "" : "PARTITION BY \(partition.sqlNames) ") + "ORDER BY "
+        return "\(rows) QUALIFY row_number() OVER (\(window)\(order.joined(separator: ", "))) = 1"
+    }
+
+    private func join(_ index: Int, left: String, right: String) -> String {
+        let step = steps[index]
+        var conditions = step.keys.map { "_hops_left.\($0.left.sqlName) = _hops_right.\($0.right.sqlName)" }
+        var isFresh: String?
+        if step.match == .asOf {
+            conditions.append("_hops_left._hops_time >= _hops_right._hops_time")
+            isFresh = tables[index + 1].ttlSeconds.map {
+                "_hops_right._hops_time >= _hops_left._hops_time - \($0 * 1_000_000)"
+            }
+        }
+        let cells = carried(afterSteps: index + 1).map { source in
+            var value = "_hops_left.\(source.sqlName)"
+            if source.table > index {
+                value = "_hops_right.\(source.feature.sqlName)"
+                if let isFresh, step.kind == .left { value = "CASE WHEN \(isFresh) THEN \(value) END" }
+            } else if let key = step.keys.first(where: { $0.isMerged && $0.left == source }) {
+                value = "coalesce(\(value), _hops_right.\(key.right.sqlName))"
+            }
+            return "\(value) AS \(source.sqlName), "
+        }
+        return """
+            SELECT \(cells.joined())_hops_left._hops_time FROM (\(left)) _hops_left
+            \(step.match == .asOf ? "ASOF " : "")\(step.kind.rawValue) JOIN (\(right)) _hops_right
+            ON \(conditions.isEmpty ? "true" : conditions.joined(separator: " AND "))
+            WHERE \((step.kind == .inner ? isFresh : nil) ?? "true")
+            """
+    }
+}
+
+extension ColumnSource {
+    /// The name of the column between the steps.
+    fileprivate var sqlName: String { "\(table)_\(feature)".sqlName }
+}
