@@ -382,6 +382,8 @@ let targets: [Target] = [
             "APIClient", "APIModel", "Archive", "ByteText", "HTTPClient", "HopsFiles", "HopsModel", "Model", "Threads",
             "Crypto",
         ]),
+    module("HopsURLs", "Sources/Hops/URLs", uses: ["ByteText", "HopsModel"]),
+    module("HopsDatabases", "Sources/Hops/Databases", uses: ["ByteText", "HopsModel", "HopsURLs"]),
     module(
         "HopsStorage", "Sources/Hops/Storage", optimized: true, uses: ["ByteText", "HopsFiles", "HopsModel", "GRDB"]),
     module("HopsInput", "Sources/Hops/Input", uses: ["ByteText", "HopsModel", "HopsStorage"]),
@@ -401,14 +403,19 @@ let targets: [Target] = [
     module(
         "HopsTransformationCommands", "Sources/Hops/TransformationCommands",
         uses: ["ByteText", "HopsFiles", "HopsModel", "HopsTerminal", "HopsTransformations", "ArgumentParser"]),
+    module(
+        "HopsValkey", "Sources/Hops/Valkey", uses: ["ByteText", "HopsFiles", "HopsModel", "HopsStorage", "HopsURLs"]),
     program(
         "HopsExecutable", "Sources/Hops/Executable",
         uses: [
             "CCrashReports", "CICUData", "HopsGroupCommands", "HopsGroups", "HopsModel", "HopsRegistry",
             "HopsRegistryCommands", "HopsStorage", "HopsTerminal", "HopsTransformationCommands", "HopsTransformations",
-            "ArgumentParser",
+            "HopsValkey", "ArgumentParser",
         ]),
     module("HopsJoins", "Sources/Hops/Joins", uses: ["ByteText", "HopsModel"]),
+    module("HopsLibraries", "Sources/Hops/Libraries", uses: ["HopsModel"]),
+    module("HopsMySQL", "Sources/Hops/MySQL", uses: ["ByteText", "HopsDatabases", "HopsLibraries", "HopsModel"]),
+    module("HopsPostgres", "Sources/Hops/Postgres", uses: ["ByteText", "HopsDatabases", "HopsLibraries", "HopsModel"]),
 
     // Tests.
     module("TestSupport", "Tests/Support", optimized: true, uses: ["Model", "Raft"]),

@@ -5,6 +5,7 @@ internal import HopsRegistry
 internal import HopsStorage
 internal import HopsTerminal
 internal import HopsTransformations
+internal import HopsValkey
 
 /// The handlers of all operations, one feature per line.
 let allHandlers: [Handler] = [
@@ -16,14 +17,21 @@ let allHandlers: [Handler] = [
 
 /// The parts of a store that feature modules supply.
 func storeExtensions() -> StoreExtensions {
-    StoreExtensions()
+    var extensions = StoreExtensions()
+    extensions.online = { directory, project in
+        try ValkeyOnlineStore.configured(
+            setting: Settings.readConfig()["online_store"], project: project, directory: directory)
+    }
+    return extensions
 }
 
 /// Chooses the client for a command.
 func makeClient(_ settings: Settings) throws -> any StoreClient {
     switch settings.location {
     case .directory(let root):
-        let store = try FeatureStore(root: root, project: settings.project, extensions: storeExtensions())
+        var extensions = storeExtensions()
+        extensions.isLocal = true
+        let store = try FeatureStore(root: root, project: settings.project, extensions: extensions)
         return LocalClient(store: store, handlers: allHandlers)
     case .host(let host):
         throw HopsError(.unreachable, "cannot use `\(host)`: this hops has no HTTP client", hint: "use --store")

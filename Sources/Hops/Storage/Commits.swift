@@ -5,7 +5,7 @@ public import HopsModel
 
 /// Checked rows in a scratch file, ready to be committed.
 public struct Batch {
-    let path: String
+    public let path: String
     /// After duplicates were removed.
     public let rows: Int64
 }
@@ -70,6 +70,11 @@ extension StoreContext {
         throws -> Commit?
     {
         try Files.sync(batch.path)
+        // After a restore, a remote online store can be ahead, and a new commit would hide that.
+        // If the online store is down, `finishCommit` reports it.
+        if group.onlineEnabled, let last = try? store.online.lastCommit(of: group), try last > store.head(of: group) {
+            try syncOnline(group)
+        }
         let commit: Commit? = try store.catalog.write { db in
             guard try store.exists(group.id, in: db) else { throw FeatureStore.deleted(group) }
             let head = try store.head(of: group, in: db)

@@ -10,6 +10,8 @@ public struct StoreExtensions: Sendable {
     public var online: @Sendable (_ directory: String, _ project: String) throws -> (any OnlineStore)? = { _, _ in nil }
     /// Returns a query for the rows of an external group: its features, in order and with their types.
     public var externalRows: (@Sendable (FeatureGroup, _ limit: Int?, StoreContext) throws -> String)?
+    /// Whether the store runs in its user's own process. Only then may a request name files of this machine.
+    public var isLocal = false
 
     public init() {}
 }
@@ -82,6 +84,8 @@ public final class FeatureStore: Sendable {
         online = try extensions.online(directory, project) ?? SQLiteOnlineStore(directory + "/online.sqlite")
         (self.directory, self.project, self.extensions) = (directory, project, extensions)
     }
+
+    public var isLocal: Bool { extensions.isLocal }
 
     /// Validates the name of a project. Unlike other names it may contain hyphens, as a namespace may.
     public static func projectName(_ text: String?) throws -> String {

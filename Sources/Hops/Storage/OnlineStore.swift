@@ -81,32 +81,43 @@ extension StoreContext {
 
     /// Loads the commits that the online store lacks.
     /// - Parameters:
-    ///   - waits: false returns immediately if another operation is loading this group.
+    ///   - waits: false returns immediately if another operation is updating this group, unless it has no rows yet.
     ///   - fromStart: loads all rows again.
     public func syncOnline(_ group: FeatureGroup, waits: Bool = true, fromStart: Bool = false) throws {
         guard group.onlineEnabled else {
             throw HopsError(.invalid, "feature group `\(group.name)` is not online", hint: "create it with --online")
         }
-        guard try fromStart || store.online.lastCommit(of: group) != store.head(of: group),
-            let lock = try FileLock(store.directory(of: group), waits: waits)
+        let loaded = try store.online.lastCommit(of: group)
+        guard try fromStart || loaded != store.head(of: group),
+            let lock = try FileLock(store.directory(of: group), waits: waits || loaded == 0)
         else { return }
         defer { withExtendedLifetime(lock) {} }
         let (last, head) = try (store.online.lastCommit(of: group), store.head(of: group))
         guard fromStart || last != head else { return }
         // The online store is ahead if the catalog was restored from a backup.
         let files = try files(of: group, after: fromStart || last > head ? 0 : last, upTo: head)
-        try load(Self.resolve(files, of: group), into: group, commit: head, replacing: files.isComplete)
+        try load(Self.resolve(files, of: group), into: group, commit: head, after: files.isComplete ? nil : last)
     }
 
     /// Writes rows to the online store alone.
     public func writeOnlineOnly(_ batch: Batch, to group: FeatureGroup) throws {
+        let lock = try lockOnlineOnlyRows(of: group, shared: true)
+        defer { withExtendedLifetime(lock) {} }
         try syncOnline(group)
         let rows =
             "SELECT *, \(try store.head(of: group))::BIGINT AS \(commitColumn) FROM \(Engine.parquet([batch.path]))"
-        try load(rows, into: group, commit: nil, replacing: false)
+        try load(rows, into: group, commit: nil, after: nil)
     }
 
-    private func load(_ rows: String, into group: FeatureGroup, commit: Int64?, replacing: Bool) throws {
+    /// Keeps other operations from writing online-only rows while the result lives.
+    public func lockOnlineOnlyRows(of group: FeatureGroup, shared: Bool = false) throws -> AnyObject? {
+        let path = store.directory(of: group) + "/online-only.lock"
+        try Files.ensureDirectory(path)
+        return try FileLock(path, shared: shared)
+    }
+
+    /// - Parameter base: the commit that the rows continue. Without one, committed rows replace all earlier ones.
+    private func load(_ rows: String, into group: FeatureGroup, commit: Int64?, after base: Int64?) throws {
         let keys = group.features.filter(\.primary)
         let columns = group.primaryKey + group.features.filter { !$0.primary }.map(\.name)
         let time = group.eventMicrosecondsSQL() ?? "0"
@@ -123,7 +134,10 @@ extension StoreContext {
             COPY (SELECT \(time) AS _hops_time, \(commitColumn) * 2 + \(commit == nil ? 1 : 0) AS _hops_sequence,
                 \(columns.sqlNames) FROM (\(query)) ORDER BY \(keys[0].name.sqlName)::VARCHAR) TO \(path.sqlText) (FORMAT json)
             """)
-        try store.online.load(group, commit: commit, replacing: replacing) { put in
+        try store.online.load(group, commit: commit, replacing: commit != nil && base == nil) { put in
+            if let base, try store.online.lastCommit(of: group) != base {
+                throw HopsError(.failed, "the online store lost rows of `\(group.name)`", hint: "try again")
+            }
             var splitter = LineSplitter()
             try Files.read(path, removing: true) { chunk in
                 try splitter.feed(chunk) { try put(Self.onlineRow($0, keys: keys)) }

@@ -75,7 +75,7 @@ public struct Settings: Sendable {
     }
 
     /// Reads lines of the form `key: value`. A line that starts with `#` is a comment.
-    static func readConfig() throws -> [String: String] {
+    public static func readConfig() throws -> [String: String] {
         guard let path = try? directory() + "/config", Files.exists(path) else { return [:] }
         var config: [String: String] = [:]
         for (index, line) in try Files.text(path).splitBytes(at: "\n", omittingEmpty: false).map(\.trimmed).enumerated()
