@@ -4,6 +4,7 @@ internal import HopsGroupCommands
 internal import HopsRegistryCommands
 internal import HopsTerminal
 internal import HopsTransformationCommands
+internal import HopsViewCommands
 
 struct RootCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -11,6 +12,8 @@ struct RootCommand: ParsableCommand {
         discussion: "`hops --version` prints the version of this program.",
         subcommands: [
             GroupCommand.self,
+            ViewCommand.self,
+            DatasetCommand.self,
             TransformationCommand.self,
             ModelCommand.self,
             JobCommand.self,
@@ -20,7 +23,8 @@ struct RootCommand: ParsableCommand {
 
 struct GroupCommand: ParsableCommand {
     private static let verbs: [[any ParsableCommand.Type]] = [
-        groupVerbs
+        groupVerbs,
+        deriveVerbs,
     ]
     static let configuration = CommandConfiguration(
         commandName: "fg", abstract: "Manage feature groups.", subcommands: verbs.flatMap { $0 })

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import HopsDatasets
 internal import HopsGroups
 internal import HopsModel
 internal import HopsRegistry
@@ -6,11 +7,14 @@ internal import HopsStorage
 internal import HopsTerminal
 internal import HopsTransformations
 internal import HopsValkey
+internal import HopsViews
 
 /// The handlers of all operations, one feature per line.
 let allHandlers: [Handler] = [
     groupHandlers,
     jobHandlers,
+    viewHandlers(spark: nil),
+    datasetHandlers(spark: nil),
     transformationHandlers,
     modelHandlers,
 ].flatMap { $0 }

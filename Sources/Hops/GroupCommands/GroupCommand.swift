@@ -44,7 +44,7 @@ struct GroupInfo: ParsableCommand {
             ("Primary key", joined(group.primaryKey)), ("Partition key", joined(group.partitionKey)),
             ("Event time", group.eventTime), ("TTL", group.ttlSeconds.map { "\($0)s" }),
             ("Rows", group.numRows.map { "\($0)" }), ("Parents", joined(group.parents.map(\.description))),
-            ("Source", group.source?.plainText),
+            ("Source", (group.source?["summary"] ?? group.source)?.plainText),
         ])
         try output.line("")
         try printFeatures(of: group, to: output)

@@ -145,3 +145,18 @@ extension JoinPlan {
         return pair == [.date, .timestamp] || (left.isNumeric && right.isNumeric)
     }
 }
+
+extension JoinStep {
+    /// The step for people, such as `LEFT JOIN weather:1 ON origin = origin (point in time, prefix w_)`.
+    /// - Parameter steps: all steps of the plan.
+    public func summary(joining group: Reference, among steps: [JoinStep]) -> String {
+        let pairs = keys.map { key in
+            let prefix = key.left.table == 0 ? nil : steps[key.left.table - 1].prefix
+            return "\(prefix ?? "")\(key.left.feature) = \(key.right)"
+        }
+        let notes = [[.asOf: "point in time", .newest: "newest row"][match], prefix.map { "prefix \($0)" }]
+            .compactMap { $0 }
+        return "\(kind.rawValue) JOIN \(group) ON \(pairs.joined(separator: " AND "))"
+            + (notes.isEmpty ? "" : " (\(notes.joined(separator: ", ")))")
+    }
+}

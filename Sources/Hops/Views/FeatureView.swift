@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+public import HopsJoins
+public import HopsModel
+public import HopsStorage
+public import HopsTransformations
+
+/// The features of a model: a join of feature groups, with labels and transformations. It holds no rows.
+public struct FeatureView: StoredRecord {
+    public static let kind = "feature view"
+
+    public var id: Int64 = 0
+    public var name: String
+    public var version: Int
+    public var description = ""
+    public var created = Timestamp(microseconds: 0)
+    /// Before the transformations, and with the labels.
+    public var features: [PlanColumn]
+    public var label: [String]
+    /// The tables of the plan. Join `i` adds group `i + 1`.
+    public var featureGroups: [Reference]
+    public var joins: [JoinStep]
+    public var transformations: [Transformation]
+    /// It is set in the reply to the creation only.
+    public var warnings: [String]?
+}
+
+extension FeatureStore {
+    public func plan(of view: FeatureView, withLabels: Bool) throws -> JoinPlan {
+        JoinPlan(
+            tables: try view.featureGroups.map { try get(FeatureGroup.self, $0) }, steps: view.joins,
+            columns: view.features.filter { withLabels || !view.label.contains($0.name) })
+    }
+
+    /// Without a version, finds the oldest one, so that a new version does not change what existing callers get.
+    public func oldest<T: StoredRecord>(_ type: T.Type, _ reference: Reference) throws -> T {
+        try (reference.version == nil ? list(type, name: Name.folded(reference.name)).first : nil)
+            ?? get(type, reference)
+    }
+}
+
+/// Fails early, before long work, if a name is taken.
+func requireUnused<T: StoredRecord>(_ type: T.Type, _ reference: Reference, in store: FeatureStore) throws {
+    guard try store.find(type, reference) != nil else { return }
+    throw HopsError(
+        .conflict, "\(T.kind) `\(reference.name)` version \(reference.version ?? 1) already exists",
+        hint: "choose another name or version, or delete it first")
+}

@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+public import HopsInput
+public import HopsJoins
+public import HopsModel
+
+public enum ViewOperations {
+    public static let list = Operation<Empty, [FeatureView]>(.get, "/v1/views", "List feature views")
+    public static let get = Operation<Reference, FeatureView>(.get, "/v1/views/{name}", "Get a feature view")
+    public static let create = Operation<CreateViewRequest, FeatureView>(.post, "/v1/views", "Create a feature view")
+    public static let delete = Operation<Reference, [Reference]>(
+        .delete, "/v1/views/{name}", "Delete one or all versions of a feature view, with their training datasets")
+    public static let read = Operation<ReadViewRequest, ViewRows>(
+        .post, "/v1/views/{name}/rows", "Read a feature view from the offline store", access: .read)
+    public static let vectors = Operation<VectorsRequest, VectorsReply>(
+        .post, "/v1/views/{name}/vectors", "Read feature vectors from the online store", access: .read)
+    public static let derive = Operation<DeriveRequest, DeriveReply>(
+        .post, "/v1/groups/{name}/derive", "Create a feature group from a join of other groups", job: "DERIVE")
+}
+
+public struct CreateViewRequest: Codable, Sendable {
+    public var name: String
+    public var featureGroup: Reference
+    public var version: Int?
+    /// As `--join` takes them.
+    public var joins: [String]?
+    public var features: [String]?
+    public var labels: [String]?
+    /// As `--transform` takes them.
+    public var transformations: [String]?
+    public var description: String?
+
+    public init(name: String, featureGroup: Reference) { (self.name, self.featureGroup) = (name, featureGroup) }
+}
+
+public struct ReadViewRequest: Codable, Sendable {
+    public var name: String
+    /// Nil for the oldest version.
+    public var version: Int?
+    public var tdVersion: Int?
+    /// A table of keys and times. Without it, the rows of the first group are read.
+    public var entities: FileReference?
+    public var inputOptions: InputOptions?
+    public var timeColumn: String?
+    public var filter: String?
+    public var startTime: Timestamp?
+    public var endTime: Timestamp?
+    public var withLabels: Bool?
+    public var limit: Int?
+    public var format: ResultFormat?
+    public var engine: EngineName?
+
+    public init(_ view: Reference) { (name, version) = (view.name, view.version) }
+}
+
+public struct ViewRows: Codable, Sendable {
+    public var result: RowResult
+    public var warnings: [String]
+}
+
+public struct VectorsRequest: Codable, Sendable {
+    public var name: String
+    /// Nil for the oldest version.
+    public var version: Int?
+    /// The training dataset whose statistics the transformations use. Nil for the newest one.
+    public var tdVersion: Int?
+    /// For each row, an object with its keys.
+    public var entries: [Value]
+
+    public init(_ view: Reference, tdVersion: Int?, entries: [Value]) {
+        (name, version, self.tdVersion, self.entries) = (view.name, view.version, tdVersion, entries)
+    }
+}
+
+public struct VectorsReply: Codable, Sendable {
+    /// For each entry, an object with the features of the view, without the labels.
+    public var rows: [Value]
+    /// The indexes of the entries for which no group has a valid row, or for which an INNER join fails.
+    public var missing: [Int]
+}
+
+public struct DeriveRequest: Codable, Sendable {
+    public var name: String
+    public var base: Reference
+    /// As `--join` takes them.
+    public var joins: [String]
+    public var version: Int?
+    /// Nil for the primary key of the base.
+    public var primaryKey: [String]?
+    public var eventTime: String?
+    public var features: [String]?
+    public var onlineEnabled: Bool?
+    public var ttlSeconds: Int64?
+    public var description: String?
+    public var engine: EngineName?
+
+    public init(name: String, base: Reference, joins: [String]) {
+        (self.name, self.base, self.joins) = (name, base, joins)
+    }
+}
+
+public struct DeriveReply: Codable, Sendable {
+    public var group: FeatureGroup
+    public var warnings: [String]
+}
