@@ -384,9 +384,19 @@ let targets: [Target] = [
         ]),
     module("HopsURLs", "Sources/Hops/URLs", uses: ["ByteText", "HopsModel"]),
     module("HopsDatabases", "Sources/Hops/Databases", uses: ["ByteText", "HopsModel", "HopsURLs"]),
+    module("HopsJoins", "Sources/Hops/Joins", uses: ["ByteText", "HopsModel"]),
     module(
         "HopsStorage", "Sources/Hops/Storage", optimized: true, uses: ["ByteText", "HopsFiles", "HopsModel", "GRDB"]),
+    module(
+        "HopsTransformations", "Sources/Hops/Transformations",
+        uses: ["ByteText", "CHopsUDF", "HopsFiles", "HopsModel", "HopsStorage", "Programs"]),
     module("HopsInput", "Sources/Hops/Input", uses: ["ByteText", "HopsModel", "HopsStorage"]),
+    module(
+        "HopsViews", "Sources/Hops/Views",
+        uses: ["HopsFiles", "HopsInput", "HopsJoins", "HopsModel", "HopsStorage", "HopsTransformations"]),
+    module(
+        "HopsDatasets", "Sources/Hops/Datasets",
+        uses: ["ByteText", "HopsFiles", "HopsJoins", "HopsModel", "HopsStorage", "HopsTransformations", "HopsViews"]),
     module("HopsGroups", "Sources/Hops/Groups", uses: ["HopsFiles", "HopsInput", "HopsModel", "HopsStorage"]),
     module("HopsTerminal", "Sources/Hops/Terminal", uses: ["ByteText", "HopsFiles", "HopsModel", "ArgumentParser"]),
     module(
@@ -398,21 +408,23 @@ let targets: [Target] = [
         "HopsRegistryCommands", "Sources/Hops/RegistryCommands",
         uses: ["ByteText", "HopsFiles", "HopsModel", "HopsRegistry", "HopsTerminal", "ArgumentParser"]),
     module(
-        "HopsTransformations", "Sources/Hops/Transformations",
-        uses: ["ByteText", "CHopsUDF", "HopsFiles", "HopsModel", "HopsStorage", "Programs"]),
-    module(
         "HopsTransformationCommands", "Sources/Hops/TransformationCommands",
         uses: ["ByteText", "HopsFiles", "HopsModel", "HopsTerminal", "HopsTransformations", "ArgumentParser"]),
     module(
         "HopsValkey", "Sources/Hops/Valkey", uses: ["ByteText", "HopsFiles", "HopsModel", "HopsStorage", "HopsURLs"]),
+    module(
+        "HopsViewCommands", "Sources/Hops/ViewCommands",
+        uses: [
+            "ByteText", "HopsDatasets", "HopsJoins", "HopsModel", "HopsTerminal", "HopsTransformations", "HopsViews",
+            "ArgumentParser",
+        ]),
     program(
         "HopsExecutable", "Sources/Hops/Executable",
         uses: [
-            "CCrashReports", "CICUData", "HopsGroupCommands", "HopsGroups", "HopsModel", "HopsRegistry",
+            "CCrashReports", "CICUData", "HopsDatasets", "HopsGroupCommands", "HopsGroups", "HopsModel", "HopsRegistry",
             "HopsRegistryCommands", "HopsStorage", "HopsTerminal", "HopsTransformationCommands", "HopsTransformations",
-            "HopsValkey", "ArgumentParser",
+            "HopsValkey", "HopsViewCommands", "HopsViews", "ArgumentParser",
         ]),
-    module("HopsJoins", "Sources/Hops/Joins", uses: ["ByteText", "HopsModel"]),
     module("HopsLibraries", "Sources/Hops/Libraries", uses: ["HopsModel"]),
     module("HopsMySQL", "Sources/Hops/MySQL", uses: ["ByteText", "HopsDatabases", "HopsLibraries", "HopsModel"]),
     module("HopsPostgres", "Sources/Hops/Postgres", uses: ["ByteText", "HopsDatabases", "HopsLibraries", "HopsModel"]),
