@@ -390,7 +390,9 @@ let targets: [Target] = [
     module(
         "HopsTransformations", "Sources/Hops/Transformations",
         uses: ["ByteText", "CHopsUDF", "HopsFiles", "HopsModel", "HopsStorage", "Programs"]),
-    module("HopsInput", "Sources/Hops/Input", uses: ["ByteText", "HopsModel", "HopsStorage"]),
+    module(
+        "HopsInput", "Sources/Hops/Input", optimized: true,
+        uses: ["ByteText", "HopsFiles", "HopsModel", "HopsStorage"]),
     module(
         "HopsViews", "Sources/Hops/Views",
         uses: ["HopsFiles", "HopsInput", "HopsJoins", "HopsModel", "HopsStorage", "HopsTransformations"]),
@@ -398,10 +400,11 @@ let targets: [Target] = [
         "HopsDatasets", "Sources/Hops/Datasets",
         uses: ["ByteText", "HopsFiles", "HopsJoins", "HopsModel", "HopsStorage", "HopsTransformations", "HopsViews"]),
     module("HopsGroups", "Sources/Hops/Groups", uses: ["HopsFiles", "HopsInput", "HopsModel", "HopsStorage"]),
+    module("HopsInputFlags", "Sources/Hops/InputFlags", uses: ["HopsInput", "ArgumentParser"]),
     module("HopsTerminal", "Sources/Hops/Terminal", uses: ["ByteText", "HopsFiles", "HopsModel", "ArgumentParser"]),
     module(
         "HopsGroupCommands", "Sources/Hops/GroupCommands",
-        uses: ["HopsGroups", "HopsModel", "HopsTerminal", "ArgumentParser"]),
+        uses: ["HopsGroups", "HopsInput", "HopsInputFlags", "HopsModel", "HopsTerminal", "ArgumentParser"]),
     module(
         "HopsRegistry", "Sources/Hops/Registry", uses: ["ByteText", "HopsFiles", "HopsModel", "HopsStorage", "Crypto"]),
     module(

@@ -126,6 +126,16 @@ public enum Files {
         }
     }
 
+    /// Writes a temporary file, which need not survive a crash.
+    public static func writeScratch(_ path: String, _ fill: (FileWriter) throws -> Void) throws {
+        let descriptor = open(path, O_WRONLY | O_CLOEXEC | O_CREAT | O_TRUNC, 0o600)
+        guard descriptor >= 0 else { throw error("write `\(path)`") }
+        defer { close(descriptor) }
+        let writer = FileWriter(descriptor, name: "`\(path)`")
+        try fill(writer)
+        try writer.flush()
+    }
+
     private static func status(_ path: String) -> stat? {
         var status = stat()
         return stat(path, &status) == 0 ? status : nil

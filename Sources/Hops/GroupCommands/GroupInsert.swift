@@ -2,17 +2,20 @@
 internal import ArgumentParser
 internal import Glibc
 internal import HopsGroups
+internal import HopsInput
+internal import HopsInputFlags
 internal import HopsModel
 internal import HopsTerminal
 
 struct GroupInsert: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "insert", abstract: "Insert rows from a file, or JSON from standard input.",
+        commandName: "insert", abstract: "Insert rows from a file or from standard input.",
         discussion: "A row replaces an earlier row with the same primary key, event time and partition key.")
     @OptionGroup var target: NameAndVersion
     @Option(help: .init("CSV, Parquet or JSON file.", valueName: "path")) var file: String?
     @Option(help: .init("Insert this many random rows with new keys.", valueName: "n")) var generate: Int?
     @Flag(help: "Write to the online store only.") var onlineOnly = false
+    @OptionGroup var input: InputFlags
     @OptionGroup var global: GlobalOptions
 
     func run() throws {
@@ -21,12 +24,13 @@ struct GroupInsert: ParsableCommand {
         }
         guard file != nil || generate != nil || isatty(0) == 0 else {
             throw HopsError(
-                .invalid, "no rows to insert", hint: "use --file or --generate, or pipe JSON to standard input")
+                .invalid, "no rows to insert", hint: "use --file or --generate, or pipe JSON or CSV to standard input")
         }
         let client = try global.client()
         var request = InsertRequest(target.reference)
         request.generate = generate
         request.onlineOnly = onlineOnly
+        request.input = input.options
         if generate == nil { request.file = try client.upload(file == "-" ? nil : file) }
         let reply = try client.call(GroupOperations.insert, request)
         reply.warnings?.forEach(Output.warn)

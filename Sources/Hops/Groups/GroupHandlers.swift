@@ -112,7 +112,9 @@ private func insert(_ request: InsertRequest, _ context: StoreContext) throws ->
         context.progress(0.1, "reading the rows")
         let head = try context.store.head(of: group)
         let batch =
-            try file.map { try context.prepare(parquet: readInput($0, for: group, in: context), for: group) }
+            try file.map {
+                try context.prepare(parquet: readInput($0, for: group, options: request.input, in: context), for: group)
+            }
             ?? context.prepare(
                 query: sampleRows(request.generate ?? 0, for: group, asOf: head, in: context), for: group)
         var reply = InsertReply(

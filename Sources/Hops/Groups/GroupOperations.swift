@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import HopsInput
 public import HopsModel
 
 public enum GroupOperations {
@@ -59,6 +60,7 @@ public struct InsertRequest: Codable, Sendable {
     public var rows: [Value]?
     public var generate: Int?
     public var onlineOnly: Bool?
+    public var input: InputOptions?
 
     public init(_ group: Reference) { (name, version) = (group.name, group.version) }
 }

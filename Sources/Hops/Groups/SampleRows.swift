@@ -23,7 +23,7 @@ func sampleRows(_ count: Int, for group: FeatureGroup, asOf head: Int64, in cont
         return step > 1 ? "epoch_us(\(column)::TIMESTAMP) // \(step)" : "TRY_CAST(\(column) AS HUGEINT)"
     }
     var greatest = ["(SELECT max(\(number(key.name.sqlName))) FROM (\(try context.relation(of: group, asOf: head))))"]
-    if group.onlineEnabled {
+    if context.hasOnlineOnlyRows(group) {
         var values: [String] = []
         try context.store.online.scan(group) { row in
             if row.isOnlineOnly, let value = try Value(json: row.json)[key.name] { values.append(value.plainText) }

@@ -51,8 +51,8 @@ public struct Timestamp: Hashable, Comparable, Sendable {
 
     public static func < (left: Self, right: Self) -> Bool { left.microseconds < right.microseconds }
 
-    // Both conversions count in eras of 400 years, with years that start in March.
-    private static func days(year: Int64, month: Int64, day: Int64) -> Int64 {
+    /// Days since 1970. This and its inverse count in eras of 400 years, with years that start in March.
+    public static func days(year: Int64, month: Int64, day: Int64) -> Int64 {
         let years = year + 400 - (month <= 2 ? 1 : 0)
         let dayOfYear = (153 * ((month + 9) % 12) + 2) / 5 + day - 1
         let leapDays = years / 4 - years / 100 + years / 400

@@ -29,10 +29,17 @@ public struct Engine: Sendable {
         var splitter = LineSplitter()
         var environment: [String: String] = [:]
         for name in ["PATH", "HOME", "LD_LIBRARY_PATH"] { environment[name] = environmentValue(name) }
-        let outcome = try ChildProcess.run(
-            EngineSettings.program(), ["-init", "/dev/null", "-batch", "-bail", "-jsonlines"], environment: environment,
-            input: Array(script.utf8), timeout: .seconds(parseSeconds(environmentValue("HOPS_QUERY_TIMEOUT") ?? "6h"))
-        ) { chunk in try splitter.feed(chunk) { if !$0.isEmpty { try receive($0) } } }
+        let (program, seconds) = try (EngineSettings.program(), EngineSettings.timeoutSeconds())
+        let outcome: (status: Int32, errors: String)
+        do {
+            outcome = try ChildProcess.run(
+                program, ["-init", "/dev/null", "-batch", "-bail", "-jsonlines"], environment: environment,
+                input: Array(script.utf8), timeout: .seconds(seconds)
+            ) { chunk in try splitter.feed(chunk) { if !$0.isEmpty { try receive($0) } } }
+        } catch let error as HopsError where error.code == .timedOut && error.message.containsBytes(program) {
+            throw HopsError(
+                .timedOut, "the query did not finish within \(seconds)s", hint: "set a longer HOPS_QUERY_TIMEOUT")
+        }
         guard outcome.status == 0 else { throw Self.error(status: outcome.status, output: outcome.errors) }
     }
 

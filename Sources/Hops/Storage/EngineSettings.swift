@@ -40,6 +40,14 @@ public enum EngineSettings {
         return candidates.first(where: Files.isExecutable) ?? resolved
     }
 
+    static func timeoutSeconds() throws -> Int64 {
+        let text = environmentValue("HOPS_QUERY_TIMEOUT") ?? "6h"
+        guard let seconds = try? parseSeconds(text), seconds > 0 else {
+            throw HopsError(.invalid, "invalid HOPS_QUERY_TIMEOUT `\(text)`", hint: "write it as 90s, 15m or 2h")
+        }
+        return seconds
+    }
+
     /// HOPS_MEMORY_LIMIT, or half of the available memory: DuckDB does not count all that it allocates.
     static func memoryBytes() throws -> Int64 {
         guard let text = environmentValue("HOPS_MEMORY_LIMIT") else { return max(availableBytes / 2, 64 << 20) }

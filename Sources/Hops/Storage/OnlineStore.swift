@@ -106,7 +106,13 @@ extension StoreContext {
         try syncOnline(group)
         let rows =
             "SELECT *, \(try store.head(of: group))::BIGINT AS \(commitColumn) FROM \(Engine.parquet([batch.path]))"
+        if !hasOnlineOnlyRows(group) { try Files.write(store.directory(of: group) + "/online-only") { _ in } }
         try load(rows, into: group, commit: nil, after: nil)
+    }
+
+    /// Whether rows were ever written to the online store alone. If not, callers need not scan it for such rows.
+    public func hasOnlineOnlyRows(_ group: FeatureGroup) -> Bool {
+        Files.exists(store.directory(of: group) + "/online-only")
     }
 
     /// Keeps other operations from writing online-only rows while the result lives.

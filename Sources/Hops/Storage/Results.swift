@@ -23,6 +23,7 @@ extension StoreContext {
     }
 
     /// Writes CSV in which a spreadsheet runs no formula: text that could start one gets a leading apostrophe.
+    /// Such text that already starts with apostrophes gets one more, so that the reader can always remove one.
     public func writeSpreadsheetCSV(_ query: String, to path: String) throws -> (columns: [Field], rows: Int64) {
         let columns = try engine.columns(of: query)
         let cells = columns.map { column in
@@ -31,7 +32,7 @@ extension StoreContext {
                 column.name.utf8.first.map("=+-@\t\r".utf8.contains) == true ? ("'" + column.name).sqlName : name
             if column.type.isNested { return "to_json(\(name)) AS \(heading)" }
             guard column.type == .string || column.type == .binary else { return "\(name) AS \(heading)" }
-            return #"regexp_replace(\#(name)::VARCHAR, '^(\s*[=+@-]|[\t\r])', '''\1') AS \#(heading)"#
+            return #"regexp_replace(\#(name)::VARCHAR, '^(''*(\s*[=+@-]|[\t\r]))', '''\1') AS \#(heading)"#
         }
         let safe = "SELECT \(cells.joined(separator: ", ")) FROM (\(query)\n)"
         return (columns, try engine.copy(safe, to: path, options: "FORMAT csv, HEADER").rows)

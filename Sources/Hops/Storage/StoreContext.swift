@@ -6,7 +6,7 @@ internal import Synchronization
 /// The resources of one operation: scratch files, the engine and the job run. Only one thread may use it.
 public final class StoreContext {
     public let store: FeatureStore
-    /// Steps that failed after a commit and that the store repeats later. Pass them on in the reply.
+    /// Notes on the input, and steps that failed after a commit and are repeated later. Pass them on in the reply.
     public internal(set) var warnings: [String] = []
     public private(set) var job: JobRun?
     private lazy var scratchName = Files.randomName()
@@ -34,6 +34,8 @@ public final class StoreContext {
         try ensureScratch()
         return "\(scratch)/\(Files.randomName())\(suffix)"
     }
+
+    public func warn(_ text: String) { warnings.append(text) }
 
     /// Lets the engine use a file outside the store.
     public func allow(_ path: String) { allowedFiles.append(path) }

@@ -74,24 +74,45 @@ public struct Settings: Sendable {
         return home + "/.hops"
     }
 
-    /// Reads lines of the form `key: value`. A line that starts with `#` is a comment.
+    /// Reads lines of the form `key: value`. A `#` at the start of a line or after a space starts a comment.
     public static func readConfig() throws -> [String: String] {
         guard let path = try? directory() + "/config", Files.exists(path) else { return [:] }
+        let text = try Files.text(path)
+        guard !text.utf8.contains(0) else {
+            throw HopsError(.invalid, "`\(path)` is not UTF-8", hint: "save it as UTF-8")
+        }
         var config: [String: String] = [:]
-        for (index, line) in try Files.text(path).splitBytes(at: "\n", omittingEmpty: false).map(\.trimmed).enumerated()
-        {
-            if line.isEmpty || line.hasBytePrefix("#") { continue }
-            guard let separator = line.firstIndex(where: { $0 == ":" || $0 == "=" }) else {
-                throw HopsError(
-                    .invalid, "invalid line \(index + 1) in `\(path)`", hint: "write each setting as `key: value`")
+        var keys: Set<String> = []
+        let lines = text.replacingBytes("\u{FEFF}", with: "").replacingBytes("\r\n", with: "\n")
+            .replacingBytes("\r", with: "\n").splitBytes(at: "\n", omittingEmpty: false)
+        for (index, line) in lines.map(\.trimmed).enumerated() {
+            if line.isEmpty || line.hasBytePrefix("#") || line == "---" || line == "..." { continue }
+            func failure(_ hint: String) -> HopsError {
+                HopsError(.invalid, "invalid line \(index + 1) in `\(path)`", hint: hint)
             }
-            var value = String(line[separator...].dropFirst()).trimmed
-            if value.count > 1, value.first == value.last, value.first == "\"" || value.first == "'" {
-                value = String(value.dropFirst().dropLast())
-            }
-            config[String(line[..<separator]).trimmed.replacingBytes("-", with: "_")] = value.isEmpty ? nil : value
+            guard let separator = line.firstIndex(where: { $0 == ":" || $0 == "=" }),
+                let name = unquoted(String(line[..<separator])),
+                let key = try? Name.normalized(name.replacingBytes("-", with: "_"), of: "setting"),
+                let value = unquoted(String(line[separator...].dropFirst()))
+            else { throw failure("write each setting as `key: value`") }
+            guard keys.insert(key).inserted else { throw failure("set `\(key)` only once") }
+            guard !value.containsBytes("\u{FFFD}") else { throw failure("save the file as UTF-8") }
+            config[key] = value.isEmpty ? nil : value
         }
         return config
+    }
+
+    /// The text without its quotes and without a comment after it. Nil if a quote is not closed.
+    private static func unquoted(_ text: String) -> String? {
+        let bytes = Array(text.trimmed.utf8)
+        guard let quote = bytes.first, quote == 34 || quote == 39 else {
+            let comment = bytes.indices.first { bytes[$0] == 35 && ($0 == 0 || bytes[$0 - 1] <= 32) }
+            return String(decoding: bytes.prefix(comment ?? .max), as: UTF8.self).trimmed
+        }
+        guard let end = bytes.dropFirst().firstIndex(of: quote),
+            bytes[(end + 1)...].first(where: { $0 > 32 }) ?? 35 == 35
+        else { return nil }
+        return String(decoding: bytes[1..<end], as: UTF8.self)
     }
 }
 
