@@ -373,6 +373,7 @@ let targets: [Target] = [
     program("LogCapture", "Sources/Runtime/LogCapture", optimized: true, uses: ["CCrashReports"]),
 
     // The feature store.
+    .target(name: "CHopsSpark", path: "Sources/Hops/CHopsSpark", exclude: ["Assets"]),
     .target(name: "CHopsUDF", path: "Sources/Hops/CHopsUDF", exclude: ["Assets"]),
     module("HopsModel", "Sources/Hops/Model", optimized: true, uses: ["ByteText", "JSONTree", "Spelling"]),
     module("HopsFiles", "Sources/Hops/Files", optimized: true, uses: ["HopsModel", "Programs"]),
@@ -411,6 +412,15 @@ let targets: [Target] = [
         "HopsRegistryCommands", "Sources/Hops/RegistryCommands",
         uses: ["ByteText", "HopsFiles", "HopsModel", "HopsRegistry", "HopsTerminal", "ArgumentParser"]),
     module(
+        "HopsSpark", "Sources/Hops/Spark",
+        uses: [
+            "APIModel", "ByteText", "CHopsSpark", "HopsCluster", "HopsFiles", "HopsJoins", "HopsModel", "HopsStorage",
+            "Model",
+        ]),
+    module(
+        "HopsSparkCommands", "Sources/Hops/SparkCommands",
+        uses: ["HopsCluster", "HopsFiles", "HopsModel", "HopsSpark", "HopsTerminal", "ArgumentParser"]),
+    module(
         "HopsTransformationCommands", "Sources/Hops/TransformationCommands",
         uses: ["ByteText", "HopsFiles", "HopsModel", "HopsTerminal", "HopsTransformations", "ArgumentParser"]),
     module(
@@ -424,9 +434,10 @@ let targets: [Target] = [
     program(
         "HopsExecutable", "Sources/Hops/Executable",
         uses: [
-            "CCrashReports", "CICUData", "HopsDatasets", "HopsGroupCommands", "HopsGroups", "HopsModel", "HopsRegistry",
-            "HopsRegistryCommands", "HopsStorage", "HopsTerminal", "HopsTransformationCommands", "HopsTransformations",
-            "HopsValkey", "HopsViewCommands", "HopsViews", "ArgumentParser",
+            "CCrashReports", "CICUData", "HopsDatasets", "HopsFiles", "HopsGroupCommands", "HopsGroups", "HopsModel",
+            "HopsRegistry", "HopsRegistryCommands", "HopsSpark", "HopsSparkCommands", "HopsStorage", "HopsTerminal",
+            "HopsTransformationCommands", "HopsTransformations", "HopsValkey", "HopsViewCommands", "HopsViews",
+            "ArgumentParser",
         ]),
     module("HopsLibraries", "Sources/Hops/Libraries", uses: ["HopsModel"]),
     module("HopsMySQL", "Sources/Hops/MySQL", uses: ["ByteText", "HopsDatabases", "HopsLibraries", "HopsModel"]),

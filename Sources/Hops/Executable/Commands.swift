@@ -2,6 +2,7 @@
 internal import ArgumentParser
 internal import HopsGroupCommands
 internal import HopsRegistryCommands
+internal import HopsSparkCommands
 internal import HopsTerminal
 internal import HopsTransformationCommands
 internal import HopsViewCommands
@@ -17,6 +18,7 @@ struct RootCommand: ParsableCommand {
             TransformationCommand.self,
             ModelCommand.self,
             JobCommand.self,
+            SparkCommand.self,
         ])
     @OptionGroup var global: GlobalOptions
 }

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import HopsDatasets
+internal import HopsFiles
 internal import HopsGroups
 internal import HopsModel
 internal import HopsRegistry
+internal import HopsSpark
 internal import HopsStorage
 internal import HopsTerminal
 internal import HopsTransformations
@@ -13,11 +15,16 @@ internal import HopsViews
 let allHandlers: [Handler] = [
     groupHandlers,
     jobHandlers,
-    viewHandlers(spark: nil),
-    datasetHandlers(spark: nil),
+    viewHandlers(spark: spark),
+    datasetHandlers(spark: spark),
     transformationHandlers,
     modelHandlers,
 ].flatMap { $0 }
+
+private let spark: JoinEngine = { task, context in
+    try joinOnSpark(
+        task, master: environmentValue("HOPS_SPARK_MASTER") ?? Settings.readConfig()["spark_master"], in: context)
+}
 
 /// The parts of a store that feature modules supply.
 func storeExtensions() -> StoreExtensions {

@@ -1,0 +1,9 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma clang diagnostic ignored "-Wc23-extensions"
+#include "HopsSpark.h"
+
+static const unsigned char program[] = {
+#embed "Assets/hops_spark.py"
+    , 0};
+
+const char *hops_spark_program(void) { return (const char *)program; }

@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+internal import Glibc
+internal import HopsCluster
+internal import HopsFiles
+internal import HopsModel
+
+/// Sends a query and its files to the driver service of the Spark app, and receives the result.
+///
+/// The request is a line of JSON and the bytes of the files. The reply is an empty line every second, then a line of
+/// JSON and the bytes of the result. Closing the connection cancels the query.
+func runInApp(_ query: SparkQuery, on cluster: Cluster, into output: String, timeout: Duration) throws -> [String] {
+    guard try cluster.find(AppAPI.get, SparkApp.name) != nil else {
+        throw HopsError(.notFound, "Spark does not run on this cluster", hint: "start it with `hops spark setup`")
+    }
+    let forward = try cluster.forward(app: SparkApp.name, service: "driver", port: SparkApp.driverPort)
+    let connection = try Connection(forward, deadline: .now + timeout)
+    let sizes = query.files.map { Value(Files.size($0)) }
+    try connection.send(Value.object([.init("sql", .text(query.sql)), .init("sizes", .list(sizes))]).jsonBytes + [10])
+    for path in query.files { try Files.read(path, each: connection.send) }
+    return try resultFiles(in: Value(json: connection.nextLine())).enumerated().map { index, file in
+        let path = "\(output)/\(index).parquet"
+        try Files.write(path) { try connection.receive(file.bytes, into: $0) }
+        return path
+    }
+}
+
+private final class Connection {
+    private let forward: PortForward
+    private let deadline: ContinuousClock.Instant
+    private let descriptor = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+    private var pending: ArraySlice<UInt8> = []
+
+    init(_ forward: PortForward, deadline: ContinuousClock.Instant) throws {
+        (self.forward, self.deadline) = (forward, deadline)
+        var (address, silence) = (sockaddr_un(), timeval(tv_sec: 300, tv_usec: 0))
+        address.sun_family = sa_family_t(AF_UNIX)
+        withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: (forward.socketPath ?? "").utf8) }
+        for option in [SO_RCVTIMEO, SO_SNDTIMEO] {
+            setsockopt(descriptor, SOL_SOCKET, option, &silence, socklen_t(MemoryLayout<timeval>.size))
+        }
+        let status = withUnsafePointer(to: &address) {
+            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
+                connect(descriptor, $0, socklen_t(MemoryLayout<sockaddr_un>.size))
+            }
+        }
+        guard status == 0 else { throw Files.error("connect to the Spark driver") }
+    }
+
+    deinit { close(descriptor) }
+
+    func send(_ bytes: [UInt8]) throws {
+        var rest = bytes[...]
+        while !rest.isEmpty {
+            let count = rest.withUnsafeBytes { write(descriptor, $0.baseAddress, $0.count) }
+            guard count > 0 || errno == EINTR else { throw lost }
+            rest = rest.dropFirst(max(count, 0))
+        }
+    }
+
+    /// Skips empty lines.
+    func nextLine() throws -> [UInt8] {
+        while true {
+            pending = pending.drop { $0 == 10 }
+            if let end = pending.firstIndex(of: 10) {
+                defer { pending = pending[(end + 1)...] }
+                return Array(pending[..<end])
+            }
+            guard pending.count < 16 << 20 else { throw HopsError(.failed, "the reply of the Spark driver is invalid") }
+            try fill()
+        }
+    }
+
+    func receive(_ count: Int64, into writer: FileWriter) throws {
+        var left = Int(count)
+        while left > 0 {
+            if pending.isEmpty { try fill() }
+            let chunk = Array(pending.prefix(left))
+            try writer.write(chunk)
+            (pending, left) = (pending.dropFirst(chunk.count), left - chunk.count)
+        }
+    }
+
+    private func fill() throws {
+        guard .now < deadline else {
+            throw HopsError(.timedOut, "Spark did not finish in time", hint: "set HOPS_QUERY_TIMEOUT to a longer time")
+        }
+        var buffer = [UInt8](repeating: 0, count: 1 << 16)
+        let count = read(descriptor, &buffer, 1 << 16)
+        guard count > 0 || (count < 0 && errno == EINTR) else { throw lost }
+        pending = (Array(pending) + buffer[..<max(count, 0)])[...]
+    }
+
+    private var lost: HopsError {
+        forward.takeFailure()
+            ?? HopsError(
+                .unreachable, "the connection to the Spark driver was lost",
+                hint: "run `hivemind logs \(SparkApp.name) --service driver`")
+    }
+}
