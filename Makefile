@@ -56,7 +56,7 @@ soak: ## Run the soak tests, which take hours: SEEDS=10000 simulated clusters, R
 PARTS ?= start daemon pull logs run network writes loss routes aims nomad
 
 bench: ## Run the benchmarks for docs/explanation/performance.md (as root; PARTS="..." chooses other benchmarks)
-	@scripts/setup bench
+	@scripts/setup bench $(if $(filter hops%,$(PARTS)),hops-slow)
 	@scripts/build tests
 	@Benchmarks/run $(PARTS)
 

@@ -136,16 +136,16 @@ private struct OnlineLookup: Sendable {
 
     private static func requireOnline(_ plan: JoinPlan, step index: Int) throws {
         let group = plan.tables[index + 1]
-        guard group.onlineEnabled else {
-            throw HopsError(
-                .invalid, "feature group `\(group.name)` is not online",
-                hint: "create it with --online, or use `hops fv read`")
-        }
         let open = plan.openKeys(index + 1).map { plan.column($0).name }
         guard open.isEmpty else {
             throw HopsError(
                 .invalid, "the entry lacks the key `\(open[0])` of feature group `\(group.name)`",
                 hint: "add " + open.map { "\($0)=VALUE" }.joined(separator: ",") + " to the entry")
+        }
+        guard group.onlineEnabled else {
+            throw HopsError(
+                .invalid, "feature group `\(group.name)` is not online",
+                hint: "create it with --online, or use `hops fv read`")
         }
         // Offline, such a join can find an older row, which the online store no longer has.
         let other = plan.steps[index].keys.first { !group.primaryKey.contains($0.right) }

@@ -1,0 +1,260 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+# mypy: allow-untyped-calls
+"""Compares `hops` with Feast and with bare DuckDB. Start it as `Benchmarks/run hops`."""
+
+import contextlib
+import http.client
+import json
+import os
+import random
+import shutil
+import socket
+import statistics
+import sys
+import time
+from collections.abc import Callable, Iterator
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from measuring import BINARIES, DIRECTORY, begin_table, eventually, program, row, run
+
+ROWS = int(os.environ.get("ROWS", "10000000"))
+TURNS = int(os.environ.get("TURNS", "3"))
+REQUESTS = int(os.environ.get("REQUESTS", "2000"))
+# CLOCK=cpu reports CPU time instead of elapsed time, for a machine that is busy with other work.
+USES_CPU_TIME = os.environ.get("CLOCK") == "cpu"
+UNIT = "CPU s" if USES_CPU_TIME else "s"
+MEMORY_BYTES = 512_000_000
+TTL_SECONDS = 86400
+FEATURES = ["a", "b", "c"]
+CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "hivemind"
+FEAST_TOOLS = CACHE / "hops-slow-tools/bin"
+PEER = Path(__file__).resolve().parents[1] / "Tests/Hops/feast_peer.py"
+# The program itself, because the script that pip puts in front of it would add the start of Python to the peer.
+DUCKDB = next((CACHE / "hops-tools/lib").glob("python*/site-packages/duckdb_cli/duckdb"), None)
+
+
+def seconds(work: Callable[[], object]) -> float:
+    def clock() -> float:
+        times = os.times()
+        return times.children_user + times.children_system if USES_CPU_TIME else time.monotonic()
+
+    started = clock()
+    work()
+    return clock() - started
+
+
+def take_turns(ways: dict[str, Callable[[], object]]) -> dict[str, list[float]]:
+    """A different way goes first in each turn. The inputs were just written, so no turn is needed to warm caches."""
+    names = list(ways)
+    times: dict[str, list[float]] = {name: [] for name in names}
+    for turn in range(TURNS):
+        for name in names[turn % len(names) :] + names[: turn % len(names)]:
+            times[name].append(seconds(ways[name]))
+    return times
+
+
+class Tables:
+    """A history with 100 rows for each key, and a tenth as many events, in Parquet files and in a store."""
+
+    def __init__(self, rows: int) -> None:
+        self.rows, self.keys, self.directory = rows, rows // 100, Path(DIRECTORY, f"hops-{rows}")
+        self.directory.mkdir()
+        self.command = [f"{BINARIES}/hops", "--store", str(self.directory / "store")]
+        # A key has one row in each of 100 days, at a random second, so the TTL of one day excludes some matches.
+        values = ", ".join(f"hash(i, '{name}') % 1000000 / 1e3::DOUBLE AS {name}" for name in FEATURES)
+        self.duckdb(f"""
+            COPY (SELECT i % {self.keys} AS key, TIMESTAMP '2024-01-01'
+                    + to_seconds(i // {self.keys} * 86400 + (hash(i, 'second') % 86400)::BIGINT) AS ts, {values}
+                FROM range({rows}) numbers(i) ORDER BY hash(i)) TO 'history.parquet';
+            COPY (SELECT i AS id, (hash(i, 'key') % {self.keys})::BIGINT AS key,
+                    TIMESTAMP '2024-01-01' + to_seconds((hash(i, 'time') % 8640000)::BIGINT) AS ts
+                FROM range({rows // 10}) numbers(i)) TO 'events.parquet'""")
+        self.load("history", "--ttl", str(TTL_SECONDS))
+        self.load("events")
+        features = ",".join(["id", "key", "ts", *(f"h_{name}" for name in FEATURES)])
+        join = ("--join", "history LEFT key h_", "--features", features)
+        self.hops("fv", "create", "training", "--feature-group", "events", *join)
+        self.hops("fv", "create", "history", "--feature-group", "history")
+
+    def hops(self, *words: str) -> None:
+        run(*self.command, *words, cwd=self.directory)
+
+    def duckdb(self, sql: str) -> str:
+        return str(run(str(DUCKDB), "-init", "/dev/null", "-csv", "-noheader", "-c", sql, cwd=self.directory))
+
+    def feast(self, *words: str) -> None:
+        run(str(FEAST_TOOLS / "python3"), str(PEER), *words, cwd=self.directory)
+
+    def load(self, group: str, *options: str) -> None:
+        history = ("key", "history", ",".join(f"{name}:double" for name in FEATURES))
+        key, file, features = ("id", "events", "id:bigint") if group == "events" else history
+        schema = ("--primary-key", key, "--event-time", "ts", "--features", f"key:bigint,ts:timestamp,{features}")
+        self.hops("fg", "create", group, *schema, *options)
+        self.hops("fg", "insert", group, "--file", f"{file}.parquet")
+
+    def join(self) -> None:
+        self.hops("fv", "read", "training", "--output", "view.parquet")
+
+    def join_entities(self) -> None:
+        self.hops("fv", "read", "history", "--entities", "events.parquet", "--output", "entities.parquet")
+
+    def join_bare(self) -> None:
+        fresh = f"h.ts >= e.ts - to_seconds({TTL_SECONDS})"
+        values = ", ".join(f"CASE WHEN {fresh} THEN {name} END AS {name}" for name in FEATURES)
+        self.duckdb(f"""
+            COPY (SELECT e.*, {values} FROM 'events.parquet' e
+                ASOF LEFT JOIN 'history.parquet' h ON e.key = h.key AND e.ts >= h.ts) TO 'bare.parquet'""")
+
+    def require_same(self, result: str, prefix: str = "") -> None:
+        def checksum(file: str, prefix: str) -> str:
+            columns = ", ".join(prefix + name for name in FEATURES)
+            return self.duckdb(f"SELECT count(*), sum(hash(id, key, {columns})) FROM '{file}.parquet'")
+
+        if checksum(result, prefix) != checksum("bare", ""):
+            sys.exit(f"error: {result}.parquet differs from the result of bare DuckDB")
+
+
+@contextlib.contextmanager
+def memory_cgroup() -> Iterator[tuple[Path, Path]]:
+    """A cgroup with the memory limit and no swap. Yields its list of processes and the file with its peak usage."""
+    is_v1 = Path("/sys/fs/cgroup/memory").is_dir()
+    group = Path("/sys/fs/cgroup", "memory" * is_v1, Path(DIRECTORY).name)
+    group.mkdir()
+    try:
+        (group / ("memory.limit_in_bytes" if is_v1 else "memory.max")).write_text(str(MEMORY_BYTES))
+        if (swap := group / ("memory.swappiness" if is_v1 else "memory.swap.max")).exists():
+            swap.write_text("0")
+        yield group / "cgroup.procs", group / ("memory.max_usage_in_bytes" if is_v1 else "memory.peak")
+    finally:
+        group.rmdir()
+
+
+def joins(tables: Tables) -> None:
+    ways: dict[str, Callable[[], object]] = {
+        "`fv read`": tables.join,
+        "`fv read --entities`": tables.join_entities,
+        "bare DuckDB": tables.join_bare,
+        "Feast": partial(tables.feast, "join", "events.parquet", "feast.parquet"),
+    }
+    times = take_turns(ways)
+    tables.require_same("view", "h_")
+    tables.require_same("entities")
+    tables.require_same("feast")
+    for name in list(ways)[:2]:
+        what = f"point-in-time join of {tables.rows // 10:,} x {tables.rows:,} rows, {name}"
+        row(what, UNIT, times[name], ("Feast", times["Feast"]), "≤ 0.4")
+        row("", UNIT, times[name], ("bare DuckDB", times["bare DuckDB"]), "≤ 1.2")
+
+
+def memory(tables: Tables) -> None:
+    with memory_cgroup() as (processes, peak):
+        inside = ["sh", "-c", f'echo 0 >{processes} && exec "$@"', "sh", *tables.command]
+        read = partial(run, *inside, "fv", "read", "training", "--output", "limited.parquet", cwd=tables.directory)
+        row("the same join in a cgroup of 512 MB", UNIT, [seconds(read)], aim="completes")
+        if peak.exists():
+            row("its peak memory, with the page cache", "MB", [int(peak.read_text()) / 1e6])
+    tables.join_bare()
+    tables.require_same("limited", "h_")
+
+
+def scaling(tables: Tables) -> None:
+    small = Tables(tables.rows // 10)
+    times = take_turns({"large": tables.join, "small": small.join})
+    row("the join with ten times the rows", UNIT, times["large"], ("a tenth", times["small"]), "≤ 12")
+    shutil.rmtree(small.directory)
+
+
+@contextlib.contextmanager
+def server(name: str, command: Callable[[int], list[str]], directory: Path) -> Iterator[int]:
+    with socket.create_server(("127.0.0.1", 0)) as probe:
+        port = probe.getsockname()[1]
+
+    def is_listening() -> bool:
+        with socket.socket() as connection:
+            return connection.connect_ex(("127.0.0.1", port)) == 0
+
+    with program(name, *command(port), cwd=directory) as process:
+        try:
+            eventually(f"{name} listens", is_listening, seconds=300)
+            yield port
+        finally:
+            # Feast's server has a worker process.
+            os.killpg(process.pid, 9)
+
+
+def latencies(port: int, path: str, bodies: list[dict[str, Any]]) -> tuple[list[float], list[Any]]:
+    """Milliseconds and replies, with one request at a time on one connection."""
+    times, replies = [], []
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=120)) as connection:
+        for body in (json.dumps(body).encode() for body in bodies):
+            started = time.perf_counter()
+            connection.request("POST", path, body, {"Content-Type": "application/json"})
+            reply = connection.getresponse()
+            text = reply.read()
+            times.append((time.perf_counter() - started) * 1000)
+            if reply.status != 200:
+                sys.exit(f"error: POST {path}: {reply.status} {text.decode()}")
+            replies.append(json.loads(text))
+    return times, replies
+
+
+def online_reads(tables: Tables) -> None:
+    ours = [*tables.command, "serve", "--listen"]
+    theirs = [str(FEAST_TOOLS / "feast"), "serve", "--host", "127.0.0.1", "--no-access-log", "--port"]
+    references = [f"history:{name}" for name in FEATURES]
+    cuts: dict[str, list[list[float]]] = {"hops": [], "Feast": []}
+    with (
+        server("hops", lambda port: [*ours, f"127.0.0.1:{port}"], tables.directory) as our_port,
+        server("feast", lambda port: [*theirs, str(port)], tables.directory) as their_port,
+    ):
+        for turn in range(TURNS + 1):
+            keys = random.Random(turn).choices(range(tables.keys), k=REQUESTS if turn else 100)
+            times, vectors = latencies(our_port, "/v1/views/live/vectors", [{"entries": [{"key": k}]} for k in keys])
+            cuts["hops"].append(statistics.quantiles(times, n=100))
+            bodies = [{"features": references, "entities": {"key": [key]}} for key in keys]
+            times, replies = latencies(their_port, "/get-online-features", bodies)
+            cuts["Feast"].append(statistics.quantiles(times, n=100))
+            for vector, reply in zip(vectors, replies, strict=True):
+                values = (result["values"][0] for result in reply["results"])
+                if vector["rows"] != [dict(zip(reply["metadata"]["feature_names"], values, strict=True))]:
+                    sys.exit(f"error: the online features differ: {vector} and {reply}")
+    for percent in (50, 99):
+        # The first turn only warms up the servers.
+        hops, feast = ([turn[percent - 1] for turn in cuts[name][1:]] for name in cuts)
+        row(f"online read over HTTP, p{percent}", "ms", hops, ("Feast", feast), "≤ 0.3")
+
+
+def online(tables: Tables) -> None:
+    # This group has no TTL, because hops would not serve its old rows.
+    tables.load("live", "--online")
+    tables.hops("fv", "create", "live", "--feature-group", "live", "--features", ",".join(["key", *FEATURES]))
+    times = take_turns(
+        {
+            "hops": partial(tables.hops, "fg", "materialize-online", "live"),
+            "Feast": partial(tables.feast, "materialize"),
+        }
+    )
+    what = f"newest rows of {tables.keys:,} keys into the online store"
+    row(what, UNIT, times["hops"], ("Feast", times["Feast"]), "≤ 0.2")
+    online_reads(tables)
+
+
+def main() -> None:
+    parts = {"hops-join": joins, "hops-memory": memory, "hops-online": online, "hops-scaling": scaling}
+    chosen = [word for word in sys.argv[1:] if word != "hops"] or list(parts)
+    if not DUCKDB or not (FEAST_TOOLS / "feast").exists():
+        sys.exit("error: DuckDB or Feast is missing\nhint: run scripts/setup hops-slow")
+    os.environ["HOPS_DUCKDB"] = str(DUCKDB)
+    tables = Tables(ROWS)
+    tables.feast("apply", f"history={TTL_SECONDS}")
+    begin_table()
+    for word in chosen:
+        parts[word](tables)
+    shutil.rmtree(tables.directory)
+
+
+if __name__ == "__main__":
+    main()
