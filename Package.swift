@@ -395,7 +395,7 @@ let targets: [Target] = [
         "HopsInput", "Sources/Hops/Input", optimized: true,
         uses: ["ByteText", "HopsFiles", "HopsModel", "HopsStorage"]),
     module(
-        "HopsViews", "Sources/Hops/Views",
+        "HopsViews", "Sources/Hops/Views", optimized: true,
         uses: ["HopsFiles", "HopsInput", "HopsJoins", "HopsModel", "HopsStorage", "HopsTransformations"]),
     module(
         "HopsDatasets", "Sources/Hops/Datasets",
@@ -428,8 +428,8 @@ let targets: [Target] = [
     module(
         "HopsViewCommands", "Sources/Hops/ViewCommands",
         uses: [
-            "ByteText", "HopsDatasets", "HopsJoins", "HopsModel", "HopsTerminal", "HopsTransformations", "HopsViews",
-            "ArgumentParser",
+            "ByteText", "HopsDatasets", "HopsInputFlags", "HopsJoins", "HopsModel", "HopsTerminal",
+            "HopsTransformations", "HopsViews", "ArgumentParser",
         ]),
     program(
         "HopsExecutable", "Sources/Hops/Executable",

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
 internal import ByteText
+internal import HopsInputFlags
 internal import HopsModel
 internal import HopsTerminal
 internal import HopsViews
@@ -60,6 +61,7 @@ struct ViewRead: ParsableCommand {
     @Flag(help: "Include the labels.") var withLabels = false
     @OptionGroup var rows: RowOptions
     @OptionGroup var engine: EngineOption
+    @OptionGroup var input: InputFlags
     @OptionGroup var global: GlobalOptions
 
     func run() throws {
@@ -68,6 +70,7 @@ struct ViewRead: ParsableCommand {
         (request.timeColumn, request.withLabels, request.filter) = (timeColumn, withLabels, rows.filter)
         (request.startTime, request.endTime) = try rows.times()
         request.engine = try engine.name()
+        request.inputOptions = input.options
         let client = try global.client()
         request.entities = try entities.map { try client.upload($0 == "-" ? nil : $0) }
         let reply = try client.call(ViewOperations.read, request)

@@ -40,10 +40,8 @@ private func readEntities(_ file: FileReference, for plan: JoinPlan, _ request: 
         Field(name, eventTimes.first { $0.name == name }?.type.isInteger == true ? .bigint : .timestamp)
     }
     let keys = plan.servingKeys.map(\.field).filter { !timeNames.contains($0.name) }
-    let schema = try FeatureGroup(
-        name: "entities", features: (keys + times.prefix(1)).map { Feature($0.name, $0.type) },
-        primaryKey: plan.tables[0].entityKey)
-    let table = (path: try readInput(file, for: schema, in: context), fields: schema.fields)
+    let table = try readTable(
+        file, fields: keys + times, required: plan.tables[0].entityKey, options: request.inputOptions, in: context)
     let time = timeNames.first { name in table.fields.contains { $0.name == name } }
     guard time != nil || (eventTimes.isEmpty && request.timeColumn == nil) else {
         throw HopsError(

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import HopsInput
 public import HopsJoins
 public import HopsModel
 
@@ -38,6 +39,7 @@ public struct ReadViewRequest: Codable, Sendable {
     public var tdVersion: Int?
     /// A table of keys and times. Without it, the rows of the first group are read.
     public var entities: FileReference?
+    public var inputOptions: InputOptions?
     public var timeColumn: String?
     public var filter: String?
     public var startTime: Timestamp?
