@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
+internal import HopsConnectorCommands
 internal import HopsGroupCommands
 internal import HopsRegistryCommands
 internal import HopsSparkCommands
@@ -13,6 +14,7 @@ struct RootCommand: ParsableCommand {
         discussion: "`hops --version` prints the version of this program.",
         subcommands: [
             GroupCommand.self,
+            ConnectorCommand.self,
             ViewCommand.self,
             DatasetCommand.self,
             TransformationCommand.self,
@@ -26,6 +28,7 @@ struct RootCommand: ParsableCommand {
 struct GroupCommand: ParsableCommand {
     private static let verbs: [[any ParsableCommand.Type]] = [
         groupVerbs,
+        externalGroupVerbs,
         deriveVerbs,
     ]
     static let configuration = CommandConfiguration(

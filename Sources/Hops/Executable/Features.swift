@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import HopsDatasets
 internal import HopsFiles
+internal import HopsConnectors
 internal import HopsGroups
+internal import HopsMaterialization
 internal import HopsModel
 internal import HopsRegistry
 internal import HopsSpark
@@ -17,6 +19,8 @@ let allHandlers: [Handler] = [
     jobHandlers,
     viewHandlers(spark: spark),
     datasetHandlers(spark: spark),
+    connectorHandlers,
+    materializeHandlers,
     transformationHandlers,
     modelHandlers,
 ].flatMap { $0 }
@@ -29,6 +33,7 @@ private let spark: JoinEngine = { task, context in
 /// The parts of a store that feature modules supply.
 func storeExtensions() -> StoreExtensions {
     var extensions = StoreExtensions()
+    extensions.externalRows = externalRows
     extensions.online = { directory, project in
         try ValkeyOnlineStore.configured(
             setting: Settings.readConfig()["online_store"], project: project, directory: directory)

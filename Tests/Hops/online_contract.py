@@ -1,0 +1,53 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The behaviour that every online store must have. It runs against SQLite and against Valkey."""
+
+import random
+import time
+
+
+class OnlineContract:
+    def create(self, *options, features="id:string,at:bigint,v:string"):
+        self.hops("fg", "create", "g", "--primary-key=id", "--event-time=at", "--online", "--features", features, *options)
+        self.hops("fv", "create", "view", "--feature-group=g")
+
+    def get(self, *keys):
+        rows = self.json("fv", "get", "view", *(f"--entry=id={key}" for key in keys))
+        return [row["v"] for row in (rows if isinstance(rows, list) else [rows])]
+
+    def test_the_newest_event_wins_and_the_later_write_breaks_ties(self):
+        self.create()
+        generator, newest = random.Random(7), {}
+        keys = ["commit", "loading", "ü\r\n", *(f"k{n}" for n in range(600))]
+        for batch, options in enumerate([[], ["--online-only"], []]):
+            times = [-5, 0, 9, 10, 2**53, 2**53 + 1]
+            rows = [{"id": key, "at": generator.choice(times), "v": f"{batch}"} for key in generator.sample(keys, 500)]
+            self.insert("g", rows, *options)
+            for row in rows:
+                newest[row["id"]] = max(newest.get(row["id"], (-9, "")), (row["at"], row["v"]))
+        asked = [key for key in keys if key.isascii()]
+        expected = [newest.get(key, (0, None))[1] for key in asked]
+        self.assertEqual(self.get(*asked), expected)
+        self.hops("fg", "materialize-online", "g")
+        self.assertEqual(self.get(*asked), expected)
+        self.hops("fg", "materialize", "g")
+        offline = {row["id"]: (row["at"], row["v"]) for row in self.rows("g")}
+        self.assertEqual(offline, newest)
+        self.assertEqual(self.json("fg", "materialize", "g")["rows"], 0)
+
+    def test_rows_older_than_the_ttl_are_not_served(self):
+        self.create("--ttl=1d")
+        now = int(time.time())
+        self.insert("g", [{"id": "new", "at": now - 3600, "v": "a"}, {"id": "old", "at": now - 86401, "v": "b"}])
+        self.assertEqual(self.get("new", "old"), ["a", None])
+
+    def test_a_new_copy_of_a_source_replaces_all_rows(self):
+        self.write("t.csv", "id,at,v\na,5,first\nb,5,first\n")
+        self.hops("connector", "create", "file", "here", "--path=t.csv")
+        self.hops("fg", "create-external", "g", "--connector=here", "--primary-key=id", "--event-time=at", "--online")
+        self.hops("fv", "create", "view", "--feature-group=g")
+        self.write("t.csv", "id,at,v\na,4,second\nc,4,second\n")
+        self.assertEqual(self.get("a", "b", "c"), ["first", "first", None])
+        reply = self.json("fg", "materialize-online", "g")
+        self.assertEqual(self.get("a", "b", "c"), ["second", None, "second"])
+        self.assertEqual(reply["rows"], 2)
+        self.assertEqual(self.json("job", "status", reply["job"])["finalStatus"], "SUCCEEDED")

@@ -1,0 +1,116 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The file connector, external feature groups, and the errors of connectors that need no real server."""
+
+import json
+import socket
+
+from support import HopsTest
+
+SALES = "id,at,zip,amount\n1,2024-01-01T10:00:00Z,007,1.50\n2,2024-01-02 10:00:00,0150,2.25\n3,2024-01-03,9,3\n"
+
+
+class Files(HopsTest):
+    def setUp(self):
+        super().setUp()
+        (self.directory / "data").mkdir()
+        self.write("data/sales.csv", SALES)
+        self.hops("conn", "create", "file", "my-data", "--path", "data", "--description", "Exports")
+
+    def external(self, name, *options):
+        return self.json("fg", "create-external", name, "--connector=my-data", "--primary-key=id", *options)
+
+    def preview(self, *options):
+        return self.json("connector", "preview", "my-data", *options)
+
+    def test_files_and_folders_are_tables(self):
+        for zip_code in ("007", "9"):
+            (self.directory / f"data/parts/zip={zip_code}").mkdir(parents=True)
+            self.write(f"data/parts/zip={zip_code}/p[0].json", '{"n": 1}')
+        self.write("data/parts/_SUCCESS.json", "")
+        self.preview("--table=sales.csv", "--output=data/copy.parquet")
+        self.assertRegex(self.hops("connector", "list"), r"NAME +TYPE +DESCRIPTION\n.*\nmy-data +FILE +Exports")
+        self.assertEqual(self.json("connector", "test", "my-data")["status"], "ok")
+        self.assertEqual(self.json("connector", "databases", "my-data"), [{"name": "parts"}])
+        self.assertEqual(len(self.json("connector", "tables", "my-data")), 4)
+        self.assertEqual(self.preview("--table=parts"), [{"n": 1, "zip": "007"}, {"n": 1, "zip": "9"}])
+        query = "WITH big AS (FROM 'c*.parquet' WHERE amount > 2) SELECT id, n FROM big JOIN parts USING (zip);"
+        self.assertEqual(self.preview("--query", query), [{"id": 3, "n": 1}])
+        self.assertIn("sales.csv", self.fails("connector", "preview", "my-data", "--table=sale.csv", code=6))
+        self.fails("connector", "preview", "my-data", code=2)
+
+    def test_an_external_group_follows_its_source(self):
+        group = self.external("sales", "--table=sales", "--event-time=at")
+        self.assertEqual([f["type"] for f in group["features"]], ["bigint", "timestamp", "string", "double"])
+        self.write("data/sales.csv", SALES + "3,2024-01-03,9,4\n")
+        self.assertEqual([(r["zip"], r["amount"]) for r in self.rows("sales")], [("007", 1.5), ("0150", 2.25), ("9", 4)])
+        statistics = self.json("fg", "stats", "sales", "--features=amount")["featureDescriptiveStatistics"]
+        self.assertEqual(statistics[0]["max"], 4)
+        self.hops("fg", "create", "visits", "--primary-key=id", "--event-time=t", "--features=id:bigint,t:timestamp")
+        self.insert("visits", [{"id": 1, "t": "2024-01-02"}, {"id": 2, "t": "2024-01-02"}])
+        self.hops("fv", "create", "view", "--feature-group=visits", "--join=sales LEFT id")
+        self.assertEqual({row["id"]: row["amount"] for row in self.json("fv", "read", "view")}, {1: 1.5, 2: None})
+        self.assertEqual(self.json("fg", "materialize", "sales")["rows"], 3)
+        self.write("data/sales.csv", SALES + "4,2024-01-03,9,many\n")
+        self.assertRegex(self.fails("fg", "materialize", "sales", code=2), "amount.*many")
+        self.assertEqual(len(self.json("fg", "commits", "sales")), 1)
+        self.assertIn("sales", self.fails("connector", "delete", "my-data", code=7))
+
+    def test_a_wrong_definition_creates_nothing(self):
+        create = ["fg", "create-external", "g", "--connector=my-data", "--primary-key=id"]
+        self.assertIn("amount", self.fails(*create, "--table=sales", "--features=id:int,amout:double", code=2))
+        self.assertIn("1.5", self.fails(*create, "--query=FROM sales", "--features=id:int,amount:int", code=2))
+        self.assertIn("null", self.fails(*create, "--query=SELECT NULL::INT AS id", code=2))
+        self.assertIn("cannot be a feature", self.fails(*create, "--query=SELECT 1 AS id, 1 + 1", code=2))
+        self.assertEqual(self.json("fg", "list"), [])
+
+    def test_a_query_reads_only_the_files_of_its_connector(self):
+        other = self.write("other.csv", "word\nprivate\n")
+        for query in [
+            f"FROM read_csv('{other}')",
+            f"FROM '{other}'",
+            "FROM '../other.csv'",
+            f"FROM glob('{self.store}/*')",
+            f"COPY (SELECT 1) TO '{other}'",
+            "SELECT 1; SELECT 2",
+        ]:
+            self.assertNotIn("private", self.fails("connector", "preview", "my-data", "--query", query))
+        self.assertEqual(other.read_text(), "word\nprivate\n")
+
+
+class Settings(HopsTest):
+    def test_credentials_are_stored_apart_and_never_shown(self):
+        url = "jdbc:postgresql://127.0.0.1:1/shop"
+        s3 = ["--bucket=b", "--endpoint=http://127.0.0.1:1", "--access-key=hunter2id"]
+        shown = self.hops("connector", "create", "jdbc", "a", f"--connection-string={url}?password=hunter2", "--json")
+        self.hops("connector", "create", "jdbc", "b", "--url", url, "--arguments=user=u,password=hunter2")
+        self.hops("connector", "create", "mysql", "c", "--url=mysql://u:hunter2@127.0.0.1:1")
+        self.hops("connector", "create", "postgres", "d", "--hostname=127.0.0.1", env={"PGPASSWORD": "hunter2"})
+        self.hops("connector", "create", "s3", "e", *s3, "--secret-key-file=-", stdin="hunter2\n")
+        self.hops("connector", "update", "b", "--password-env=NEW", env={"NEW": "hunter22"})
+        shown += json.dumps(self.json("connector", "list")) + self.hops("connector", "info", "c")
+        for bad in [f"{url}?password=x&hunter2", "mysql://u:hunter2", "jdbc:oracle:thin:u/hunter2", f"{url}?sslkey=/k"]:
+            shown += self.fails("connector", "create", "jdbc", "x", "--url", bad, code=2)
+        shown += self.fails("connector", "create", "jdbc", "a", "--url", url, "--password=hunter2", code=7)
+        self.assertNotIn("hunter2", shown)
+
+        def holders():
+            return [path for path in self.store.rglob("*") if path.is_file() and b"hunter2" in path.read_bytes()]
+
+        self.assertEqual([(p.parent.name, p.stat().st_mode & 0o777) for p in holders()], [("credentials", 0o600)] * 5)
+        for name in "abcde":
+            self.hops("connector", "delete", name)
+        self.assertEqual(holders(), [])
+
+    def test_unsupported_products_are_named(self):
+        self.assertIn("Snowflake", self.fails("connector", "create", "snowflake", "s", "--url", "x", code=2))
+        self.assertIn("BigQuery", self.fails("connector", "create", "bigquery", "b", "--dataset=x", code=2))
+        self.assertIn("Snowflake", self.fails("connector", "create", "jdbc", "s", "--url=jdbc:snowflake://x", code=2))
+
+    def test_a_server_that_does_not_answer_is_an_error(self):
+        port = self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
+        self.hops("connector", "create", "s3", "s3", "--bucket=b", f"--endpoint=http://127.0.0.1:{port}")
+        for kind in ("postgres", "mysql"):
+            self.hops("connector", "create", kind, kind, "--hostname=127.0.0.1", "--port", port)
+        self.env["HOPS_CONNECTOR_TIMEOUT"] = "1s"
+        for name in ("s3", "postgres", "mysql"):
+            self.assertIn(f"127.0.0.1:{port}", self.fails("connector", "test", name))
