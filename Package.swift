@@ -385,24 +385,44 @@ let targets: [Target] = [
         ]),
     module("HopsURLs", "Sources/Hops/URLs", uses: ["ByteText", "HopsModel"]),
     module("HopsDatabases", "Sources/Hops/Databases", uses: ["ByteText", "HopsModel", "HopsURLs"]),
-    module("HopsJoins", "Sources/Hops/Joins", uses: ["ByteText", "HopsModel"]),
     module(
         "HopsStorage", "Sources/Hops/Storage", optimized: true, uses: ["ByteText", "HopsFiles", "HopsModel", "GRDB"]),
+    module(
+        "HopsInput", "Sources/Hops/Input", optimized: true,
+        uses: ["ByteText", "HopsFiles", "HopsModel", "HopsStorage"]),
+    module("HopsLibraries", "Sources/Hops/Libraries", uses: ["HopsModel"]),
+    module("HopsMySQL", "Sources/Hops/MySQL", uses: ["ByteText", "HopsDatabases", "HopsLibraries", "HopsModel"]),
+    module("HopsPostgres", "Sources/Hops/Postgres", uses: ["ByteText", "HopsDatabases", "HopsLibraries", "HopsModel"]),
+    module(
+        "HopsS3", "Sources/Hops/S3", uses: ["ByteText", "HTTPClient", "HopsFiles", "HopsModel", "HopsURLs", "Crypto"]),
+    module(
+        "HopsConnectors", "Sources/Hops/Connectors",
+        uses: [
+            "ByteText", "HopsDatabases", "HopsFiles", "HopsInput", "HopsModel", "HopsMySQL", "HopsPostgres", "HopsS3",
+            "HopsStorage", "HopsURLs",
+        ]),
+    module("HopsJoins", "Sources/Hops/Joins", uses: ["ByteText", "HopsModel"]),
     module(
         "HopsTransformations", "Sources/Hops/Transformations",
         uses: ["ByteText", "CHopsUDF", "HopsFiles", "HopsModel", "HopsStorage", "Programs"]),
     module(
-        "HopsInput", "Sources/Hops/Input", optimized: true,
-        uses: ["ByteText", "HopsFiles", "HopsModel", "HopsStorage"]),
-    module(
         "HopsViews", "Sources/Hops/Views", optimized: true,
         uses: ["HopsFiles", "HopsInput", "HopsJoins", "HopsModel", "HopsStorage", "HopsTransformations"]),
+    module(
+        "HopsMaterialization", "Sources/Hops/Materialization",
+        uses: ["HopsConnectors", "HopsFiles", "HopsModel", "HopsStorage", "HopsViews"]),
+    module("HopsTerminal", "Sources/Hops/Terminal", uses: ["ByteText", "HopsFiles", "HopsModel", "ArgumentParser"]),
+    module(
+        "HopsConnectorCommands", "Sources/Hops/ConnectorCommands",
+        uses: [
+            "ByteText", "HopsConnectors", "HopsDatabases", "HopsFiles", "HopsMaterialization", "HopsModel",
+            "HopsTerminal", "HopsURLs", "ArgumentParser",
+        ]),
     module(
         "HopsDatasets", "Sources/Hops/Datasets",
         uses: ["ByteText", "HopsFiles", "HopsJoins", "HopsModel", "HopsStorage", "HopsTransformations", "HopsViews"]),
     module("HopsGroups", "Sources/Hops/Groups", uses: ["HopsFiles", "HopsInput", "HopsModel", "HopsStorage"]),
     module("HopsInputFlags", "Sources/Hops/InputFlags", uses: ["HopsInput", "ArgumentParser"]),
-    module("HopsTerminal", "Sources/Hops/Terminal", uses: ["ByteText", "HopsFiles", "HopsModel", "ArgumentParser"]),
     module(
         "HopsGroupCommands", "Sources/Hops/GroupCommands",
         uses: ["HopsGroups", "HopsInput", "HopsInputFlags", "HopsModel", "HopsTerminal", "ArgumentParser"]),
@@ -434,14 +454,12 @@ let targets: [Target] = [
     program(
         "HopsExecutable", "Sources/Hops/Executable",
         uses: [
-            "CCrashReports", "CICUData", "HopsDatasets", "HopsFiles", "HopsGroupCommands", "HopsGroups", "HopsModel",
-            "HopsRegistry", "HopsRegistryCommands", "HopsSpark", "HopsSparkCommands", "HopsStorage", "HopsTerminal",
+            "CCrashReports", "CICUData", "HopsConnectorCommands", "HopsConnectors", "HopsDatasets", "HopsFiles",
+            "HopsGroupCommands", "HopsGroups", "HopsMaterialization", "HopsModel", "HopsRegistry",
+            "HopsRegistryCommands", "HopsSpark", "HopsSparkCommands", "HopsStorage", "HopsTerminal",
             "HopsTransformationCommands", "HopsTransformations", "HopsValkey", "HopsViewCommands", "HopsViews",
             "ArgumentParser",
         ]),
-    module("HopsLibraries", "Sources/Hops/Libraries", uses: ["HopsModel"]),
-    module("HopsMySQL", "Sources/Hops/MySQL", uses: ["ByteText", "HopsDatabases", "HopsLibraries", "HopsModel"]),
-    module("HopsPostgres", "Sources/Hops/Postgres", uses: ["ByteText", "HopsDatabases", "HopsLibraries", "HopsModel"]),
 
     // Tests.
     module("TestSupport", "Tests/Support", optimized: true, uses: ["Model", "Raft"]),

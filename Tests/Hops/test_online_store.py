@@ -13,6 +13,7 @@ class SQLite(online_contract.OnlineContract, HopsTest):
         row = {"id": "a", "at": "2024-01-31 08:00:00.000001", "v": "1234567890123456789012345678.0123456789"}
         row |= {"b": "a\\x00\\xFF", "f": "NaN", "l": ["x,'\"", None], "s": {"x": 0.1}}
         self.insert("g", [row], "--online-only")
+        self.assertIn(row["v"], self.hops("fv", "get", "view", "--entry=id=a"))
         self.assertEqual(self.rows("g"), [])
         self.hops("fg", "materialize", "g")
         self.insert("g", [row | {"id": "b"}])

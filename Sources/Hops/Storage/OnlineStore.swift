@@ -125,7 +125,9 @@ extension StoreContext {
     /// - Parameter base: the commit that the rows continue. Without one, committed rows replace all earlier ones.
     private func load(_ rows: String, into group: FeatureGroup, commit: Int64?, after base: Int64?) throws {
         let keys = group.features.filter(\.primary)
-        let columns = group.primaryKey + group.features.filter { !$0.primary }.map(\.name)
+        let columns = (keys + group.features.filter { !$0.primary }).map {
+            "\($0.name.sqlName)::\(Self.withTextDecimals($0.type).sql) AS \($0.name.sqlName)"
+        }.joined(separator: ", ")
         let time = group.eventMicrosecondsSQL() ?? "0"
         var query = "SELECT * FROM (\(rows))"
         if group.identity != group.primaryKey {
@@ -138,7 +140,7 @@ extension StoreContext {
         try engine.run(
             """
             COPY (SELECT \(time) AS _hops_time, \(commitColumn) * 2 + \(commit == nil ? 1 : 0) AS _hops_sequence,
-                \(columns.sqlNames) FROM (\(query)) ORDER BY \(keys[0].name.sqlName)::VARCHAR) TO \(path.sqlText) (FORMAT json)
+                \(columns) FROM (\(query)) ORDER BY \(keys[0].name.sqlName)::VARCHAR) TO \(path.sqlText) (FORMAT json)
             """)
         try store.online.load(group, commit: commit, replacing: commit != nil && base == nil) { put in
             if let base, try store.online.lastCommit(of: group) != base {
@@ -148,6 +150,16 @@ extension StoreContext {
             try Files.read(path, removing: true) { chunk in
                 try splitter.feed(chunk) { try put(Self.onlineRow($0, keys: keys)) }
             }
+        }
+    }
+
+    /// DuckDB writes a decimal to a JSON file as a double, which loses digits.
+    private static func withTextDecimals(_ type: FeatureType) -> FeatureType {
+        switch type {
+        case .decimal: .string
+        case .array(let element): .array(withTextDecimals(element))
+        case .structure(let fields): .structure(fields.map { Field($0.name, withTextDecimals($0.type)) })
+        default: type
         }
     }
 
