@@ -105,7 +105,8 @@ class FileRequest(http.server.BaseHTTPRequestHandler):
     def reply(self, body: Any, status: int = 200, length: int = 0, **headers: str) -> None:
         data = b"" if body is None else json.dumps(body).encode()
         self.send_response(status)
-        for name, value in {"Content-Type": "application/json", "Content-Length": length or len(data), **headers}.items():
+        # There is no Content-Type: the Hadoop client in pyspark lacks the classes to parse one.
+        for name, value in {"Content-Length": length or len(data), **headers}.items():
             self.send_header(name, str(value))
         self.end_headers()
         self.wfile.write(data)
