@@ -375,6 +375,7 @@ let targets: [Target] = [
     // The feature store.
     .target(name: "CHopsSpark", path: "Sources/Hops/CHopsSpark", exclude: ["Assets"]),
     .target(name: "CHopsUDF", path: "Sources/Hops/CHopsUDF", exclude: ["Assets"]),
+    .target(name: "CStorePage", path: "Sources/Hops/CStorePage", exclude: ["Assets"]),
     module("HopsModel", "Sources/Hops/Model", optimized: true, uses: ["ByteText", "JSONTree", "Spelling"]),
     module("HopsFiles", "Sources/Hops/Files", optimized: true, uses: ["HopsModel", "Programs"]),
     module(
@@ -432,6 +433,29 @@ let targets: [Target] = [
         "HopsRegistryCommands", "Sources/Hops/RegistryCommands",
         uses: ["ByteText", "HopsFiles", "HopsModel", "HopsRegistry", "HopsTerminal", "ArgumentParser"]),
     module(
+        "HopsRemote", "Sources/Hops/Remote",
+        uses: ["ByteText", "HTTPClient", "HopsCluster", "HopsFiles", "HopsModel", "Model"]),
+    module("HopsHTTPServer", "Sources/Hops/HTTPServer", uses: ["HopsModel", "Threads"]),
+    module("HopsOpenAPI", "Sources/Hops/OpenAPI", uses: ["ByteText", "HopsModel", "HopsRemote"]),
+    module(
+        "HopsServer", "Sources/Hops/Server",
+        uses: [
+            "ByteText", "CStorePage", "HopsFiles", "HopsHTTPServer", "HopsModel", "HopsOpenAPI", "HopsRemote",
+            "HopsStorage", "Model", "Threads",
+        ]),
+    module(
+        "HopsServerCommands", "Sources/Hops/ServerCommands",
+        uses: [
+            "ByteText", "HopsFiles", "HopsModel", "HopsRemote", "HopsServer", "HopsStorage", "HopsTerminal",
+            "ArgumentParser",
+        ]),
+    module(
+        "HopsSetup", "Sources/Hops/Setup",
+        uses: [
+            "APIModel", "ByteText", "HopsCluster", "HopsFiles", "HopsModel", "HopsRemote", "HopsStorage",
+            "HopsTerminal", "Model", "ArgumentParser",
+        ]),
+    module(
         "HopsSpark", "Sources/Hops/Spark",
         uses: [
             "APIModel", "ByteText", "CHopsSpark", "HopsCluster", "HopsFiles", "HopsJoins", "HopsModel", "HopsStorage",
@@ -456,9 +480,9 @@ let targets: [Target] = [
         uses: [
             "CCrashReports", "CICUData", "HopsConnectorCommands", "HopsConnectors", "HopsDatasets", "HopsFiles",
             "HopsGroupCommands", "HopsGroups", "HopsMaterialization", "HopsModel", "HopsRegistry",
-            "HopsRegistryCommands", "HopsSpark", "HopsSparkCommands", "HopsStorage", "HopsTerminal",
-            "HopsTransformationCommands", "HopsTransformations", "HopsValkey", "HopsViewCommands", "HopsViews",
-            "ArgumentParser",
+            "HopsRegistryCommands", "HopsRemote", "HopsServerCommands", "HopsSetup", "HopsSpark", "HopsSparkCommands",
+            "HopsStorage", "HopsTerminal", "HopsTransformationCommands", "HopsTransformations", "HopsValkey",
+            "HopsViewCommands", "HopsViews", "ArgumentParser",
         ]),
 
     // Tests.

@@ -29,6 +29,9 @@ def wait_until(condition, what, seconds=60):
 class HopsTest(unittest.TestCase):
     """Each test has its own `directory`, which is also HOME and the working directory, and its own `store`."""
 
+    # With HOPS_TEST_SERVER=1, every test reaches its store through `hops serve`.
+    through_server = bool(os.environ.get("HOPS_TEST_SERVER"))
+
     def setUp(self):
         self.directory = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="hops-test-")))
         self.store = self.directory / "store"
@@ -37,6 +40,21 @@ class HopsTest(unittest.TestCase):
             "HOME": str(self.directory),
             "HOPS_STORE": str(self.store),
         }
+        if self.through_server:
+            self.env["HOPS_HOST"] = self.serve().url
+            del self.env["HOPS_STORE"]
+
+    def serve(self, *arguments, **options):
+        """Starts `hops serve` on a free port. The process has a `url`, and logs to the file `log`."""
+        log = self.directory / f"server-{os.urandom(4).hex()}.log"
+        store = [] if "--host" in arguments else ["--store", self.store]
+        listen = [] if "--listen" in arguments else ["--listen", "127.0.0.1:0"]
+        with log.open("w") as errors:
+            process = self.start("serve", *store, *listen, "--json", *arguments, stderr=errors, **options)
+        line = process.stdout.readline()
+        self.assertTrue(line, log.read_text())
+        process.url, process.log = json.loads(line)["url"], log
+        return process
 
     def start(self, *arguments, env=None, **options):
         """Starts `hops`. The process is killed at the end of the test."""

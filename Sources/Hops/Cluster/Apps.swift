@@ -44,6 +44,15 @@ extension Cluster {
             hint: rollout.reason?.hint ?? "run `hivemind why \(app.name)`")
     }
 
+    /// Lets the store use the API of its namespace, which it needs to reach Spark. This restarts the store once.
+    public func grantIdentityToStore() throws {
+        guard var spec = try find(AppAPI.get, ClusterStore.app)?.services.first?.spec,
+            spec.labels["hops.service"] == "store", spec.identity != .operator
+        else { return }
+        spec.identity = .operator
+        try deploy(ClusterStore.app, services: [spec])
+    }
+
     /// Deletes an app and waits until it is gone. Its volumes stay.
     public func delete(app name: String, timeout: Duration = .seconds(300)) throws {
         try send(AppAPI.delete, name)

@@ -53,6 +53,11 @@ public struct Image {
     /// Adds this program as `hops`, and the libraries that it loads on first use if they are installed.
     public mutating func addHops() throws {
         try addLibraries(["libcurl.so.4", "libcurl-gnutls.so.4", "libpq.so.5", "libmariadb.so.3", "librdkafka.so.1"])
+        // MySQL's default authentication method is a plugin.
+        for library in try Host.libraries(named: ["libmariadb.so.3"]) {
+            let plugins = Files.parent(try Files.resolve(library)) + "/libmariadb3/plugin"
+            if Files.isDirectory(plugins) { try addTree(plugins, as: plugins) }
+        }
         var layer = Layer()
         try layer.addProgram("/proc/self/exe", named: "hops")
         try append(layer)

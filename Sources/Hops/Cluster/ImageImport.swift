@@ -3,7 +3,6 @@ internal import APIClient
 internal import APIModel
 internal import Archive
 internal import Crypto
-internal import Glibc
 internal import HopsFiles
 internal import HopsModel
 internal import Model
@@ -28,15 +27,11 @@ extension Cluster {
 
     private func upload(_ archive: ImageArchive, without known: Set<String>, _ willSend: (Int64) throws -> Void) throws {
         try willSend(archive.layers.filter { !known.contains($0.digest) }.map(\.size).reduce(0, +))
-        let path = "\(environmentValue("TMPDIR") ?? "/tmp")/hops-image-\(Files.randomName())"
-        let descriptor = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { throw Files.error("create `\(path)`") }
-        defer { close(descriptor) }
-        unlink(path)
-        let writer = FileWriter(descriptor, name: "the image to `\(Files.parent(path))`")
-        try archive.write(to: writer, without: known)
-        try writer.flush()
-        try send(ImageAPI.importArchive, body: .file("/proc/self/fd/\(descriptor)"), timeout: .seconds(1800))
+        let file = try NamelessFile()
+        defer { withExtendedLifetime(file) {} }
+        try archive.write(to: file.writer, without: known)
+        try file.writer.flush()
+        try send(ImageAPI.importArchive, body: .file(file.path), timeout: .seconds(1800))
     }
 }
 

@@ -3,6 +3,8 @@ internal import ArgumentParser
 internal import HopsConnectorCommands
 internal import HopsGroupCommands
 internal import HopsRegistryCommands
+internal import HopsServerCommands
+internal import HopsSetup
 internal import HopsSparkCommands
 internal import HopsTerminal
 internal import HopsTransformationCommands
@@ -21,6 +23,10 @@ struct RootCommand: ParsableCommand {
             ModelCommand.self,
             JobCommand.self,
             SparkCommand.self,
+            SetupCommand.self,
+            ServeCommand<AllFeatures>.self,
+            UICommand<AllFeatures>.self,
+            BackupCommand.self,
         ])
     @OptionGroup var global: GlobalOptions
 }

@@ -6,6 +6,8 @@ internal import HopsGroups
 internal import HopsMaterialization
 internal import HopsModel
 internal import HopsRegistry
+internal import HopsRemote
+internal import HopsServerCommands
 internal import HopsSpark
 internal import HopsStorage
 internal import HopsTerminal
@@ -50,6 +52,13 @@ func makeClient(_ settings: Settings) throws -> any StoreClient {
         let store = try FeatureStore(root: root, project: settings.project, extensions: extensions)
         return LocalClient(store: store, handlers: allHandlers)
     case .host(let host):
-        throw HopsError(.unreachable, "cannot use `\(host)`: this hops has no HTTP client", hint: "use --store")
+        return try RemoteClient(host: host, apiKey: settings.apiKey, project: settings.project)
     }
+}
+
+enum AllFeatures: ServedFeatures {
+    static var handlers: [Handler] { allHandlers }
+    static var extensions: StoreExtensions { storeExtensions() }
+    static let onlineReads: Set<String> = [ViewOperations.vectors.info.id]
+    static let replicatedKinds = [FeatureGroup.kind, FeatureView.kind, TrainingDataset.kind]
 }

@@ -33,7 +33,7 @@ public struct JoinKey: Codable, Hashable, Sendable {
 
 /// Joins one table to the result of the earlier steps.
 public struct JoinStep: Codable, Hashable, Sendable {
-    public enum Match: String, Codable, Sendable {
+    public enum Match: String, Codable, CaseIterable, Sendable {
         /// A plain join on all rows.
         case all
         /// A plain join on the newest row of each `entityKey`. The TTL counts back from the time of the run.

@@ -13,7 +13,7 @@ public struct Feature: Codable, Hashable, Sendable {
 }
 
 public struct Embedding: Codable, Hashable, Sendable {
-    public enum Metric: String, Codable, Sendable { case l2 = "l2_norm", cosine, dotProduct = "dot_product" }
+    public enum Metric: String, Codable, CaseIterable, Sendable { case l2 = "l2_norm", cosine, dotProduct = "dot_product" }
 
     public var name: String
     public var dimension: Int
@@ -22,7 +22,7 @@ public struct Embedding: Codable, Hashable, Sendable {
 
 /// A versioned table of features. Its schema never changes.
 public struct FeatureGroup: StoredRecord, Hashable {
-    public enum Kind: String, Codable, Sendable { case stored, derived, external }
+    public enum Kind: String, Codable, CaseIterable, Sendable { case stored, derived, external }
     public struct EmbeddingIndex: Codable, Hashable, Sendable { public var features: [Embedding] }
 
     public static let kind = "feature group"

@@ -25,7 +25,7 @@ public struct Reference: Codable, Hashable, Sendable, CustomStringConvertible {
 
 /// `FG[:VERSION] INNER|LEFT|RIGHT|FULL COLUMN[=RIGHT_COLUMN] [PREFIX]`
 public struct JoinSpec: Codable, Hashable, Sendable {
-    public enum Kind: String, Codable, Sendable { case inner = "INNER", left = "LEFT", right = "RIGHT", full = "FULL" }
+    public enum Kind: String, Codable, CaseIterable, Sendable { case inner = "INNER", left = "LEFT", right = "RIGHT", full = "FULL" }
 
     public var group: Reference
     public var kind: Kind

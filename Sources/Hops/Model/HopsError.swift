@@ -6,7 +6,7 @@ public let hopsVersion = "0.3.0"
 
 /// An error with a code for programs, a message that says what failed, and a hint that says what to do next.
 public struct HopsError: Error, Codable, Hashable, Sendable, CustomStringConvertible {
-    public enum Code: String, Codable, Sendable {
+    public enum Code: String, Codable, CaseIterable, Sendable {
         case failed, invalid, unreachable, unauthenticated, denied, notFound, conflict, timedOut, diskFull
     }
 

@@ -48,7 +48,7 @@ public struct FileReference: Codable, Hashable, Sendable {
     }
 }
 
-public enum ResultFormat: String, Codable, Sendable {
+public enum ResultFormat: String, Codable, CaseIterable, Sendable {
     /// One JSON object per line.
     case jsonLines
     case csv, parquet

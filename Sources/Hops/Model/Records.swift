@@ -48,10 +48,10 @@ public struct Commit: Codable, Hashable, Sendable {
 
 /// One run of a long operation.
 public struct JobRun: Codable, Hashable, Sendable {
-    public enum State: String, Codable, Sendable {
+    public enum State: String, Codable, CaseIterable, Sendable {
         case running = "RUNNING", finished = "FINISHED", failed = "FAILED", killed = "KILLED"
     }
-    public enum FinalStatus: String, Codable, Sendable {
+    public enum FinalStatus: String, Codable, CaseIterable, Sendable {
         case undefined = "UNDEFINED", succeeded = "SUCCEEDED", failed = "FAILED", killed = "KILLED"
     }
 

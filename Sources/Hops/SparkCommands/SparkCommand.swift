@@ -35,6 +35,7 @@ struct SparkSetup: ParsableCommand {
             try global.output.remark("Uploading the image of Spark (\($0 >> 20) MiB)")
         }
         try app.deploy(image: image, on: cluster)
+        if isStoreOnCluster { try cluster.grantIdentityToStore() }
         if !isStoreOnCluster { try Settings.updateConfig(["spark_master": cluster.address.description]) }
         let summary = Value.object([
             .init("app", .text(SparkApp.name)), .init("master", .text(cluster.address.description)),

@@ -45,10 +45,13 @@ public struct GlobalOptions: ParsableArguments, Sendable {
         if case .directory(let path) = location, path.hasBytePrefix("~/"), let home = environmentValue("HOME") {
             location = .directory(home + path.dropFirst())
         }
+        // A key that was saved for one server must not be sent to another.
+        var savedKey = config["api_key"]
+        if case .host(let host) = location, host != config["host"] ?? host { savedKey = nil }
         return Settings(
             location: location, isDefaultLocation: chosen == nil,
             project: project ?? environmentValue("HOPS_PROJECT") ?? config["project"],
-            apiKey: apiKey ?? environmentValue("HOPS_API_KEY") ?? config["api_key"], config: config)
+            apiKey: apiKey ?? environmentValue("HOPS_API_KEY") ?? savedKey, config: config)
     }
 }
 

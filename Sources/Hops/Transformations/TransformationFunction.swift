@@ -3,7 +3,7 @@ public import HopsModel
 
 /// A function that feature views can apply to their features: a built-in one, or a Python function in the catalog.
 public struct TransformationFunction: StoredRecord, Hashable {
-    public enum Mode: String, Codable, Sendable { case builtIn = "built-in", `default`, python, pandas }
+    public enum Mode: String, Codable, CaseIterable, Sendable { case builtIn = "built-in", `default`, python, pandas }
 
     public static let kind = "transformation function"
 

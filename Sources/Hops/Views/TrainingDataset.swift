@@ -6,7 +6,7 @@ public import HopsTransformations
 
 /// The rows of a feature view at recorded commits. The record has all that is needed to compute the same rows again.
 public struct TrainingDataset: StoredRecord {
-    public enum Format: String, Codable, Sendable { case parquet, csv }
+    public enum Format: String, Codable, CaseIterable, Sendable { case parquet, csv }
 
     public struct Source: Codable, Sendable {
         public var featureGroup: Reference

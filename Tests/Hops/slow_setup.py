@@ -1,0 +1,106 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`hops setup` on three nodes: Python, Valkey, replicas, upgrades, and backups under load."""
+
+import json
+import shutil
+import threading
+
+from cluster import ClusterTest
+from support import CACHE, HOPS, wait_until
+
+FUNCTION = "@udf(float, drop=['x'])\ndef doubled(x):\n    return x * 2\n"
+READ_VECTOR = """
+import json, sys, urllib.request
+key = open("/run/secrets/hops-read").read()
+request = urllib.request.Request(sys.argv[1], b'{"entries": [{"id": 1}]}', {"Authorization": "Bearer " + key})
+print(json.dumps(json.load(urllib.request.urlopen(request, timeout=60))["rows"]))
+"""
+
+
+class SetupOnThreeNodes(ClusterTest):
+    nodes = 3
+
+    def create_group(self):
+        self.hops("fg", "create", "g", "--primary-key", "id", "--features", "id:bigint,x:double", "--online")
+
+    def test_python_valkey_and_replicas(self):
+        self.env["XDG_CACHE_HOME"] = str(CACHE.parent)
+        self.assertIn("not installed", self.fails("setup", "--package", "no-such-package", code=6))
+        self.setup_store("--online", "valkey", "--read-replicas", 2)
+        self.create_group()
+        self.insert("g", [{"id": 1, "x": 1.5}])
+        self.hops("transformation", "create", "--code", FUNCTION)
+        self.hops("fv", "create", "v", "--feature-group", "g", "--transform", "doubled:x")
+        expected = [{"id": 1, "doubled_x_": 3.0}]
+        self.assertEqual(self.json("fv", "read", "v"), expected)
+        self.assertEqual(self.json("td", "compute", "v", 1)["numRows"], 1)
+        self.assertEqual(self.json("setup")["status"], "unchanged")
+        self.assertEqual(len({task["node"] for task in self.hivemind_json("ps", "hops-online")["items"]}), 2)
+
+        def read(host):
+            command = ["python3", "-c", READ_VECTOR, f"http://{host}:8080/v1/views/v/vectors"]
+            return json.loads(self.hivemind("exec", "hops-online.1", "--", *command, check=False) or "null")
+
+        self.assertEqual(read("hops"), expected)
+        self.assertEqual(read("hops-online"), expected)
+        self.hivemind("app", "stop", "hops")
+        self.assertIsNone(read("hops"))
+        self.assertEqual(read("hops-online"), expected)
+
+        self.setup_store("--online", "sqlite")
+        self.assertEqual([app["name"] for app in self.hivemind_json("app", "ls")["items"]], ["hops"])
+        self.assertIn("doubled_x_: 3", self.hops("fv", "get", "v", "--entry", "id=1"))
+
+    def test_an_upgrade_keeps_data_keys_and_settings(self):
+        first = self.setup_store("--no-python", "--env", "HOPS_MEMORY_LIMIT=300MB")
+        self.create_group()
+        self.hops("fg", "insert", "g", "--generate", 300000)
+        self.hops("fg", "preview", "g", "--n", 300000, "--output", "rows.csv")
+        key = self.hivemind("exec", "hops", "--", "cat", "/run/secrets/hops-write")
+        newer = shutil.copy(HOPS, self.directory / "hops")
+        with newer.open("ab") as file:
+            file.write(b"newer")
+        output = self.hops("setup", executable=newer)
+        self.assertIn("(updated)", output)
+        self.assertLess(int(output.split("(")[1].split()[0]) * 10**6, newer.stat().st_size * 1.2, "only hops is sent")
+        spec = self.hivemind_json("app", "info", "hops")["services"][0]["spec"]
+        self.assertNotEqual(spec["image"], first["image"])
+        self.assertEqual(spec["environment"]["HOPS_MEMORY_LIMIT"], "300MB")
+        self.assertEqual(self.hivemind("exec", "hops", "--", "cat", "/run/secrets/hops-write"), key)
+
+        # Another user connects through another node.
+        other = {"HOME": str(self.directory / "other"), "HIVEMIND_SOCKET": self.cluster.nodes[2]["socket"]}
+        self.assertEqual(self.json("setup", "--connect", env=other)["status"], "connected")
+        self.assertEqual(self.json("fg", "insert", "g", "--file", "rows.csv", env=other)["rows"], 300000)
+        self.assertEqual(self.json("fg", "info", "g", env=other)["numRows"], 300000)
+
+    def test_a_backup_during_inserts_restores_a_consistent_store(self):
+        self.setup_store("--no-python")
+        self.create_group()
+        self.hops("fv", "create", "v", "--feature-group", "g")
+        is_done, results = threading.Event(), []
+
+        def write():
+            while not is_done.is_set():
+                rows = [{"id": n, "x": len(results)} for n in range(2000)]
+                results.append(self.run_hops("fg", "insert", "g", stdin=json.dumps(rows)).returncode)
+
+        writer = threading.Thread(target=write)
+        writer.start()
+        try:
+            wait_until(lambda: len(results) > 1, "rows are inserted")
+            self.hops("backup", "begin")
+            self.hivemind("volume", "backup", "hops-data", "store.tar")
+            self.hops("backup", "end")
+            count = len(results)
+            wait_until(lambda: len(results) > count + 1, "inserts continue")
+        finally:
+            is_done.set()
+            writer.join()
+        self.assertEqual(set(results), {0})
+        self.hivemind("volume", "restore", "hops-data", "store.tar", "--stop", "--yes")
+        rows = self.rows("g")
+        (value,) = {row["x"] for row in rows}
+        self.assertEqual(len(rows), 2000)
+        self.assertLess(value, len(results) - 1)
+        self.assertIn(f"x: {value}", self.hops("fv", "get", "v", "--entry", "id=1999"))
