@@ -435,7 +435,7 @@ let targets: [Target] = [
     module(
         "HopsRemote", "Sources/Hops/Remote",
         uses: ["ByteText", "HTTPClient", "HopsCluster", "HopsFiles", "HopsModel", "Model"]),
-    module("HopsHTTPServer", "Sources/Hops/HTTPServer", uses: ["HopsModel", "Threads"]),
+    module("HopsHTTPServer", "Sources/Hops/HTTPServer", optimized: true, uses: ["HopsModel", "Threads"]),
     module("HopsOpenAPI", "Sources/Hops/OpenAPI", uses: ["ByteText", "HopsModel", "HopsRemote"]),
     module(
         "HopsServer", "Sources/Hops/Server",

@@ -24,7 +24,7 @@ public enum ConnectorOperations {
 
 /// The location of external data. It holds no credentials.
 public struct Connector: StoredRecord {
-    public enum Kind: String, Codable, Sendable { case file = "FILE", s3 = "S3", jdbc = "JDBC" }
+    public enum Kind: String, Codable, CaseIterable, Sendable { case file = "FILE", s3 = "S3", jdbc = "JDBC" }
 
     public static let kind = "connector"
 
