@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
 .PHONY: help setup build debug test test-all unit simulate planted-bugs integration soak bench fmt check docs coverage protos \
-	demo install package vm-test apps-test model-test clean clean-cache
+	demo demo-hops install install-hops package vm-test apps-test model-test clean clean-cache
 
 # Generated code is formatted by its generator.
 SWIFT_FILES := git ls-files --cached --others --exclude-standard -z -- '*.swift' ':!Sources/Runtime/ContainerdAPI'
@@ -83,6 +83,11 @@ protos: ## Generate the containerd client from its .proto files
 demo: ## Install, build, start a node and deploy a three-replica app (KEEP=1 leaves it running)
 	@scripts/demo
 
+demo-hops: ## Install, build, and run the feature store's tutorial from CSV to a prediction (KEEP=1 keeps the result)
+	@scripts/setup hops
+	@$(if $(HIVEMIND_BIN),,$(MAKE) --no-print-directory build)
+	@scripts/demo-hops
+
 # Programs that are there already, instead of a release build: HIVEMIND_BIN=DIR
 PREFIX ?= /usr/local
 programs = $(if $(HIVEMIND_BIN),$(HIVEMIND_BIN),.build/release)
@@ -91,10 +96,16 @@ install: ## Install the programs, systemd service, completions and manual page u
 	@$(if $(HIVEMIND_BIN),,$(MAKE) --no-print-directory build)
 	@packaging/tree "$(programs)" "$(DESTDIR)" "$(PREFIX)" --strip
 
-package: ## Build .deb packages and archives in out/, for nodes and for the client alone
-	@scripts/setup package
+install-hops: ## Install the feature store and its query engine under PREFIX=/usr/local (and DESTDIR)
+	@scripts/setup hops
+	@$(if $(HIVEMIND_BIN),,$(MAKE) --no-print-directory build)
+	@DESTDIR="$(DESTDIR)" PREFIX="$(PREFIX)" packaging/hops/build "$(programs)" --install
+
+package: ## Build .deb packages and archives in out/: for nodes, for the client alone, and for hops
+	@scripts/setup package hops
 	@$(if $(HIVEMIND_BIN),,$(MAKE) --no-print-directory build)
 	@packaging/build "$(programs)" $(if $(HIVEMIND_BIN),--quick)
+	@packaging/hops/build "$(programs)" $(if $(HIVEMIND_BIN),--quick)
 
 vm-test: package ## Install the package in a Debian VM and test boot, power loss, shutdown and removal (slow; CASES="...", SUITE=trixie)
 	@scripts/setup vm
