@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
 internal import HopsConnectorCommands
+internal import HopsDeploymentCommands
 internal import HopsGroupCommands
 internal import HopsRegistryCommands
 internal import HopsServerCommands
@@ -21,6 +22,7 @@ struct RootCommand: ParsableCommand {
             DatasetCommand.self,
             TransformationCommand.self,
             ModelCommand.self,
+            DeploymentCommand.self,
             JobCommand.self,
             SparkCommand.self,
             SetupCommand.self,

@@ -1,7 +1,8 @@
+internal import HopsConnectors
 // SPDX-License-Identifier: Apache-2.0
 internal import HopsDatasets
+internal import HopsDeployments
 internal import HopsFiles
-internal import HopsConnectors
 internal import HopsGroups
 internal import HopsMaterialization
 internal import HopsModel
@@ -25,6 +26,7 @@ let allHandlers: [Handler] = [
     materializeHandlers,
     transformationHandlers,
     modelHandlers,
+    deploymentHandlers,
 ].flatMap { $0 }
 
 private let spark: JoinEngine = { task, context in

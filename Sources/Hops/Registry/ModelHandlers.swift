@@ -8,6 +8,9 @@ public let modelHandlers: [Handler] = [
     Handler(ModelOperations.get) { request, context in try context.store.get(RegisteredModel.self, request) },
     Handler(ModelOperations.register, perform: register),
     Handler(ModelOperations.file, perform: exportFile),
+    Handler(ModelOperations.features) { request, context in
+        try context.store.get(RegisteredModel.self, request).features(in: context.store)
+    },
     Handler(ModelOperations.delete, perform: delete),
 ]
 
@@ -18,7 +21,9 @@ private func register(_ request: RegisterModelRequest, _ context: StoreContext) 
     var model = try request.model()
     guard !sources.isEmpty else { throw HopsError(.invalid, "the model has no files") }
     try ModelFile.check(paths: request.files.map(\.path))
-    let parents = try resolveProvenance(of: request, into: &model, in: context.store)
+    let parents = try request.featureView.map {
+        try model.setProvenance(view: $0, datasetVersion: request.trainingDatasetVersion, in: context.store)
+    }
 
     let directory = try context.scratchPath()
     func copy(_ source: String, as path: String, to target: String) throws -> ModelFile {
@@ -30,15 +35,7 @@ private func register(_ request: RegisterModelRequest, _ context: StoreContext) 
         try ModelFile.check(paths: [file.path])
         model.programFile = try copy(programSource, as: file.path, to: directory + "/program")
     }
-    return try context.store.create(model, parents: parents, files: directory)
-}
-
-/// Returns the IDs of the feature view and the training dataset.
-private func resolveProvenance(
-    of request: RegisterModelRequest, into model: inout RegisteredModel, in store: FeatureStore
-) throws -> [Int64] {
-    guard let reference = request.featureView else { return [] }
-    throw HopsError(.notFound, "feature view `\(reference)` not found")
+    return try context.store.create(model, parents: parents ?? [], files: directory)
 }
 
 private func exportFile(_ request: ModelFileRequest, _ context: StoreContext) throws -> FileReference {

@@ -8,6 +8,8 @@ public enum ModelOperations {
         .post, "/v1/models", "Register a version of a model")
     public static let file = Operation<ModelFileRequest, FileReference>(
         .get, "/v1/models/{name}/file", "Download a file of a model")
+    public static let features = Operation<Reference, ModelFeatures>(
+        .get, "/v1/models/{name}/features", "List the keys and features of a model's feature view")
     public static let delete = Operation<Reference, Reference>(
         .delete, "/v1/models/{name}", "Delete a version of a model")
 }

@@ -20,7 +20,8 @@ struct ModelRegister: ParsableCommand {
     @Option(help: .init("python, sklearn, tensorflow or torch.", valueName: "name")) var framework = "python"
     @Option(help: .init("Metrics; repeatable.", valueName: "name=number,...")) var metrics: [String] = []
     @Option(help: .init("Description.", valueName: "text")) var description: String?
-    @Option(help: .init("Feature view that the model was trained on.", valueName: "name[:version]"))
+    @Option(
+        help: .init("Feature view of the training data (default version: the oldest).", valueName: "name[:version]"))
     var featureView: String?
     @Option(help: .init("Version of the training dataset of that view.", valueName: "n")) var tdVersion: Int?
     @Option(help: .init("Example input: a JSON file, or JSON.", valueName: "file")) var inputExample: String?
@@ -50,7 +51,12 @@ struct ModelRegister: ParsableCommand {
             Output.warn("`\(program)` is not a file, so only its name is recorded")
         }
         let model = try client.call(ModelOperations.register, request)
-        try global.output.done(model, "Registered model \(model.reference) with \(counted(files.count, "file"))")
+        let sources = [
+            counted(files.count, "file"), model.featureView.map { "feature view \($0)" },
+            model.trainingDatasetVersion.map { "training dataset \($0)" },
+        ]
+        let summary = sources.compactMap { $0 }.joined(separator: ", ")
+        try global.output.done(model, "Registered model \(model.reference) (\(summary))")
     }
 
     private func readExample(_ text: String) throws -> Value {

@@ -1,0 +1,451 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Fetches one version of a model from the store and serves it over HTTP: model_runner.py RELEASE.json
+
+It runs in users' images, so it needs only the standard library of Python 3.8.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import hashlib
+import http.client
+import http.server
+import importlib
+import inspect
+import io
+import json
+import math
+import os
+import pickle
+import select
+import signal
+import socket
+import sys
+import tempfile
+import threading
+import time
+import traceback
+import types
+import urllib.parse
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+PORT = 8080
+BODY_BYTES_MAX = 16 << 20
+CONNECTIONS_MAX = 128
+PREDICTION_SECONDS_MAX = 300
+STORE_WAIT_SECONDS = 120
+
+
+class Failure(Exception):
+    """An error whose message is enough for the user. `status` is the HTTP status."""
+
+    def __init__(self, status: int, message: str) -> None:
+        super().__init__(message)
+        self.status = status
+
+
+class Log(io.TextIOBase):
+    """Standard output. It marks the lines of the transformer, so that `deployment logs` can select them."""
+
+    def __init__(self) -> None:
+        self.local = threading.local()
+
+    def write(self, text: str) -> int:
+        *lines, rest = (getattr(self.local, "rest", "") + text).split("\n")
+        if len(rest) > 1 << 16:
+            lines, rest = [*lines, rest], ""
+        self.local.rest = rest
+        mark = getattr(self.local, "mark", "")
+        if lines:
+            os.write(1, "".join(f"{mark}{line}\n" for line in lines).encode(errors="replace"))
+        return len(text)
+
+    def fileno(self) -> int:
+        return 1
+
+    def event(self, text: str) -> None:
+        self.write(f"{time.strftime('%Y-%m-%dT%H:%M:%SZ', time.gmtime())} {text}\n")
+
+    @contextlib.contextmanager
+    def transformer(self) -> Iterator[None]:
+        before, self.local.mark = getattr(self.local, "mark", ""), "[transformer] "
+        try:
+            yield
+        finally:
+            self.local.mark = before
+
+
+LOG = Log()
+
+
+class Store:
+    def __init__(self, project: str | None) -> None:
+        self.url = urllib.parse.urlsplit(os.environ["HOPS_HOST"])
+        self.headers = {"Content-Type": "application/json"}
+        if project:
+            self.headers["Hops-Project"] = project
+        if os.environ.get("HOPS_API_KEY"):
+            self.headers["Authorization"] = f"Bearer {os.environ['HOPS_API_KEY']}"
+
+    def chunks(self, path: str, body: Any = None, /, **query: Any) -> Iterator[bytes]:
+        kind = http.client.HTTPSConnection if self.url.scheme == "https" else http.client.HTTPConnection
+        target = self.url.path.rstrip("/") + path + ("?" if query else "")
+        target += urllib.parse.urlencode(query, quote_via=urllib.parse.quote)
+        try:
+            with contextlib.closing(kind(self.url.netloc, timeout=30)) as connection:
+                content = None if body is None else json.dumps(body)
+                connection.request("GET" if body is None else "POST", target, content, self.headers)
+                reply = connection.getresponse()
+                if reply.status != 200:
+                    text = reply.read(1 << 16).decode(errors="replace")
+                    with contextlib.suppress(ValueError, KeyError, TypeError):
+                        error = json.loads(text)
+                        text = "; ".join(filter(None, [error["message"], error.get("hint")]))
+                    raise Failure(reply.status if reply.status in (400, 404, 503) else 502, text)
+                while chunk := reply.read(1 << 20):
+                    yield chunk
+        except (OSError, http.client.HTTPException) as error:
+            raise Failure(503, f"cannot reach the feature store: {error}") from None
+
+    def call(self, path: str, body: Any = None, /, **query: Any) -> Any:
+        return json.loads(b"".join(self.chunks(path, body, **query)))
+
+    def download(self, name: str, version: int, directory: Path) -> dict[str, Any]:
+        model: dict[str, Any] = self.call(f"/v1/models/{name}", version=version)
+        for file in model["files"]:
+            target, digest = directory / file["path"], hashlib.sha256()
+            if directory not in target.resolve().parents:
+                raise Failure(500, f"the model has the invalid path `{file['path']}`")
+            target.parent.mkdir(parents=True, exist_ok=True)
+            source = self.call(f"/v1/models/{name}/file", version=version, path=file["path"])
+            with target.open("wb") as output:
+                for chunk in self.chunks(f"/v1/files/{source['id']}"):
+                    digest.update(chunk)
+                    output.write(chunk)
+            if digest.hexdigest() != file["sha256"]:
+                raise Failure(500, f"the file `{file['path']}` of the model does not match its digest")
+        return model
+
+
+class Features:
+    """The online features of the model's feature view, transformed as its training dataset was."""
+
+    def __init__(self, store: Store, model: dict[str, Any]) -> None:
+        self.store, self.path = store, f"/v1/views/{model['featureView']['name']}"
+        self.request = {"version": model["featureView"]["version"], "tdVersion": model.get("trainingDatasetVersion")}
+        features = store.call(f"/v1/models/{model['name']}/features", version=model["version"])
+        self.keys: list[str] = features["keys"]
+        self.floats = {column["name"] for column in features["columns"] if column["type"] in ("float", "double")}
+
+    def get(self, entries: list[dict[str, Any]]) -> list[dict[str, Any]]:
+        """Returns one row of features for each entry. An entry has the keys of the view."""
+        reply = self.store.call(f"{self.path}/vectors", {**self.request, "entries": entries})
+        if reply.get("missing"):
+            raise Failure(404, f"the online store has no features for {json.dumps(entries[reply['missing'][0]])}")
+        with LOG.transformer():
+            LOG.event(f"looked up the features of {len(entries)} instance(s)")
+        # JSON has no numbers that are not finite, so the store sends them as text.
+        return [
+            {name: float(value) if name in self.floats and value is not None else value for name, value in row.items()}
+            for row in reply["rows"]
+        ]
+
+
+class PickledModel:
+    """The predictor of a model without a script."""
+
+    def __init__(self, model: dict[str, Any], directory: Path, features: Features | None) -> None:
+        paths = [file["path"] for file in model["files"]]
+        found = [path for path in paths if path.endswith((".pkl", ".pickle", ".joblib"))]
+        found = [path for path in found if path.rpartition(".")[0] == "model"] or found
+        if len(found) != 1:
+            problem = f"several pickles ({', '.join(found)})" if found else "no .pkl, .pickle or .joblib file"
+            raise Failure(500, f"the model has {problem}; serve it with --script, or name its file model.pkl")
+        with (directory / found[0]).open("rb") as file:
+            try:
+                load = importlib.import_module("joblib").load
+            except ImportError:
+                load = pickle.load
+            self.estimator = load(file)
+        if not hasattr(self.estimator, "predict"):
+            raise Failure(500, f"the object in `{found[0]}` has no method `predict`; serve it with --script")
+        self.features = features
+        self.fitted_names = list(map(str, getattr(self.estimator, "feature_names_in_", [])))
+        self.names = self.fitted_names or [column["name"] for column in model.get("modelSchema", {}).get("inputs", [])]
+
+    def prepare(self, instances: list[Any]) -> list[Any]:
+        """Turns objects into lists in the model's order. It looks up the inputs that an object does not have."""
+        lookups = {}
+        for index, instance in enumerate(instances):
+            if self.features and isinstance(instance, dict) and not (self.names and instance.keys() >= {*self.names}):
+                lookups[index] = {key: value for key, value in instance.items() if key in self.features.keys}
+        found = dict(zip(lookups, self.features.get([*lookups.values()]))) if self.features and lookups else {}
+        return [self.row(instance, found.get(index, {}), index + 1) for index, instance in enumerate(instances)]
+
+    def row(self, instance: Any, stored: dict[str, Any], number: int) -> Any:
+        if not isinstance(instance, dict):
+            if self.fitted_names and not (isinstance(instance, list) and len(instance) == len(self.names)):
+                raise Failure(400, f"instance {number} must have these values: {', '.join(self.names)}")
+            return instance
+        names = self.names or list(stored)
+        if not names:
+            raise Failure(400, "the model has no names for its inputs; send lists, or register it with --schema")
+        keys = self.features.keys if self.features else []
+        values = {**instance, **stored, **{name: value for name, value in instance.items() if name not in keys}}
+        for problem, culprits in [
+            ("has the unknown input", [name for name in instance if name not in names and name not in keys]),
+            ("lacks the input", [name for name in names if name not in values]),
+        ]:
+            if culprits:
+                raise Failure(400, f"instance {number} {problem} `{culprits[0]}`; the model takes {', '.join(names)}")
+        return [values[name] for name in names]
+
+    def predict(self, rows: list[Any]) -> Any:
+        table: Any = [[math.nan if v is None else v for v in row] if isinstance(row, list) else row for row in rows]
+        if self.fitted_names:
+            with contextlib.suppress(ImportError):
+                table = importlib.import_module("pandas").DataFrame(table, columns=self.fitted_names)
+        return self.estimator.predict(table)
+
+
+def load_script(script: dict[str, str], classes: list[str], directory: Path, offered: dict[str, Any]) -> Any:
+    """Creates the script's object. Its constructor receives those of the `offered` arguments that it names."""
+    path = directory / script["name"]
+    if "text" in script:
+        path = Path(os.environ["ARTIFACT_FILES_PATH"], classes[0].lower(), path.name)
+        path.parent.mkdir(parents=True)
+        path.write_text(script["text"], encoding="utf-8")
+    module = sys.modules[f"hops_{classes[0].lower()}"] = types.ModuleType(f"hops_{classes[0].lower()}")
+    module.__file__ = str(path)
+    exec(compile(path.read_bytes(), path, "exec", dont_inherit=True), vars(module))
+    for name in classes:
+        if kind := getattr(module, name, None):
+            return kind(**{key: value for key, value in offered.items() if key in inspect.signature(kind).parameters})
+    raise Failure(500, f"`{script['name']}` has no class {' or '.join(classes)}")
+
+
+def instances_of(request: Any) -> list[Any]:
+    if isinstance(request, dict) and ("instances" in request or [*request] == ["inputs"]):
+        instances = request.get("instances", request.get("inputs"))
+    elif isinstance(request, list) and all(isinstance(item, (list, dict)) for item in request):
+        instances = request
+    else:
+        instances = [request]
+    if not isinstance(instances, list) or not instances:
+        raise Failure(400, "`instances` must be a list with at least one element")
+    return instances
+
+
+def plain(value: Any) -> Any:
+    """Converts arrays, tensors and data frames to JSON values."""
+    if hasattr(value, "columns") and hasattr(value, "to_dict"):
+        value = value.to_dict("records")
+    elif hasattr(value, "tolist"):
+        value = value.tolist()
+    elif hasattr(value, "numpy"):
+        value = value.numpy().tolist()
+    if isinstance(value, dict):
+        return {str(key): plain(item) for key, item in value.items()}
+    if isinstance(value, (list, tuple)):
+        return [plain(item) for item in value]
+    if isinstance(value, float) and not math.isfinite(value):
+        return None
+    return value if value is None or isinstance(value, (str, int, float)) else str(value)
+
+
+class Service:
+    def __init__(self, release: dict[str, Any], work: Path) -> None:
+        self.name, self.version = release["name"], release["modelVersion"]
+        # Users' code need not be thread-safe, so an instance runs one prediction at a time.
+        self.lock, self.busy_since = threading.Lock(), math.inf
+        store, directory = Store(release.get("project")), work / "model"
+        deadline = time.monotonic() + STORE_WAIT_SECONDS
+        while True:
+            try:
+                self.model = store.download(release["modelName"], self.version, directory)
+                features = Features(store, self.model) if self.model.get("featureView") else None
+                break
+            except Failure as error:
+                if error.status != 503 or time.monotonic() > deadline:
+                    raise
+                LOG.event(f"{error}; trying again")
+                time.sleep(2)
+        os.environ.update(MODEL_FILES_PATH=str(directory), ARTIFACT_FILES_PATH=str(work / "scripts"))
+        os.environ.update(MODEL_NAME=self.model["name"], MODEL_VERSION=str(self.version), DEPLOYMENT_NAME=self.name)
+        os.chdir(directory)
+        sys.path.append(str(directory))
+
+        offered = {"model": self.model, "features": features}
+        script = release.get("script") or ({"name": "predictor.py"} if (directory / "predictor.py").exists() else None)
+        if script:
+            self.predictor = load_script(script, ["Predictor", "Predict"], directory, offered)
+            if not hasattr(self.predictor, "predict"):
+                raise Failure(500, f"the class in `{script['name']}` has no method `predict`")
+        else:
+            self.predictor = PickledModel(self.model, directory, features)
+        with LOG.transformer():
+            script = release.get("transformer")
+            self.transformer = load_script(script, ["Transformer"], directory, offered) if script else None
+
+    def run(self, method: Any, argument: Any) -> Any:
+        if not self.lock.acquire(timeout=60):
+            raise Failure(503, "the instance is busy; add instances")
+        self.busy_since = time.monotonic()
+        try:
+            result = method(argument)
+            return asyncio.run(result) if inspect.iscoroutine(result) else result
+        finally:
+            self.busy_since = math.inf
+            self.lock.release()
+
+    def transform(self, step: str, document: Any) -> Any:
+        with LOG.transformer():
+            method = getattr(self.transformer, step, None)
+            return self.run(method, document) if method else document
+
+    def predict(self, request: Any) -> Any:
+        instances = instances_of(self.transform("preprocess", {"instances": instances_of(request)}))
+        if isinstance(self.predictor, PickledModel):
+            instances = self.predictor.prepare(instances)
+        result = plain(self.run(self.predictor.predict, instances))
+        reply = result if isinstance(result, dict) and "predictions" in result else {"predictions": result}
+        return plain(self.transform("postprocess", reply))
+
+    def check_example(self, must_pass: bool) -> None:
+        """A version that loads but cannot predict must not replace one that works."""
+        try:
+            if self.model.get("inputExample") is not None:
+                self.predict(self.model["inputExample"])
+        except Exception as error:
+            message = f"the model fails on its input example: {described(error)}"
+            # The features of the example may have expired, or the store may be down. Neither is the model's fault.
+            if must_pass and not (isinstance(error, Failure) and error.status in (404, 503)):
+                raise Failure(500, message) from error
+            LOG.event(f"warning: {message}")
+
+
+def described(error: BaseException) -> str:
+    return str(error) if isinstance(error, Failure) else f"{type(error).__name__}: {error}"
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    """Closes each connection after one request, so that an instance can stop without breaking an idle one."""
+
+    service: Service
+    protocol_version = "HTTP/1.1"
+    timeout = 30
+    disable_nagle_algorithm = True
+
+    def do_GET(self) -> None:
+        if self.path not in ("/health", f"/v1/models/{self.service.name}"):
+            return self.reply(404, {"error": f"send POST /v1/models/{self.service.name}:predict"})
+        model = {"modelName": self.service.model["name"], "modelVersion": self.service.version}
+        return self.reply(200, {"name": self.service.name, "ready": True, **model})
+
+    def do_POST(self) -> None:
+        started = time.monotonic()
+        try:
+            status, reply = 200, self.service.predict(self.read_request())
+        except Failure as error:
+            status, reply = error.status, {"error": str(error)}
+        except (Exception, SystemExit) as error:
+            traceback.print_exc()
+            # By convention, a ValueError means that the input is wrong.
+            status, reply = 400 if isinstance(error, ValueError) else 500, {"error": described(error)}
+        detail = "" if status == 200 else f" {json.dumps(reply['error'][:500])}"
+        LOG.event(f"predict {status} {(time.monotonic() - started) * 1000:.1f}ms{detail}")
+        self.reply(status, reply)
+
+    def read_request(self) -> Any:
+        length = self.headers.get("Content-Length", "")
+        if not length.isdecimal():
+            raise Failure(411, "the request needs a Content-Length")
+        if int(length) > BODY_BYTES_MAX:
+            raise Failure(413, f"the request is larger than {BODY_BYTES_MAX >> 20} MiB")
+        body = self.rfile.read(int(length))
+        if self.path not in [f"/v1/models/{name}:predict" for name in (self.service.name, self.service.model["name"])]:
+            raise Failure(404, f"send POST /v1/models/{self.service.name}:predict")
+        try:
+            return json.loads(body)
+        except (ValueError, RecursionError) as error:
+            raise Failure(400, f"the request is not valid JSON: {error}") from None
+
+    def reply(self, status: int, document: Any) -> None:
+        body = json.dumps(document).encode()
+        self.send_response(status)
+        self.send_header("Content-Type", "application/json")
+        self.send_header("Content-Length", str(len(body)))
+        self.send_header("Hops-Model-Version", str(self.service.version))
+        self.send_header("Connection", "close")
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, format: str, *args: Any) -> None:
+        """Predictions have their own log line, and health checks need none."""
+
+
+def serve(listener: socket.socket, is_shared: bool) -> None:
+    """Returns after SIGTERM, when all accepted requests are answered."""
+    stopping: list[int] = []
+    signal.signal(signal.SIGTERM, lambda number, _: stopping.append(number))
+    slots = threading.Semaphore(CONNECTIONS_MAX)
+
+    def answer(connection: socket.socket, address: Any) -> None:
+        try:
+            with connection, contextlib.suppress(OSError):
+                Handler(connection, address, None)  # type: ignore[arg-type]
+        finally:
+            slots.release()
+
+    listener.setblocking(False)
+    while True:
+        if time.monotonic() - Handler.service.busy_since > PREDICTION_SECONDS_MAX:
+            LOG.event(f"error: a prediction has run for {PREDICTION_SECONDS_MAX} seconds; exiting to be restarted")
+            os._exit(1)
+        is_waiting = select.select([listener], [], [], 0 if stopping else 0.25)[0]
+        # Other instances accept what is queued at a shared socket. Closing our own socket would reset it.
+        if stopping and (is_shared or not is_waiting):
+            break
+        if is_waiting and slots.acquire(timeout=1):
+            try:
+                threading.Thread(target=answer, args=listener.accept(), daemon=True).start()
+            except OSError:
+                slots.release()
+    listener.close()
+    for _ in range(CONNECTIONS_MAX):
+        slots.acquire()
+
+
+def main() -> None:
+    release = json.loads(Path(sys.argv[1]).read_bytes())
+    sys.stdout = sys.stderr = LOG
+    # A supervisor passes its listening socket, and a pipe for the outcome of the start.
+    shared, report = map(int, sys.argv[2:4]) if len(sys.argv) > 2 else (None, None)
+    # The first process of a container ignores signals that have no handler.
+    signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
+    outcome = "ready"
+    try:
+        Handler.service = Service(release, Path(tempfile.mkdtemp(prefix="hops-model-")).resolve())
+        Handler.service.check_example(release["mustPassExample"])
+    except (Exception, SystemExit) as error:
+        if not isinstance(error, Failure):
+            traceback.print_exc()
+        outcome = f"cannot load model {release['modelName']}:{release['modelVersion']}: {described(error)}"
+        LOG.event(f"error: {outcome}")
+    if report is not None:
+        os.write(report, outcome.encode(errors="replace")[:2000])
+        os.close(report)
+    if outcome != "ready":
+        os._exit(1)
+    listener = socket.create_server(("", PORT), backlog=1024) if shared is None else socket.socket(fileno=shared)
+    LOG.event(f"serving model {release['modelName']}:{release['modelVersion']}")
+    serve(listener, shared is not None)
+    LOG.event("stopped")
+    os._exit(0)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import ByteText
+internal import HTTPClient
+internal import HopsCluster
+public import HopsDeployments
+public import HopsModel
+internal import HopsStorage
+public import HopsTerminal
+
+/// The record of a deployment, combined with the state of its instances.
+public struct DeploymentView: Encodable, Sendable {
+    public var id: Int64
+    public var name: String
+    public var modelName: String
+    public var modelVersion: Int
+    public var status: DeploymentStatus
+    public var requestedInstances: Int
+    public var availableInstances: Int
+    public var runtime: DeploymentSpec.Runtime
+    public var created: Timestamp
+    public var endpoint: String?
+    public var app: String?
+    public var script: String?
+    public var transformer: String?
+    public var image: String?
+    public var resources: InstanceResources?
+    public var message: String?
+}
+
+/// The verbs of deployments. They keep the records in the store in step with the runtime.
+public struct Deployments {
+    public let client: any StoreClient
+    private let settings: Settings
+    private let project: String
+    private var host: String? { if case .host(let host) = settings.location { host } else { nil } }
+
+    public init(_ global: GlobalOptions) throws {
+        (client, settings) = (try global.client(), try global.settings())
+        project = try FeatureStore.projectName(settings.project)
+    }
+
+    /// A deployment runs where its store runs.
+    public func defaultRuntime() throws -> DeploymentSpec.Runtime {
+        try ClusterAddress(host: host) != nil || host == ClusterStore.url ? .cluster : .local
+    }
+
+    public func list() throws -> [DeploymentView] {
+        let all = Dictionary(grouping: try client.call(DeploymentOperations.list, Empty()), by: \.name)
+        return all.keys.sorted().compactMap { all[$0].map(view) }
+    }
+
+    public func get(_ name: String) throws -> DeploymentView { view(try revisions(name)) }
+
+    /// The settings that apply now, which the next revision starts from.
+    public func spec(_ name: String) throws -> DeploymentSpec {
+        let records = try revisions(name)
+        return Self.current(records, try runtime(records[0]).state()).spec
+    }
+
+    /// Creates a deployment, or rolls out a new revision of it.
+    /// - Parameter timeoutSeconds: the time for an instance to become ready; nil only records a new deployment.
+    public func apply(
+        _ name: String, _ spec: DeploymentSpec, replacing previous: DeploymentSpec?, timeoutSeconds: Int64?
+    )
+        throws -> DeploymentView
+    {
+        let earlier = previous == nil ? [] : try revisions(name)
+        let request = RecordDeploymentRequest(name: name, version: (earlier.last?.version ?? 0) + 1, spec: spec)
+        let deployment = try client.call(DeploymentOperations.record, request)
+        guard let timeoutSeconds else { return view([deployment]) }
+        do {
+            try runtime(deployment).apply(deployment, replacing: previous, timeoutSeconds: timeoutSeconds)
+        } catch {
+            // The record stays if its instances exist, so that `logs` and `delete` find them.
+            let state = try? runtime(deployment).state()
+            let isInUse =
+                earlier.isEmpty ? (state?.status ?? .created) != .created : state?.revision == deployment.version
+            if !isInUse { _ = try? client.call(DeploymentOperations.forget, deployment.reference) }
+            throw error
+        }
+        for record in earlier { _ = try client.call(DeploymentOperations.forget, record.reference) }
+        return view([deployment])
+    }
+
+    public func start(_ name: String, timeoutSeconds: Int64) throws -> DeploymentView {
+        let records = try revisions(name)
+        let runtime = try runtime(records[0])
+        try runtime.start(Self.current(records, runtime.state()), timeoutSeconds: timeoutSeconds)
+        return view(records)
+    }
+
+    public func stop(_ name: String) throws -> DeploymentView {
+        let records = try revisions(name)
+        try runtime(records[0]).stop()
+        return view(records)
+    }
+
+    public func delete(_ name: String) throws {
+        let record = try revisions(name)[0]
+        try runtime(record).delete()
+        _ = try client.call(DeploymentOperations.forget, Reference(record.name))
+    }
+
+    public func predict(_ name: String, request: [UInt8]) throws -> Value {
+        let limits = HTTPLimits(total: .seconds(360), stall: nil, bodyBytesMax: 256 << 20)
+        let reply = try runtime(named: name).send(
+            HTTPRequest(
+                method: "POST", url: predictPath(name), headers: ["Content-Type": "application/json"],
+                body: .bytes(request), limits: limits))
+        guard !reply.isSuccess else { return try Value(json: reply.body) }
+        let codes: [Int: HopsError.Code] = [400: .invalid, 404: .notFound, 413: .invalid, 503: .unreachable]
+        let reason = (try? Value(json: reply.body))?["error"]?.plainText ?? "status \(reply.status)"
+        throw HopsError(
+            codes[reply.status] ?? .failed, "deployment `\(name)` cannot predict: \(reason)",
+            hint: reply.status == 500 ? "see `hops deployment logs \(name)`" : nil)
+    }
+
+    /// - Parameter ofTransformer: nil for the lines of both components.
+    public func logs(_ name: String, tail: Int, ofTransformer: Bool?) throws -> [String] {
+        let lines = try runtime(named: name).logs(tail: ofTransformer == nil ? tail : max(tail, 10_000))
+        return lines.filter { line in ofTransformer.map { $0 == line.hasBytePrefix("[transformer] ") } ?? true }
+            .suffix(tail)
+    }
+
+    /// Never empty. The oldest revision comes first.
+    private func revisions(_ name: String) throws -> [Deployment] {
+        let all = try client.call(DeploymentOperations.list, Empty())
+        let found = all.filter { $0.name == name }
+        guard !found.isEmpty else {
+            let suggestion = all.first { $0.spec.modelName == name }.map { "did you mean `\($0.name)`?" }
+            throw HopsError(
+                .notFound, "deployment `\(name)` not found",
+                hint: suggestion ?? HopsError.hint(for: name, among: Set(all.map(\.name)).sorted()))
+        }
+        return found
+    }
+
+    private func runtime(_ deployment: Deployment) throws -> any Runtime {
+        if deployment.spec.runtime == .local {
+            return try LocalProcesses(deployment, settings: settings, project: project)
+        }
+        return try ClusterApp(name: deployment.name, project: project, host: host)
+    }
+
+    /// Finds an app without the store, so that it can be used while the store's node is down.
+    private func runtime(named name: String) throws -> any Runtime {
+        if try defaultRuntime() == .cluster {
+            let app = try ClusterApp(name: name, project: project, host: host)
+            if let status = try? app.state().status, status != .created { return app }
+        }
+        return try runtime(revisions(name)[0])
+    }
+
+    /// An interrupted rollout leaves several records, and only the runtime knows which one serves.
+    private static func current(_ records: [Deployment], _ state: LiveState) -> Deployment {
+        var current = records.first { $0.version == state.revision } ?? records[0]
+        current.spec.modelName = state.model?.name ?? current.spec.modelName
+        current.spec.modelVersion = state.model?.version ?? current.spec.modelVersion
+        if let requested = state.requested, requested > 0 { current.spec.instances = requested }
+        return current
+    }
+
+    private func view(_ records: [Deployment]) -> DeploymentView {
+        let state: LiveState
+        do { state = try runtime(records[0]).state() } catch {
+            state = LiveState(status: .unknown, message: HopsError(wrapping: error).message)
+        }
+        let current = Self.current(records, state)
+        let spec = current.spec
+        return DeploymentView(
+            id: current.deploymentId, name: current.name, modelName: spec.modelName, modelVersion: spec.modelVersion,
+            status: state.status, requestedInstances: spec.instances, availableInstances: state.ready,
+            runtime: spec.runtime, created: current.deploymentCreated,
+            endpoint: state.address.map { $0 + predictPath(current.name) }, app: state.app, script: spec.script?.name,
+            transformer: spec.transformer?.name, image: spec.image, resources: spec.resources, message: state.message)
+    }
+}

@@ -1,0 +1,50 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Deployments as apps of a cluster."""
+
+from cluster import ClusterTest
+from deployments import register_factor, traffic
+from support import wait_until
+
+
+class AppTest(ClusterTest):
+    def test_rollouts_rollbacks_and_autoscaling_apply(self):
+        self.setup_store("--no-python")
+        for factor in [100, "broken", 0, 10]:
+            register_factor(self, factor)
+        self.assertIn("already has an app", self.fails("deployment", "create", "sum_up", "--name", "hops", code=7))
+        self.assertEqual(self.json("deployment", "list"), [])
+
+        flags = ["--version", 1, "--replicas", 2, "--port", 8500, "--resources", "cpu=0.5,memory=256m"]
+        created = self.json("deployment", "create", "sum_up", *flags, timeout=900)
+        self.assertEqual(created, created | {"status": "Running", "availableInstances": 2, "app": "sumup"})
+        spec = self.hivemind_json("app", "info", "sumup")["services"][0]["spec"]
+        self.assertEqual((spec["resources"]["cpu_millis"], spec["resources"]["memory_bytes"]), (500, 256 << 20))
+
+        with traffic(f"http://{self.cluster.nodes[0]['address']}:8500/v1/models/sumup:predict") as outcomes:
+            self.assertRegex(self.fails("deployment", "update", "sumup", "--version", 2), "rolled back.*ValueError")
+            self.assertRegex(self.fails("deployment", "update", "sumup", "--version", 3), "rolled back.*input example")
+            self.assertEqual(self.json("deployment", "status", "sumup")["modelVersion"], 1)
+            self.hops("deployment", "update", "sumup", "--version", 4)
+            wait_until(lambda: outcomes[30], "the new version answers")
+        self.assertEqual(set(outcomes), {3, 30})
+        self.hops("model", "delete", "sum_up", "--version", 2)
+        self.assertIn("predict 200", self.hops("deployment", "logs", "sumup"))
+
+        self.hivemind("rollback", "sumup")
+        self.assertEqual(self.json("deployment", "predict", "sumup", "[1, 2]"), {"predictions": [3]})
+        self.assertEqual(self.json("deployment", "status", "sumup")["modelVersion"], 1)
+        self.hivemind("app", "autoscale", "sumup", "--min", 3, "--max", 4)
+        wait_until(lambda: self.json("deployment", "status", "sumup")["availableInstances"] == 3, "it has scaled", 300)
+
+        self.assertEqual(self.json("deployment", "stop", "sumup")["status"], "Stopped")
+        self.fails("deployment", "predict", "sumup", "[1]", code=7)
+        self.assertEqual(self.json("deployment", "start", "sumup")["status"], "Running")
+
+        # The image that hops built stands in for a user's own.
+        self.write("own.py", "class Predict:\n  def predict(self, inputs): return 'own'\n")
+        self.hops("deployment", "create", "sum_up", "--name", "My_own", "--image", spec["image"], "--script", "own.py")
+        self.assertEqual(self.json("deployment", "predict", "My_own", "[1]"), {"predictions": "own"})
+        for name in ["sumup", "My_own"]:
+            self.hops("deployment", "delete", name)
+        self.assertEqual([app["name"] for app in self.hivemind_json("app", "ls")["items"]], ["hops"])
+        self.assertEqual(self.hivemind_json("config", "ls")["items"], [])
