@@ -375,6 +375,7 @@ let targets: [Target] = [
     // The feature store.
     .target(name: "CHopsSpark", path: "Sources/Hops/CHopsSpark", exclude: ["Assets"]),
     .target(name: "CHopsUDF", path: "Sources/Hops/CHopsUDF", exclude: ["Assets"]),
+    .target(name: "CPredictor", path: "Sources/Hops/CPredictor", exclude: ["Assets"]),
     .target(name: "CStorePage", path: "Sources/Hops/CStorePage", exclude: ["Assets"]),
     module("HopsModel", "Sources/Hops/Model", optimized: true, uses: ["ByteText", "JSONTree", "Spelling"]),
     module("HopsFiles", "Sources/Hops/Files", optimized: true, uses: ["HopsModel", "Programs"]),
@@ -422,13 +423,30 @@ let targets: [Target] = [
     module(
         "HopsDatasets", "Sources/Hops/Datasets",
         uses: ["ByteText", "HopsFiles", "HopsJoins", "HopsModel", "HopsStorage", "HopsTransformations", "HopsViews"]),
+    module(
+        "HopsRegistry", "Sources/Hops/Registry",
+        uses: [
+            "ByteText", "HopsFiles", "HopsJoins", "HopsModel", "HopsStorage", "HopsTransformations", "HopsViews",
+            "Crypto",
+        ]),
+    module("HopsDeployments", "Sources/Hops/Deployments", uses: ["HopsModel", "HopsRegistry", "HopsStorage"]),
+    module(
+        "HopsServing", "Sources/Hops/Serving",
+        uses: [
+            "APIModel", "ByteText", "CPredictor", "HTTPClient", "HopsCluster", "HopsDeployments", "HopsFiles",
+            "HopsModel", "HopsStorage", "HopsTerminal", "Model", "Programs",
+        ]),
+    module(
+        "HopsDeploymentCommands", "Sources/Hops/DeploymentCommands",
+        uses: [
+            "ByteText", "HopsDeployments", "HopsFiles", "HopsModel", "HopsRegistry", "HopsServing", "HopsTerminal",
+            "ArgumentParser",
+        ]),
     module("HopsGroups", "Sources/Hops/Groups", uses: ["HopsFiles", "HopsInput", "HopsModel", "HopsStorage"]),
     module("HopsInputFlags", "Sources/Hops/InputFlags", uses: ["HopsInput", "ArgumentParser"]),
     module(
         "HopsGroupCommands", "Sources/Hops/GroupCommands",
         uses: ["HopsGroups", "HopsInput", "HopsInputFlags", "HopsModel", "HopsTerminal", "ArgumentParser"]),
-    module(
-        "HopsRegistry", "Sources/Hops/Registry", uses: ["ByteText", "HopsFiles", "HopsModel", "HopsStorage", "Crypto"]),
     module(
         "HopsRegistryCommands", "Sources/Hops/RegistryCommands",
         uses: ["ByteText", "HopsFiles", "HopsModel", "HopsRegistry", "HopsTerminal", "ArgumentParser"]),
@@ -478,11 +496,12 @@ let targets: [Target] = [
     program(
         "HopsExecutable", "Sources/Hops/Executable",
         uses: [
-            "CCrashReports", "CICUData", "HopsConnectorCommands", "HopsConnectors", "HopsDatasets", "HopsFiles",
-            "HopsGroupCommands", "HopsGroups", "HopsMaterialization", "HopsModel", "HopsRegistry",
-            "HopsRegistryCommands", "HopsRemote", "HopsServerCommands", "HopsSetup", "HopsSpark", "HopsSparkCommands",
-            "HopsStorage", "HopsTerminal", "HopsTransformationCommands", "HopsTransformations", "HopsValkey",
-            "HopsViewCommands", "HopsViews", "ArgumentParser",
+            "CCrashReports", "CICUData", "HopsConnectorCommands", "HopsConnectors", "HopsDatasets",
+            "HopsDeploymentCommands", "HopsDeployments", "HopsFiles", "HopsGroupCommands", "HopsGroups",
+            "HopsMaterialization", "HopsModel", "HopsRegistry", "HopsRegistryCommands", "HopsRemote",
+            "HopsServerCommands", "HopsSetup", "HopsSpark", "HopsSparkCommands", "HopsStorage", "HopsTerminal",
+            "HopsTransformationCommands", "HopsTransformations", "HopsValkey", "HopsViewCommands", "HopsViews",
+            "ArgumentParser",
         ]),
 
     // Tests.
