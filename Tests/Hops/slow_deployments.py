@@ -33,6 +33,11 @@ class AppTest(ClusterTest):
         self.hivemind("rollback", "sumup")
         self.assertEqual(self.json("deployment", "predict", "sumup", "[1, 2]"), {"predictions": [3]})
         self.assertEqual(self.json("deployment", "status", "sumup")["modelVersion"], 1)
+        # These changes need no Python on the user's machine.
+        no_python = {"HOPS_PYTHON": "/missing"}
+        for flags in [("--instances", 1), ("--env", "A=b")]:
+            updated = self.json("deployment", "update", "sumup", *flags, env=no_python)
+            self.assertEqual((updated["modelVersion"], updated["availableInstances"]), (1, 1))
         self.hivemind("app", "autoscale", "sumup", "--min", 3, "--max", 4)
         wait_until(lambda: self.json("deployment", "status", "sumup")["availableInstances"] == 3, "it has scaled", 300)
 

@@ -64,8 +64,7 @@ class ThreeNodeTest(ClusterTest, test_tutorial.TutorialSteps):
         lost = next(name for name in self.ready_nodes("delays") if name != store)
         with self.without(lost):
             self.assertEqual(self.predict(keys), predictions)
-            others = lambda: [name for name in self.ready_nodes("delays") if name != lost]
-            wait_until(lambda: len(others()) == 3, "another node runs the lost instance", 600)
+            wait_until(lambda: sum(name != lost for name in self.ready_nodes("delays")) == 3, "it is replaced", 600)
             self.assertEqual(self.predict(keys), predictions)
 
         with self.without(store):

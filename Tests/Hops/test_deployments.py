@@ -101,21 +101,21 @@ class DeploymentTest(HopsTest):
         self.assertEqual(self.predict("echo", {"id": 2}), [{"id": 2, "min_max_scaler_x_": 1}])
 
     def test_a_transformer_runs_around_the_predictor_and_has_its_own_log(self):
-        self.register_echo()
+        self.register_echo("--input-example", '{"b": 1, "a": 2}')
         transformer = """
             import os
             class Transformer:
                 def preprocess(self, request):
                     print("before\\x1b[2J")
-                    return {"instances": [[os.environ["WORD"], *row] for row in request["instances"]]}
+                    return {"instances": [{**row, "b": os.environ["WORD"]} for row in request["instances"]]}
                 async def postprocess(self, reply):
                     return {"predictions": reply["predictions"] * 2}
         """
         self.write("t.py", "if True:" + transformer)
         endpoint = urllib.parse.urlsplit(self.deploy("echo", "--transformer", "t.py", "--env", "WORD=a=b")["endpoint"])
-        self.assertEqual(self.predict("echo", [1, None]), [["a=b", 1, None]] * 2)
+        self.assertEqual(self.predict("echo", {"a": None}), [["a=b", None]] * 2)
         logs = {part: self.hops("deploy", "logs", "echo", "--component", part) for part in ["predictor", "transformer"]}
-        self.assertEqual(logs["transformer"], "[transformer] before\\u{1b}[2J\n")
+        self.assertEqual(logs["transformer"], "[transformer] before\\u{1b}[2J\n" * 2)
         self.assertRegex(logs["predictor"], r"serving model echo:1\n.* predict 200 .*\n$")
 
         (self.store / "deployments").rename(self.directory / "moved")

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The model registry."""
 
+import functools
 import hashlib
 import os
 import random
@@ -94,7 +95,7 @@ class ModelTest(HopsTest):
     def test_a_large_file_is_streamed_and_an_interrupted_copy_leaves_nothing(self):
         with open(self.directory / "large.bin", "wb") as file:
             file.truncate(4 << 30)
-        limit = lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (1 << 20, 1 << 20))
+        limit = functools.partial(resource.setrlimit, resource.RLIMIT_FSIZE, (1 << 20, 1 << 20))
         self.assertIn("disk space", self.fails("model", "register", "m", "large.bin", preexec_fn=limit))
         process = self.start("model", "register", "m", "large.bin")
         wait_until(lambda: list(self.store.glob("scratch/*/*/files/.hops-*")), "the copy has started")

@@ -47,7 +47,9 @@ class InstallTest(PackageTest):
         other.rename(self.directory / "hops")
         self.sh('"$1" add "$2"', link, prefix / "bin", PATH=f"/usr/bin:/bin:{self.directory}")
         self.assertFalse(other.is_symlink())
-        self.sh('mkdir tools; ln -s /bin/sh /bin/ln /bin/readlink tools; PATH=tools "$1" add "$2"', link, prefix / "bin")
+        self.sh(
+            'mkdir tools; ln -s /bin/sh /bin/ln /bin/readlink tools; PATH=tools "$1" add "$2"', link, prefix / "bin"
+        )
         self.assertEqual(self.sh('"$1" --version', other), self.hops("--version"))
 
     def test_the_programs_of_hivemind_have_no_code_of_hops(self):

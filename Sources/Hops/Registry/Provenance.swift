@@ -32,7 +32,9 @@ extension RegisteredModel {
         guard let featureView else { throw HopsError(.notFound, "model `\(reference)` has no feature view") }
         let view = try store.get(FeatureView.self, featureView)
         let plan = try store.plan(of: view, withLabels: false)
-        let statistics = try trainingDatasetVersion.flatMap { try store.dataset(of: view, version: $0).statistics }
+        // Without a pinned dataset, online reads use the newest statistics.
+        let datasets = try store.datasets(of: view).filter { $0.version == trainingDatasetVersion ?? $0.version }
+        let statistics = datasets.compactMap(\.statistics).last
         return ModelFeatures(
             keys: plan.servingKeys.map(\.name),
             columns: view.transformations.outputFields(of: plan.columns.map(\.field), statistics: statistics))

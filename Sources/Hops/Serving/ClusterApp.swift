@@ -50,9 +50,22 @@ struct ClusterApp: Runtime {
                 .conflict, "the cluster already has an app `\(app)` that is not this deployment",
                 hint: "choose another name with --name")
         }
+        // Instances are replaced one by one, and each has the whole timeout.
+        let timeout = Duration.seconds((timeoutSeconds + 60) * Int64(spec.instances))
+        var scaled = previous
+        scaled?.instances = spec.instances
+        if let existing, scaled == spec, previous != spec, existing.view.status == .running {
+            return try scale(existing.service, to: spec.instances, timeout: timeout)
+        }
         // Settings that were made with `hivemind app update` stay.
         var service = existing?.service ?? newService()
-        (service.image, service.imageDigest, service.imageOwner) = (try spec.image ?? buildImage(spec), nil, nil)
+        // The user who changes a limit may not have the Python that the model needs.
+        let keepsImage =
+            existing?.view.replicas.ready ?? 0 > 0 && previous?.model == spec.model && previous?.image == spec.image
+            && previous?.python == spec.python && previous?.packages == spec.packages
+        if !keepsImage {
+            (service.image, service.imageDigest, service.imageOwner) = (try spec.image ?? buildImage(spec), nil, nil)
+        }
         service.replicas = spec.instances
         service.entrypoint = [(spec.image == nil ? nil : spec.python) ?? "python3"]
         service.command = ["-B", "/hops/model_runner.py", "/hops/release.json"]
@@ -83,11 +96,9 @@ struct ClusterApp: Runtime {
             ("release", "/hops/release.json", release),
         ]
         let others = (service.configs ?? []).filter { $0.target?.hasBytePrefix("/hops/") != true }
-        service.configs = others + contents.map { FileSpec(name: "\(app)-\($0.0)", target: $0.1) }
-        let files = contents.map { AppFile(kind: .config, name: "\(app)-\($0.0)", data: SecretBytes($0.2)) }
+        service.configs = others + contents.map { FileSpec(name: configName($0.0), target: $0.1) }
+        let files = contents.map { AppFile(kind: .config, name: configName($0.0), data: SecretBytes($0.2)) }
         let siblings = existing?.view.services.map(\.spec).filter { $0.name != service.name } ?? []
-        // Instances are replaced one by one, and each has the whole timeout.
-        let timeout = Duration.seconds((timeoutSeconds + 60) * Int64(spec.instances))
         try cluster.deploy(app, services: [service] + siblings, files: files, timeout: timeout)
     }
 
@@ -110,14 +121,17 @@ struct ClusterApp: Runtime {
         }
     }
 
-    func delete() throws { if try find() != nil { try cluster.delete(app: app) } }
+    func delete() throws {
+        if try find() != nil { try cluster.delete(app: app) }
+        guard try cluster.find(AppAPI.get, app) == nil else { return }
+        for config in ["runner", "release"].map(configName) where try cluster.find(ConfigAPI.get, config) != nil {
+            try cluster.send(ConfigAPI.delete, config)
+        }
+    }
 
     func send(_ request: HTTPRequest) throws -> HTTPResponse {
         guard let (view, service) = try find(), view.status != .stopped else { throw notRunning(name) }
-        if view.status == .asleep {
-            _ = try cluster.call(AppAPI.scale, app, body: ScaleRequest(service: service.name, replicas: 1))
-            try cluster.poll("deployment `\(name)` to wake", timeout: .seconds(300)) { try state().ready > 0 }
-        }
+        if view.status == .asleep { try scale(service, to: 1, timeout: .seconds(600)) }
         // The chosen instance may just be stopping, or its node may be lost. A prediction changes nothing.
         var attempt = 1
         while true {
@@ -141,6 +155,16 @@ struct ClusterApp: Runtime {
             $0.labels["hops.deployment"] == name && $0.labels["hops.project"] == project
         }
         return service.map { (view, $0) }
+    }
+
+    private func configName(_ file: String) -> String { "\(app)-hops-\(file)" }
+
+    private func scale(_ service: ServiceSpec, to count: Int, timeout: Duration) throws {
+        _ = try cluster.call(AppAPI.scale, app, body: ScaleRequest(service: service.name, replicas: count))
+        try cluster.poll("the instances of deployment `\(name)`", timeout: timeout, hint: "run `hivemind why \(app)`") {
+            let state = try state()
+            return state.ready == state.requested
+        }
     }
 
     private func newService() -> ServiceSpec {

@@ -138,6 +138,7 @@ class Features:
         self.request = {"version": model["featureView"]["version"], "tdVersion": model.get("trainingDatasetVersion")}
         features = store.call(f"/v1/models/{model['name']}/features", version=model["version"])
         self.keys: list[str] = features["keys"]
+        self.names: list[str] = [column["name"] for column in features["columns"]]
         self.floats = {column["name"] for column in features["columns"] if column["type"] in ("float", "double")}
 
     def get(self, entries: list[dict[str, Any]]) -> list[dict[str, Any]]:
@@ -175,14 +176,20 @@ class PickledModel:
         self.features = features
         self.fitted_names = list(map(str, getattr(self.estimator, "feature_names_in_", [])))
         self.names = self.fitted_names or [column["name"] for column in model.get("modelSchema", {}).get("inputs", [])]
+        example = model.get("inputExample")
+        if not self.names and features:
+            self.names = features.names
+        elif not self.names and isinstance(example, dict) and not example.keys() & {"instances", "inputs"}:
+            self.names = list(example)
 
     def prepare(self, instances: list[Any]) -> list[Any]:
         """Turns objects into lists in the model's order. It looks up the inputs that an object does not have."""
         lookups = {}
         for index, instance in enumerate(instances):
-            if self.features and isinstance(instance, dict) and not (self.names and instance.keys() >= {*self.names}):
+            if self.features and isinstance(instance, dict) and not instance.keys() >= {*self.names}:
                 lookups[index] = {key: value for key, value in instance.items() if key in self.features.keys}
-        found = dict(zip(lookups, self.features.get([*lookups.values()]))) if self.features and lookups else {}
+        rows = self.features.get([*lookups.values()]) if self.features and lookups else []
+        found = {index: rows[place] for place, index in enumerate(lookups)}
         return [self.row(instance, found.get(index, {}), index + 1) for index, instance in enumerate(instances)]
 
     def row(self, instance: Any, stored: dict[str, Any], number: int) -> Any:
@@ -190,7 +197,7 @@ class PickledModel:
             if self.fitted_names and not (isinstance(instance, list) and len(instance) == len(self.names)):
                 raise Failure(400, f"instance {number} must have these values: {', '.join(self.names)}")
             return instance
-        names = self.names or list(stored)
+        names = self.names
         if not names:
             raise Failure(400, "the model has no names for its inputs; send lists, or register it with --schema")
         keys = self.features.keys if self.features else []
@@ -328,6 +335,8 @@ class Service:
 
 
 def described(error: BaseException) -> str:
+    if isinstance(error, ModuleNotFoundError):
+        return f"{error}; install it, choose another --python, or on a cluster add it with --package"
     return str(error) if isinstance(error, Failure) else f"{type(error).__name__}: {error}"
 
 
