@@ -1,5 +1,5 @@
-internal import HopsConnectors
 // SPDX-License-Identifier: Apache-2.0
+internal import HopsConnectors
 internal import HopsDatasets
 internal import HopsDeployments
 internal import HopsFiles
