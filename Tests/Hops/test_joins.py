@@ -5,7 +5,7 @@ import os
 
 import numpy as np
 import pandas as pd
-from tables import TableTest, random_history, random_hours
+from tables import START, TableTest, random_history, random_hours
 
 SEED = int(os.environ.get("SEED", "1"))
 
@@ -47,7 +47,7 @@ class PointInTime(TableTest):
         self.hops(*create, "inner", "--join", "users INNER key u_", "--join", "shops INNER u_shop=key,region s_")
         self.assert_same(self.table("fv", "read", "inner"), expected.dropna(subset="s_ts"))
 
-        # DuckDB has another algorithm for few left rows.
+        # For few left rows, hops drops unreachable right rows first, and DuckDB has another algorithm.
         self.hops("fv", "create", "users", "--feature-group", "users")
         for count in (30, 400):
             entities = pd.DataFrame({"key": random.integers(0, 22, count), "ts": random_hours(random, count, 8)})
@@ -57,6 +57,22 @@ class PointInTime(TableTest):
             wanted = as_of(entities, users, ["key"], ["key"], "u_", pd.Timedelta("2h")).drop(columns="u_ts")
             actual = self.table("fv", "read", "users", "--entities", self.save(entities))
             self.assert_same(actual, wanted.rename(columns={"u_score": "score", "u_shop": "shop"}))
+
+    def test_a_few_events_around_1970_find_their_rows(self):
+        random = np.random.default_rng(SEED)
+        shift = START - pd.Timestamp(0) + pd.Timedelta("20h")
+        history = random_history(random, 5000, 400, 40, "value").assign(ts=lambda rows: rows["ts"] - shift)
+        events = random_history(random, 90, 400, 40, "amount").assign(ts=lambda rows: rows["ts"] - shift)
+        time = ("--event-time", "ts")
+        self.create("events", "id:int,key:int,ts:timestamp,amount:double", "id", *time)
+        self.load("events", events.reset_index(names="id"))
+        for name, ttl in {"recent": ("--ttl", "3h"), "lasting": ()}.items():
+            self.create(name, "key:int,ts:timestamp,value:double", "key", *time, *ttl)
+            self.load(name, history)
+        joins = ("--join", "recent LEFT key r_", "--join", "lasting LEFT key l_")
+        self.hops("fv", "create", "v", "--feature-group", "events", *joins)
+        expected = as_of(events, history, ["key"], ["key"], "r_", pd.Timedelta("3h"))
+        self.assert_same(self.table("fv", "read", "v"), as_of(expected, history, ["key"], ["key"], "l_"))
 
     def test_the_later_commit_wins_among_rows_that_differ_in_other_keys(self):
         self.create("days", "city,day:date", "city", "--event-time", "day")

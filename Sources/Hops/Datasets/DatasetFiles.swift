@@ -40,7 +40,8 @@ struct DatasetComputation {
         let tables: [TableRows] = dataset.commits.enumerated().map { table, source in
             source.commit.map { .commit($0) } ?? .file("\(sources)/\(TrainingDataset.sourceFile(table: table))")
         }
-        let rows = try runner.rows(of: query.plan, from: tables, at: dataset.readTime, engine: dataset.engine, in: context)
+        let rows = try runner.rows(
+            of: query.plan, from: tables, at: dataset.readTime, engine: dataset.engine, in: context)
         let parts = try split(rows, for: dataset, in: context)
         // Sums of floats depend on the order of the additions, so recorded statistics are never replaced.
         let training = parts[dataset.parts.firstIndex(of: Split.training) ?? 0]

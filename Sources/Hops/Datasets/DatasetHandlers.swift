@@ -48,9 +48,12 @@ private func makeDataset(_ request: DatasetRequest, of view: FeatureView) throws
     var dataset = TrainingDataset(of: view, readTime: .now)
     if let version = request.tdVersion { try Name.checkVersion(version) }
     guard let format = TrainingDataset.Format(rawValue: request.dataFormat?.lowercased() ?? "parquet") else {
-        throw HopsError(.invalid, "the format `\(request.dataFormat ?? "")` is not supported", hint: "use parquet or csv")
+        throw HopsError(
+            .invalid, "the format `\(request.dataFormat ?? "")` is not supported", hint: "use parquet or csv")
     }
-    (dataset.version, dataset.dataFormat, dataset.description) = (request.tdVersion ?? 0, format, request.description ?? "")
+    (dataset.version, dataset.dataFormat, dataset.description) = (
+        request.tdVersion ?? 0, format, request.description ?? ""
+    )
     (dataset.filter, dataset.startTime, dataset.endTime) = (request.filter, request.startTime, request.endTime)
     dataset.splits = try [Split](parsing: request.splits ?? [])
     dataset.seed = request.seed ?? Int64.random(in: 0..<1 << 31)
@@ -72,9 +75,8 @@ private func create(_ request: DatasetRequest, computingWith runner: JoinRunner?
     context.progress(0.05, "compacting")
     for (table, rows) in try context.currentRows(of: plan.tables, compacting: runner != nil).enumerated() {
         var source = TrainingDataset.Source(featureGroup: view.featureGroups[table], commit: nil)
-        switch rows {
-        case .commit(let id): source.commit = id
-        case .file(let path):
+        if case .commit(let id) = rows { source.commit = id }
+        if case .file(let path) = rows {
             try Files.write("\(directory)/\(TrainingDataset.sourceFile(table: table))") { writer in
                 try Files.read(path) { try writer.write($0) }
             }
@@ -99,7 +101,9 @@ private func compute(_ request: DatasetRequest, with runner: JoinRunner, in cont
             hint: "leave out --td-version to compute a new dataset")
     }
     dataset.engine = request.engine ?? dataset.engine
-    let (scratch, directory) = (try recompute(&dataset, of: view, with: runner, in: context), context.store.directory(of: dataset))
+    let (scratch, directory) = (
+        try recompute(&dataset, of: view, with: runner, in: context), context.store.directory(of: dataset)
+    )
     try Files.sync(scratch)
     // The catalog is locked meanwhile, so the files and the statistics come from the same run.
     let updated = try context.store.update(dataset) { current in
@@ -124,14 +128,16 @@ private func recompute(
 private func reply(_ dataset: TrainingDataset, _ context: StoreContext) -> TrainingDataset {
     let empty =
         dataset.numRows == 0
-        ? ["the dataset has no rows"] : dataset.splits.filter { $0.numRows == 0 }.map { "split `\($0.name)` has no rows" }
+        ? ["the dataset has no rows"]
+        : dataset.splits.filter { $0.numRows == 0 }.map { "split `\($0.name)` has no rows" }
     var dataset = context.store.located(dataset)
     if !(context.warnings + empty).isEmpty { dataset.warnings = context.warnings + empty }
     return dataset
 }
 
 /// A dataset without files is computed for this read alone.
-private func read(_ request: ReadDatasetRequest, with runner: JoinRunner, in context: StoreContext) throws -> RowResult {
+private func read(_ request: ReadDatasetRequest, with runner: JoinRunner, in context: StoreContext) throws -> RowResult
+{
     let view = try context.store.view(request.name, request.version)
     var dataset = try context.store.dataset(of: view, version: request.tdVersion)
     guard request.limit ?? 0 >= 0 else { throw HopsError(.invalid, "the number of rows must not be negative") }
@@ -139,7 +145,8 @@ private func read(_ request: ReadDatasetRequest, with runner: JoinRunner, in con
     if let split, !dataset.parts.contains(split) {
         throw HopsError(
             .notFound, "training dataset \(dataset.version) has no split `\(split)`",
-            hint: dataset.splits.isEmpty ? "leave out --split" : "its splits are: " + dataset.parts.joined(separator: ", "))
+            hint: dataset.splits.isEmpty
+                ? "leave out --split" : "its splits are: " + dataset.parts.joined(separator: ", "))
     }
     let names = (split.map { [$0] } ?? dataset.parts).map { "/\($0).parquet" }
     var directory = context.store.directory(of: dataset)
@@ -148,7 +155,8 @@ private func read(_ request: ReadDatasetRequest, with runner: JoinRunner, in con
     }
     if request.format == .parquet, request.limit == nil, names.count == 1 {
         return RowResult(
-            columns: dataset.columns, rowCount: dataset.splits.first { $0.name == split }?.numRows ?? dataset.numRows ?? 0,
+            columns: dataset.columns,
+            rowCount: dataset.splits.first { $0.name == split }?.numRows ?? dataset.numRows ?? 0,
             file: try context.export(directory + names[0], name: "rows.parquet"))
     }
     let limit = request.limit.map { " LIMIT \(min($0, 1 << 60))" } ?? ""

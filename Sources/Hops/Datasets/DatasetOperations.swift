@@ -25,7 +25,9 @@ public struct DatasetReference: Codable, Sendable {
     public var version: Int?
     public var tdVersion: Int
 
-    public init(_ view: Reference, tdVersion: Int) { (name, version, self.tdVersion) = (view.name, view.version, tdVersion) }
+    public init(_ view: Reference, tdVersion: Int) {
+        (name, version, self.tdVersion) = (view.name, view.version, tdVersion)
+    }
 }
 
 public struct DatasetRequest: Codable, Sendable {

@@ -45,7 +45,9 @@ extension [Split] {
         for text in texts.flatMap({ $0.splitBytes(at: ",", omittingEmpty: false) }) {
             let split = try Split(parsing: text)
             for other in self {
-                guard other.name != split.name else { throw HopsError(.invalid, "split `\(split.name)` is listed twice") }
+                guard other.name != split.name else {
+                    throw HopsError(.invalid, "split `\(split.name)` is listed twice")
+                }
                 guard (other.share == nil) == (split.share == nil) else {
                     throw HopsError(.invalid, "give either shares or times for all splits, not both")
                 }

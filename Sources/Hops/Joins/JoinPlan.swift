@@ -109,7 +109,8 @@ public struct JoinPlan: Hashable, Sendable {
 
     /// The columns of the result, followed by the columns for all features.
     public var knownColumns: [PlanColumn] {
-        columns + tables.indices.flatMap { table in tables[table].features.map { column(ColumnSource(table, $0.name)) } }
+        columns
+            + tables.indices.flatMap { table in tables[table].features.map { column(ColumnSource(table, $0.name)) } }
     }
 }
 

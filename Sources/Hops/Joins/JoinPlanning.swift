@@ -67,7 +67,8 @@ extension JoinPlan {
         for pair in clause.pairs { pairs.append((try find(pair.left), try group.feature(pair.right))) }
         // A join on a part of a key would mix up the rows of different entities, so equal names complete the key.
         if pairs.allSatisfy(\.right.primary) {
-            for name in group.entityKey where !pairs.contains(where: { $0.left.name == name || $0.right.name == name }) {
+            for name in group.entityKey where !pairs.contains(where: { $0.left.name == name || $0.right.name == name })
+            {
                 if columns.contains(where: { $0.name == name }) {
                     pairs.append((try find(name), try group.feature(name)))
                 }
@@ -123,7 +124,9 @@ extension JoinPlan {
     }
 
     private func clash(_ first: PlanColumn, _ second: PlanColumn) -> HopsError {
-        guard first.source != second.source else { return HopsError(.invalid, "feature `\(first.name)` is listed twice") }
+        guard first.source != second.source else {
+            return HopsError(.invalid, "feature `\(first.name)` is listed twice")
+        }
         let table = max(first.source.table, second.source.table)
         let (step, name) = (steps[table - 1], tables[table].name)
         let keys = step.keys.map { key in [column(key.left).name, key.right].withoutDuplicates.joined(separator: "=") }

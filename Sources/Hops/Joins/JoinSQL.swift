@@ -1,22 +1,38 @@
 // SPDX-License-Identifier: Apache-2.0
 public import HopsModel
 
+/// A table of a plan, for DuckDB.
+public struct JoinRelation: Sendable {
+    /// A query for the features and `_hops_commit`, with upserts resolved.
+    public var sql: String
+    /// An estimate. It affects only the speed of a join.
+    public var rows: Int64?
+
+    public init(_ sql: String, rows: Int64?) { (self.sql, self.rows) = (sql, rows) }
+}
+
 extension JoinPlan {
     /// A DuckDB query for the columns of the plan, in no particular row order.
     /// - Parameters:
-    ///   - relations: for each table, a query for its features and `_hops_commit`, with upserts resolved.
+    ///   - relations: one for each table.
     ///   - time: the time of the run.
     ///   - materialize: runs a query and returns a query for its result. Several ASOF joins in one query would hold
     ///     their sorted inputs in memory together, so each one runs on its own.
-    public func sql(relations: [String], time: Timestamp, materialize: (String) throws -> String) rethrows -> String {
+    public func sql(relations: [JoinRelation], time: Timestamp, materialize: (String) throws -> String) rethrows
+        -> String
+    {
         var cells = carried(afterSteps: 0).map { "\($0.feature.sqlName) AS \($0.sqlName)" }
         cells.append("\(tables[0].eventMicrosecondsSQL() ?? "0") AS _hops_time")
-        var rows = "SELECT \(cells.joined(separator: ", ")) FROM (\(relations[0]))"
+        var rows = "SELECT \(cells.joined(separator: ", ")) FROM (\(relations[0].sql))"
         for index in steps.indices {
             if steps[index].match == .asOf, steps[..<index].contains(where: { $0.match == .asOf }) {
                 rows = try materialize(rows)
             }
-            rows = join(index, left: rows, right: candidates(index, in: relations[index + 1], time: time))
+            var right = timedRows(index, in: relations[index + 1].sql, time: time)
+            if steps[index].match == .asOf, let few = relations[0].rows, let many = relations[index + 1].rows {
+                right = reachable(index, in: right, from: rows, sizeRatio: many / max(few, 1))
+            }
+            rows = join(index, left: rows, right: withoutTies(index, in: right))
         }
         let result = columns.map { "\($0.source.sqlName)::\($0.type.sql) AS \($0.name.sqlName)" }
         return "SELECT \(result.joined(separator: ", ")) FROM (\(rows))"
@@ -28,18 +44,37 @@ extension JoinPlan {
             .withoutDuplicates
     }
 
-    /// The right rows that a step can match. DuckDB's ASOF join picks any of tied rows, so ties are removed first.
-    private func candidates(_ index: Int, in relation: String, time: Timestamp) -> String {
-        let (step, group) = (steps[index], tables[index + 1])
-        var rows = "SELECT * FROM (SELECT *, \(group.eventMicrosecondsSQL() ?? "0") AS _hops_time FROM (\(relation)))"
-        if step.match == .newest, let ttl = group.ttlSeconds {
-            rows += " WHERE _hops_time >= \(time.microseconds - ttl * 1_000_000)"
+    /// The right rows of a step, with their event time as `_hops_time`.
+    private func timedRows(_ index: Int, in relation: String, time: Timestamp) -> String {
+        let group = tables[index + 1]
+        let rows = "SELECT *, \(group.eventMicrosecondsSQL() ?? "0") AS _hops_time FROM (\(relation))"
+        guard steps[index].match == .newest, let ttl = group.ttlSeconds else { return rows }
+        return "SELECT * FROM (\(rows)) WHERE _hops_time >= \(time.microseconds - ttl * 1_000_000)"
+    }
+
+    /// Drops right rows that no left row can match, because a hash lookup costs much less than the sort of an ASOF
+    /// join. With time cut into periods of one TTL, a left row can match only in its own period and the one before.
+    /// - Parameter sizeRatio: right rows for each left row. If it is small, too few rows are dropped to gain time.
+    private func reachable(_ index: Int, in right: String, from left: String, sizeRatio: Int64) -> String {
+        var pairs = steps[index].keys.map { (left: $0.left.sqlName, right: $0.right.sqlName) }
+        let ttl = tables[index + 1].ttlSeconds.map { $0 * 1_000_000 }
+        if let ttl {
+            pairs.append(("unnest([_hops_time // \(ttl), (_hops_time - \(ttl)) // \(ttl)])", "_hops_time // \(ttl)"))
         }
+        guard !pairs.isEmpty, sizeRatio >= (ttl == nil ? 50 : 4) else { return right }
+        let wanted = pairs.enumerated().map { "\($1.left) AS _hops_wanted_\($0)" }.joined(separator: ", ")
+        let conditions = pairs.enumerated().map { "\($1.right) = _hops_wanted_\($0)" }.joined(separator: " AND ")
+        return "SELECT * FROM (\(right)) SEMI JOIN (SELECT \(wanted) FROM (\(left))) ON \(conditions)"
+    }
+
+    /// DuckDB's ASOF join picks any of tied rows, so only the winner may reach it.
+    private func withoutTies(_ index: Int, in rows: String) -> String {
         guard hasTies(step: index) else { return rows }
+        let (step, group) = (steps[index], tables[index + 1])
         let partition = step.match == .asOf ? step.keys.map(\.right) + ["_hops_time"] : group.entityKey
         let order = (["_hops_time"] + tieBreakers(step: index)).map { $0.sqlName + " DESC NULLS LAST" }
         let window = (partition.isEmpty ? "" : "PARTITION BY \(partition.sqlNames) ") + "ORDER BY "
-        return "\(rows) QUALIFY row_number() OVER (\(window)\(order.joined(separator: ", "))) = 1"
+        return "SELECT * FROM (\(rows)) QUALIFY row_number() OVER (\(window)\(order.joined(separator: ", "))) = 1"
     }
 
     private func join(_ index: Int, left: String, right: String) -> String {

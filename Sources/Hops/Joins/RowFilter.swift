@@ -61,7 +61,8 @@ struct RowFilter {
             if let value = comparison.value {
                 guard let literal = Self.literal(value, of: field.type) else {
                     throw HopsError(
-                        .invalid, "invalid filter: cannot compare `\(comparison.feature)` (\(field.type)) with `\(value)`")
+                        .invalid,
+                        "invalid filter: cannot compare `\(comparison.feature)` (\(field.type)) with `\(value)`")
                 }
                 test = "\(comparison.relation) \(literal)"
             } else {

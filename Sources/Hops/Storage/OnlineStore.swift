@@ -131,6 +131,15 @@ extension StoreContext {
         let time = group.eventMicrosecondsSQL() ?? "0"
         var query = "SELECT * FROM (\(rows))"
         if group.identity != group.primaryKey {
+            if group.eventTime != nil {
+                // The window function is several times faster if it only has to break ties.
+                let key = group.primaryKey.sqlNames
+                query = """
+                    SELECT * FROM (SELECT *, \(time) AS _hops_latest FROM (\(rows)))
+                    SEMI JOIN (SELECT \(key), max(\(time)) AS _hops_latest FROM (\(rows)) GROUP BY \(key))
+                    USING (\(key), _hops_latest)
+                    """
+            }
             query +=
                 " QUALIFY row_number() OVER (PARTITION BY \(group.primaryKey.sqlNames) ORDER BY \(group.newestFirstSQL)) = 1"
         }

@@ -76,7 +76,8 @@ struct DatasetInfo: ParsableCommand {
             ("End time", dataset.endTime?.description), ("Labels", dataset.label.listed),
         ]
         for source in dataset.commits {
-            details.append(("Source", "\(source.featureGroup) \(source.commit.map { "at commit \($0)" } ?? "(copied)")"))
+            details.append(
+                ("Source", "\(source.featureGroup) \(source.commit.map { "at commit \($0)" } ?? "(copied)")"))
         }
         for split in dataset.splits {
             let range = [split.start, split.end].map { $0?.description ?? "" }.joined(separator: "..")

@@ -40,6 +40,7 @@ struct GroupDerive: ParsableCommand {
         let reply = try global.client().call(ViewOperations.derive, request)
         reply.warnings.forEach(Output.warn)
         try global.output.done(
-            reply.group, "Derived feature group \(reply.group.reference) with \(counted(reply.group.numRows ?? 0, "row"))")
+            reply.group,
+            "Derived feature group \(reply.group.reference) with \(counted(reply.group.numRows ?? 0, "row"))")
     }
 }

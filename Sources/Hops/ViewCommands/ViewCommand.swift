@@ -47,7 +47,10 @@ struct ViewInfo: ParsableCommand {
         try output.details(details)
         try output.line("")
         try output.list(view.features, ["NAME", "TYPE", "GROUP", "LABEL"]) {
-            [$0.name, "\($0.type)", "\(view.featureGroups[$0.source.table])", view.label.contains($0.name) ? "yes" : "no"]
+            [
+                $0.name, "\($0.type)", "\(view.featureGroups[$0.source.table])",
+                view.label.contains($0.name) ? "yes" : "no",
+            ]
         }
     }
 }

@@ -11,7 +11,8 @@ struct ViewGet: ParsableCommand {
         commandName: "get", abstract: "Read feature vectors from the online store.",
         discussion: "The features of an unknown or expired key are null. Labels are left out.")
     @OptionGroup var view: ServedView
-    @Option(help: .init("Keys of one row, or a JSON object with them. Repeat for more rows.", valueName: "key=value,..."))
+    @Option(
+        help: .init("Keys of one row, or a JSON object with them. Repeat for more rows.", valueName: "key=value,..."))
     var entry: [String]
     @OptionGroup var global: GlobalOptions
 
@@ -53,10 +54,12 @@ struct ViewRead: ParsableCommand {
     @OptionGroup var view: ServedView
     @Option(name: [.long, .short], help: "Number of rows (default: all).") var n: Int?
     @Option(help: .init("Save the rows as .csv, .json or Parquet.", valueName: "file")) var output: String?
-    @Option(help: .init("Read the features for the keys and times in this CSV, Parquet or JSON file.", valueName: "file"))
+    @Option(
+        help: .init("Read the features for the keys and times in this CSV, Parquet or JSON file.", valueName: "file"))
     var entities: String?
     @Option(
-        help: .init("Column of that file with the times (default: the event time or event_timestamp).", valueName: "name"))
+        help: .init(
+            "Column of that file with the times (default: the event time or event_timestamp).", valueName: "name"))
     var timeColumn: String?
     @Flag(help: "Include the labels.") var withLabels = false
     @OptionGroup var rows: RowOptions

@@ -16,21 +16,24 @@ func readView(_ request: ReadViewRequest, with runner: JoinRunner, in context: S
     var sources: [TableRows] = []
     if let file = request.entities {
         let entities = try readEntities(file, for: plan, request, context)
-        (plan, sources) = (entities.plan, [.file(entities.path)])
+        (plan, sources) = (entities.plan, [entities.rows])
     } else if request.timeColumn != nil {
         throw HopsError(.invalid, "a time column needs a table of entities", hint: "add --entities")
     }
     let query = try RowQuery(plan, filter: request.filter, start: request.startTime, end: request.endTime)
     sources += try context.currentRows(of: groups, compacting: false)
-    var rows = query.sql(over: try runner.rows(of: query.plan, from: sources, at: .now, engine: request.engine, in: context))
+    var rows = query.sql(
+        over: try runner.rows(of: query.plan, from: sources, at: .now, engine: request.engine, in: context))
     if let limit = request.limit { rows += " LIMIT \(min(limit, 1 << 60))" }
     rows = try view.transformations.apply(to: rows, statistics: statistics, in: context)
     return ViewRows(result: try context.result(of: rows, format: request.format), warnings: context.warnings)
 }
 
-/// - Returns: the plan that looks up the entities, and the file for its first table.
-private func readEntities(_ file: FileReference, for plan: JoinPlan, _ request: ReadViewRequest, _ context: StoreContext)
-    throws -> (plan: JoinPlan, path: String)
+/// - Returns: the plan that looks up the entities, and the rows of its first table.
+private func readEntities(
+    _ file: FileReference, for plan: JoinPlan, _ request: ReadViewRequest, _ context: StoreContext
+)
+    throws -> (plan: JoinPlan, rows: TableRows)
 {
     let eventTimes = plan.tables.compactMap { group in group.features.first { $0.name == group.eventTime } }
     let timeNames =
@@ -50,5 +53,5 @@ private func readEntities(_ file: FileReference, for plan: JoinPlan, _ request: 
                 + ", or choose a column with --time-column")
     }
     let numbered = "SELECT row_number() OVER () AS \(JoinPlan.rowColumn), * FROM \(Engine.parquet([table.path]))"
-    return (try plan.lookingUp(table.fields, time: time), try context.saveScratch(numbered).path)
+    return (try plan.lookingUp(table.fields, time: time), .query(numbered, rows: table.rows))
 }

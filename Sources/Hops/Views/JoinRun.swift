@@ -11,6 +11,8 @@ public enum TableRows: Sendable {
     case commit(Int64)
     /// A Parquet file with the features of the table.
     case file(String)
+    /// A query for the features of the table.
+    case query(String, rows: Int64)
 }
 
 /// Runs plans on the chosen engine.
@@ -25,7 +27,9 @@ public struct JoinRunner: Sendable {
         of plan: JoinPlan, from sources: [TableRows], at time: Timestamp, engine: EngineName?, in context: StoreContext
     ) throws -> String {
         if engine == .spark {
-            guard let spark else { throw HopsError(.invalid, "this store cannot use Spark", hint: "use --engine duckdb") }
+            guard let spark else {
+                throw HopsError(.invalid, "this store cannot use Spark", hint: "use --engine duckdb")
+            }
             let inputs = try zip(plan.tables, sources).map { try input($0, $1, context) }
             let paths = try spark(JoinTask(plan: plan, inputs: inputs, time: time), context)
             let cells = plan.columns.map { "\($0.name.sqlName)::\($0.type.sql) AS \($0.name.sqlName)" }
@@ -33,8 +37,14 @@ public struct JoinRunner: Sendable {
         }
         let relations = try zip(plan.tables, sources).map { group, source in
             switch source {
-            case .commit(let id): try context.relation(of: group, asOf: id, withCommit: true)
-            case .file(let path): "SELECT *, 0::BIGINT AS \(commitColumn) FROM \(Engine.parquet([path]))"
+            case .commit(let id):
+                JoinRelation(
+                    try context.relation(of: group, asOf: id, withCommit: true),
+                    rows: try context.store.commits(of: group).filter { $0.id <= id }.map(\.rows).reduce(0, +))
+            case .file(let path):
+                JoinRelation("SELECT *, 0::BIGINT AS \(commitColumn) FROM \(Engine.parquet([path]))", rows: nil)
+            case .query(let query, let rows):
+                JoinRelation("SELECT *, 0::BIGINT AS \(commitColumn) FROM (\(query))", rows: rows)
             }
         }
         return try plan.sql(relations: relations, time: time) {
@@ -45,6 +55,7 @@ public struct JoinRunner: Sendable {
     private func input(_ group: FeatureGroup, _ source: TableRows, _ context: StoreContext) throws -> JoinInput {
         switch source {
         case .file(let path): return JoinInput(snapshot: nil, commits: [(0, path)])
+        case .query(let query, _): return try input(group, .file(context.saveScratch(query).path), context)
         case .commit(let id):
             let files = try context.files(of: group, asOf: id)
             return JoinInput(snapshot: files.snapshot, commits: files.commits)

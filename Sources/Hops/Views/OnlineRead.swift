@@ -67,7 +67,8 @@ private struct OnlineLookup: Sendable {
             fields: columns.map(\.field), statistics: store.statistics(of: view, datasetVersion: request.tdVersion))
         // A group that adds nothing is skipped, so a group of keys and labels does not have to be online.
         var needed = Set(cells.map(\.table))
-        for (index, step) in plan.steps.enumerated().reversed() where step.kind == .inner || needed.contains(index + 1) {
+        for (index, step) in plan.steps.enumerated().reversed() where step.kind == .inner || needed.contains(index + 1)
+        {
             try Self.requireOnline(plan, step: index)
             needed.formUnion(step.keys.map(\.left.table))
             var lookup = Step(table: index + 1, isInner: step.kind == .inner, key: [], checks: [])
@@ -113,7 +114,9 @@ private struct OnlineLookup: Sendable {
             }
         }
         // The offline read has no row for a failed INNER join, so no feature is served for it either.
-        let rows = entries.indices.map { entry in cells.map { isDropped[entry] && $0.table > 0 ? .null : value($0, entry) } }
+        let rows = entries.indices.map { entry in
+            cells.map { isDropped[entry] && $0.table > 0 ? .null : value($0, entry) }
+        }
         return try transformer.apply(rows: rows).enumerated().map { entry, row in
             let isFound = steps.isEmpty || found[entry].dropFirst().contains { $0 != nil }
             return (transformer.fields.object(row), isFound && !isDropped[entry])
@@ -151,7 +154,8 @@ private struct OnlineLookup: Sendable {
         let other = plan.steps[index].keys.first { !group.primaryKey.contains($0.right) }
         if let other, group.identity != group.primaryKey {
             throw HopsError(
-                .invalid, "cannot read `\(group.name)` online: the join column `\(other.right)` is not in its primary key",
+                .invalid,
+                "cannot read `\(group.name)` online: the join column `\(other.right)` is not in its primary key",
                 hint: "join on the primary key alone, or use `hops fv read`")
         }
     }
@@ -159,7 +163,8 @@ private struct OnlineLookup: Sendable {
     /// A key in the form in which the offline store returns it.
     private static func keyValue(_ key: Field, _ given: Value) throws -> Value {
         guard given.list == nil, given.members == nil, let text = key.type.keyText(given) else {
-            throw HopsError(.invalid, "`\(given.plainText.prefix(200))` is not a valid \(key.type) for the key `\(key.name)`")
+            throw HopsError(
+                .invalid, "`\(given.plainText.prefix(200))` is not a valid \(key.type) for the key `\(key.name)`")
         }
         switch key.type {
         case .string, .binary: return .text(text)
@@ -168,7 +173,8 @@ private struct OnlineLookup: Sendable {
             let microseconds = Int64(text) ?? 0
             var spelled = Timestamp(microseconds: microseconds).description.dropLast().map { $0 == "T" ? " " : $0 }
             while spelled.count > 19, spelled.last == "0" { spelled.removeLast() }
-            return .text(String(key.type == .date && microseconds % 86_400_000_000 == 0 ? Array(spelled[..<10]) : spelled))
+            return .text(
+                String(key.type == .date && microseconds % 86_400_000_000 == 0 ? Array(spelled[..<10]) : spelled))
         default: return key.type.canonical(Double(text)?.isFinite == true ? .number(text) : .text(text))
         }
     }
