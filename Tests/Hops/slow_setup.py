@@ -3,7 +3,9 @@
 
 import json
 import shutil
+import subprocess
 import threading
+import urllib.request
 
 from cluster import ClusterTest
 from support import CACHE, HOPS, wait_until
@@ -73,6 +75,29 @@ class SetupOnThreeNodes(ClusterTest):
         self.assertEqual(self.json("setup", "--connect", env=other)["status"], "connected")
         self.assertEqual(self.json("fg", "insert", "g", "--file", "rows.csv", env=other)["rows"], 300000)
         self.assertEqual(self.json("fg", "info", "g", env=other)["numRows"], 300000)
+
+    def test_a_remote_user_moves_a_local_store_to_the_cluster(self):
+        self.create_group()
+        self.hops("fg", "insert", "g", "--generate", 200000)
+        rows = self.hops("fg", "preview", "g", "--n", 200000, "--json")
+        subprocess.run(["tar", "-C", self.store, "-cf", self.directory / "store.tar", "."], check=True)
+        token = self.hivemind_json("auth", "token", "create", "--name", "anna", "--role", "operator", "--namespace", self.namespace)
+        address = self.cluster.nodes[1]["address"].split(":")[0]
+        del self.env["HIVEMIND_SOCKET"], self.env["HIVEMIND_NAMESPACE"]
+        self.hivemind("context", "add", "anna", "--address", address, "--ca-digest", token["ca_digest"], "--token", token["token"])
+
+        summary = self.setup_store("--context", "anna", "--python", "/usr/bin/python3", "--port", 8080)
+        self.assertEqual(summary["host"], f"hivemind://{self.namespace}?context=anna")
+        self.env["HIVEMIND_CONTEXT"] = "anna"
+        self.hivemind("exec", "hops", "--", "python3", "-c", "import sqlite3, ssl, zoneinfo; zoneinfo.ZoneInfo('CET')")
+        self.hivemind("volume", "restore", "hops-data", "store.tar", "--stop", "--yes")
+        self.assertTrue(self.hops("fg", "preview", "g", "--n", 200000, "--json") == rows)
+
+        self.hivemind("secret", "set", "hops-read", stdin="a-new-key-0123456789\n")
+        self.assertEqual(self.json("setup")["status"], "unchanged")
+        request = urllib.request.Request(f"http://{address}:8080/v1/groups", headers={"Authorization": "Bearer a-new-key-0123456789"})
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=120) as response:
+            self.assertEqual(json.load(response)[0]["numRows"], 200000)
 
     def test_a_backup_during_inserts_restores_a_consistent_store(self):
         self.setup_store("--no-python")

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
 internal import APIModel
+internal import Dispatch
 internal import Glibc
 public import HTTPClient
 internal import HopsFiles
@@ -161,15 +162,28 @@ private final class Tunnel: Sendable {
     private func receive(_ session: String, from client: Client, into connection: Int32) async {
         defer { shutdown(connection, Int32(SHUT_RDWR)) }
         var frames = SessionFrame.Reader()
-        let writer = FileWriter(connection, name: "to a local connection")
+        let queue = DispatchQueue(label: "tunnel")
+        let request = client.request(SessionAPI.output.description, [session], timeout: nil)
         do {
-            try await client.pieces(SessionAPI.output, session, timeout: nil) { piece in
+            for try await piece in client.transport.pieces(request) {
                 frames.feed(piece)
                 while let frame = try frames.next() {
-                    if case .output(let bytes) = frame { try writer.write(bytes) }
+                    guard case .output(let bytes) = frame else { continue }
+                    // The write blocks while the local reader is behind, so it must not use a thread of the tasks.
+                    try await withCheckedThrowingContinuation { (continuation: CheckedContinuation<Void, any Error>) in
+                        queue.async {
+                            let writer = FileWriter(connection, name: "to a local connection")
+                            continuation.resume(
+                                with: Result {
+                                    try writer.write(bytes)
+                                    try writer.flush()
+                                })
+                        }
+                    }
                 }
-                try writer.flush()
             }
+        } catch let refused as RefusedReply {
+            failure.withLock { $0 = HopsError(wrapping: translated(Client.error(refused.reply, request))) }
         } catch {
             if !Task.isCancelled { failure.withLock { $0 = HopsError(wrapping: translated(error)) } }
         }

@@ -19,11 +19,14 @@ public final class ReplicaBackend: StoreBackend {
     /// - Parameters:
     ///   - directory: an empty directory for the copies and for uploads.
     ///   - onlineReads: the IDs of the operations that need only records and the online store.
-    public init(upstream: RemoteClient, directory: String, extensions: StoreExtensions, onlineReads: Set<String>) {
-        (self.upstream, self.directory, self.onlineReads) = (upstream, directory, onlineReads)
+    public init(upstream: RemoteClient, directory: String, extensions: StoreExtensions, onlineReads: Set<String>) throws {
+        let isShared = try extensions.online(directory, FeatureStore.defaultProject) != nil
+        (self.upstream, self.directory, self.onlineReads) = (upstream, directory, isShared ? onlineReads : [])
         var wrapped = extensions
         wrapped.online = { try extensions.online($0, $1).map(SharedOnlineStore.init) }
         self.extensions = wrapped
+        // A wrong host or key is an error at the start.
+        if isShared { try refresh() } else { _ = try projects() }
     }
 
     public func run(_ handler: Handler, _ request: Value, for caller: Caller, observe: @escaping (JobRun) -> Void)
@@ -55,13 +58,14 @@ public final class ReplicaBackend: StoreBackend {
         try client(caller.project).stream(file, to: receive)
     }
 
-    public func projects() throws -> [String] { try upstream.call(ServerOperations.projects, Empty()) }
+    public func projects() throws -> [String] {
+ try upstream.call(ServerOperations.projects.info, .object([]), timeout: .seconds(10)).decode() }
 
     /// While the other server is down, the last copy stays in use.
     public func maintain() { try? refresh() }
 
     /// Copies the records of each project whose catalog has changed.
-    public func refresh() throws {
+    private func refresh() throws {
         guard !onlineReads.isEmpty else { return }
         for project in try projects().prefix(Self.projectsMax) {
             let copy = copies.withLock { $0[project] }
@@ -70,7 +74,6 @@ public final class ReplicaBackend: StoreBackend {
                 .call(ServerOperations.records.info, request, timeout: .seconds(10)).decode()
             guard let records = reply.records else { continue }
             let store = try copy?.store ?? FeatureStore(root: directory, project: project, extensions: extensions)
-            guard store.online is SharedOnlineStore else { return }
             try store.replaceRecords(records)
             copies.withLock { $0[project] = (store, reply.revision) }
         }

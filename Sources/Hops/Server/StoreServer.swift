@@ -193,8 +193,10 @@ public final class StoreServer: Sendable {
 
     private static func recordsHandler(kinds: [String]) -> Handler {
       Handler(ServerOperations.records) { request, context in
+        let (records, revision) = try context.store.cached("replica") {
         let records = try context.store.exportRecords(kinds: kinds)
-        let revision = "\(StableHash.of(Value.list(records).jsonBytes))"
+        return (records, "\(StableHash.of(Value.list(records).jsonBytes))")
+        }
         return RecordsReply(revision: revision, records: revision == request.revision ? nil : records)
     }}
 }

@@ -46,11 +46,9 @@ extension ServedFeatures {
                     hint: "add --read-only to run a replica of it, or serve a directory with --store")
             }
             try Files.ensureDirectory(temporary)
-            let replica = ReplicaBackend(
-                upstream: try RemoteClient(host: host, apiKey: chosen.apiKey, project: nil), directory: temporary,
+            backend = try ReplicaBackend(
+                upstream: RemoteClient(host: host, apiKey: chosen.apiKey, project: nil), directory: temporary,
                 extensions: extensions, onlineReads: onlineReads)
-            try replica.refresh()
-            backend = replica
         }
         let server = StoreServer(backend: backend, handlers: handlers, settings: settings)
         try listen(server)

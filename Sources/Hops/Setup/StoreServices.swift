@@ -78,12 +78,7 @@ enum StoreServices {
     }
 
     private static func service(_ current: ServiceSpec?, name: String, kind: String, image: String) -> ServiceSpec {
-        // The remaining capabilities let it use restored files of any owner.
-        var spec =
-            current
-            ?? ServiceSpec(
-                name: name, image: image, capabilitiesAdd: ["CHOWN", "DAC_OVERRIDE", "FOWNER"],
-                capabilitiesDrop: ["ALL"], noNewPrivileges: true)
+        var spec = current ?? ServiceSpec(name: name, image: image, noNewPrivileges: true)
         if spec.image != image { (spec.image, spec.imageDigest, spec.imageOwner) = (image, nil, nil) }
         spec.labels[label] = kind
         return spec
