@@ -70,7 +70,8 @@ class ClusterTest(HopsTest):
         super().setUp()
         self.cluster = shared_cluster(self.nodes)
         self.namespace = f"test-{next(NUMBERS)}"
-        self.env |= {"HIVEMIND_SOCKET": self.cluster.nodes[0]["socket"], "HIVEMIND_NAMESPACE": self.namespace}
+        self.scope = {"HIVEMIND_SOCKET": self.cluster.nodes[0]["socket"], "HIVEMIND_NAMESPACE": self.namespace}
+        self.env |= self.scope
         self.addCleanup(self.delete_everything)
 
     def hivemind(self, *arguments, stdin="", check=True, timeout=600):
@@ -92,6 +93,8 @@ class ClusterTest(HopsTest):
         return self.json("setup", *arguments, timeout=900)
 
     def delete_everything(self):
+        # A test may have changed these, and without them `hivemind` would use this machine's own daemon.
+        self.env |= self.scope
         for noun in ("app", "volume"):
             for item in self.hivemind_json(noun, "ls")["items"]:
                 self.hivemind(noun, "delete", item["name"], "--yes", check=False)

@@ -83,12 +83,11 @@ class SetupOnThreeNodes(ClusterTest):
         subprocess.run(["tar", "-C", self.store, "-cf", self.directory / "store.tar", "."], check=True)
         token = self.hivemind_json("auth", "token", "create", "--name", "anna", "--role", "operator", "--namespace", self.namespace)
         address = self.cluster.nodes[1]["address"].split(":")[0]
-        del self.env["HIVEMIND_SOCKET"], self.env["HIVEMIND_NAMESPACE"]
-        self.hivemind("context", "add", "anna", "--address", address, "--ca-digest", token["ca_digest"], "--token", token["token"])
+        self.hivemind("context", "add", "anna", "--address", address, "--ca-digest", token["authority_digest"], "--token", token["token"])
+        self.env |= {"HIVEMIND_CONTEXT": "anna", "HIVEMIND_SOCKET": "", "HIVEMIND_NAMESPACE": ""}
 
-        summary = self.setup_store("--context", "anna", "--python", "/usr/bin/python3", "--port", 8080)
+        summary = self.setup_store("--python", "/usr/bin/python3", "--port", 8080)
         self.assertEqual(summary["host"], f"hivemind://{self.namespace}?context=anna")
-        self.env["HIVEMIND_CONTEXT"] = "anna"
         self.hivemind("exec", "hops", "--", "python3", "-c", "import sqlite3, ssl, zoneinfo; zoneinfo.ZoneInfo('CET')")
         self.hivemind("volume", "restore", "hops-data", "store.tar", "--stop", "--yes")
         self.assertTrue(self.hops("fg", "preview", "g", "--n", 200000, "--json") == rows)

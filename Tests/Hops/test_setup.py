@@ -16,7 +16,7 @@ class SetupTests(ClusterTest):
         self.assertEqual([volume["name"] for volume in self.hivemind_json("volume", "ls")["items"]], ["hops-data"])
 
         # The saved address is enough for later commands.
-        plain = {"env": {"HIVEMIND_SOCKET": "", "HIVEMIND_NAMESPACE": ""}}
+        plain = {"env": {"HIVEMIND_SOCKET": str(self.directory / "absent"), "HIVEMIND_NAMESPACE": ""}}
         self.hops("fg", "create", "g", "--primary-key", "id", "--features", "id:bigint,x:double", "--online", **plain)
         self.hops("fv", "create", "v", "--feature-group", "g")
         job = self.insert("g", [{"id": 1, "x": 1.5}])["job"]
