@@ -129,13 +129,13 @@ class SparkAppTest(SparkTables, ClusterTest):
 
     def test_workers_on_other_nodes_join_for_a_local_store_and_for_a_store_on_the_cluster(self):
         self.hops("spark", "setup", "--python", PYTHON, "--workers", 2, "--cores", 1, "--memory", "768m", timeout=1800)
-        tasks = [task for task in self.hivemind_json("task", "ls")["items"] if task["service"] == "worker"]
+        tasks = [task for task in self.hivemind_json("ps")["items"] if task["service"] == "worker"]
         self.assertEqual(len({task["node"] for task in tasks}), 2)
         self.create_tables()
         self.assert_same_dataset()
-        self.assertEqual(self.hivemind("logs", "spark").count("Asked to launch executor"), 2)
+        self.assertEqual(self.hivemind("logs", "spark", "--tail", 5000).count("Asked to launch executor"), 2)
 
-        self.setup_store()
+        self.setup_store("--no-python")
         self.create_tables()
         self.assert_same_dataset()
         self.hops("spark", "delete")

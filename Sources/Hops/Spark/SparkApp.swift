@@ -11,7 +11,6 @@ public struct SparkApp: Sendable {
     public static let name = "spark"
     /// Spark's processes authenticate each other with this secret.
     public static let secret = "hops-spark"
-    public static let masterPort: UInt16 = 7077
     /// The master's web UI, which also serves `/json/`.
     public static let webPort: UInt16 = 8080
     /// Listens on the container's loopback address, so only sessions that Hivemind has authorised reach it.
@@ -44,6 +43,8 @@ public struct SparkApp: Sendable {
         try image.addPrograms([
             "bash", "env", "dirname", "head", "id", "ls", "chmod", "readlink", "stat", "rm", "getconf",
         ])
+        // The compression codecs are native libraries inside jars, so the image builder cannot see what they load.
+        try image.addLibraries(["libpthread.so.0", "libdl.so.2", "librt.so.1", "libm.so.6", "libstdc++.so.6"])
         image.addText(program, as: programPath)
         image.environment["JAVA_HOME"] = home
         return image
@@ -68,7 +69,7 @@ public struct SparkApp: Sendable {
         worker.dependsOn = [ServiceDependency(service: "master", condition: .healthy)]
         let connects = "exec 3<>/dev/tcp/127.0.0.1/\(Self.driverPort)"
         let services = [
-            service("master", probe: .tcp(port: Self.masterPort)), worker,
+            service("master", probe: .tcp(port: Self.webPort)), worker,
             service("driver", probe: .command(["bash", "-c", connects])),
         ]
         let isNew = try cluster.find(AppAPI.get, Self.name) == nil
