@@ -33,6 +33,8 @@ JOINS = [
 
 
 class SparkTables(HopsTest):
+    through_server = False
+
     def create_tables(self):
         """Seeded tables with upserts, ties, null keys, and rows that are exactly as old as the TTL."""
         generator = random.Random(38)

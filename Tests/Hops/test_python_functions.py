@@ -59,6 +59,8 @@ def is_running(pid):
 
 
 class PythonFunctionTest(HopsTest):
+    through_server = False
+
     def create_group(self):
         features = "id:int,x:double,n:int,word,at:timestamp,vector:array<float>"
         self.hops("fg", "create", "g", "--primary-key", "id", "--features", features, "--online")
@@ -163,3 +165,12 @@ class PythonFunctionTest(HopsTest):
         process.kill()
         wait_until(lambda: not is_running(link.readlink()), "Python has ended")
         self.assertEqual(self.json("td", "list", "hangs", 1), [])
+
+    def test_a_server_keeps_python_running_and_replaces_it_after_a_crash(self):
+        self.create_group()
+        self.create_view("process", "return os._exit(1) if x == 3 else os.getpid()")
+        read = ["fv", "get", "process", "--host", self.serve().url, "--entry"]
+        first, second = (self.json(*read, entry) for entry in ("id=1", "id=2"))
+        self.assertEqual(first["process_id_"], second["process_id_"])
+        self.assertIn("exited with code 1", self.fails(*read, "id=3"))
+        self.assertNotEqual(self.json(*read, "id=1")["process_id_"], first["process_id_"])

@@ -115,7 +115,13 @@ class BuiltInTest(HopsTest):
     def test_parameters_chains_and_other_types(self):
         days = ["2024-05-01", "2023-01-09", None, "2024-05-01", "2022-01-01"]
         train = [
-            {"x": x, "day": day, "seen": day and day + " 08:00:00.25", "flag": day and day > "2024", "price": x and x / 8}
+            {
+                "x": x,
+                "day": day,
+                "seen": day and day + " 08:00:00.25",
+                "flag": day and day > "2024",
+                "price": x and x / 8,
+            }
             for x, day in zip([0, 5, None, 10, 20], days, strict=True)
         ]
         transforms = ["equal_width_binner(n_bins=4):x", "winsorize(p_low=50, p_high=100):x", "min_max_scaler:flag"]

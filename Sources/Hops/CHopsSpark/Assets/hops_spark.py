@@ -70,7 +70,9 @@ class FileRequest(http.server.BaseHTTPRequestHandler):
             self.close_connection = True
         except (OSError, ValueError) as error:
             self.close_connection = True
-            status, kind = (404, "FileNotFoundException") if isinstance(error, FileNotFoundError) else (403, "IOException")
+            status, kind = (
+                (404, "FileNotFoundException") if isinstance(error, FileNotFoundError) else (403, "IOException")
+            )
             details = {"exception": kind, "javaClassName": f"java.io.{kind}", "message": str(error)}
             self.reply({"RemoteException": details}, status)
 
@@ -274,7 +276,11 @@ class DriverRequest(socketserver.StreamRequestHandler):
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(process.pid, signal.SIGKILL)
             process.wait()
-        return json.loads(reply.read_text()) if reply.exists() else {"error": f"its driver exited with code {process.returncode}"}
+        return (
+            json.loads(reply.read_text())
+            if reply.exists()
+            else {"error": f"its driver exited with code {process.returncode}"}
+        )
 
 
 def serve(role: str) -> None:

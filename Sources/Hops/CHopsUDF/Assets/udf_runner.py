@@ -74,15 +74,20 @@ class Function:
             self.statistics = list(getattr(self.parameters["statistics"].default, "_arguments", None) or self.inputs)
         if not declared or len(self.outputs) != len(declared):
             raise UserError(
-                f"`{self.name}` has an invalid return type", "use float, int, str, bool, datetime, date or a list of them"
+                f"`{self.name}` has an invalid return type",
+                "use float, int, str, bool, datetime, date or a list of them",
             )
         if self.mode not in ("default", "python", "pandas"):
             raise UserError(f"`{self.name}` has the invalid mode `{mode}`", "use default, python or pandas")
-        if not self.inputs or any(p.kind not in (p.POSITIONAL_OR_KEYWORD, p.KEYWORD_ONLY) for p in self.parameters.values()):
+        if not self.inputs or any(
+            p.kind not in (p.POSITIONAL_OR_KEYWORD, p.KEYWORD_ONLY) for p in self.parameters.values()
+        ):
             raise UserError(f"`{self.name}` must have one named argument for each feature")
         for name in self.dropped + self.statistics:
             if name not in self.inputs:
-                raise UserError(f"`{self.name}` has no argument `{name}`", "its arguments are: " + ", ".join(self.inputs))
+                raise UserError(
+                    f"`{self.name}` has no argument `{name}`", "its arguments are: " + ", ".join(self.inputs)
+                )
 
     def __call__(self, *arguments: Any, **named: Any) -> Any:
         return self.body(*arguments, **named)
@@ -169,7 +174,11 @@ def to_json(value: Any, kind: str) -> Any:
     """Checks a result against its declared type. NaN and the missing values of pandas become null."""
     if type(value).__module__ == "numpy" and getattr(value, "ndim", None) == 0:
         value = (value.astype("datetime64[us]") if value.dtype.kind == "M" else value).item()
-    if value is None or type(value).__name__ in ("NAType", "NaTType") or (isinstance(value, float) and math.isnan(value)):
+    if (
+        value is None
+        or type(value).__name__ in ("NAType", "NaTType")
+        or (isinstance(value, float) and math.isnan(value))
+    ):
         return None
     is_number = isinstance(value, (int, float)) or type(value).__name__ in ("Decimal", "Fraction")
     if kind == "double" and is_number:
@@ -186,7 +195,9 @@ def to_json(value: Any, kind: str) -> Any:
         return text if kind == "timestamp" else text[:10]
     if kind in ("date", "timestamp") and isinstance(value, datetime.date):
         return value.isoformat() + (" 00:00:00" if kind == "timestamp" else "")
-    raise UserError(f"it returned {value!r:.100}, which is not a {kind}", "convert the result, or change the type in @udf")
+    raise UserError(
+        f"it returned {value!r:.100}, which is not a {kind}", "convert the result, or change the type in @udf"
+    )
 
 
 def feature_statistics(given: dict[str, Any], shape: Any) -> types.SimpleNamespace:
@@ -267,7 +278,9 @@ class Call:
         else:
             columns = [result]
         self.check_count(len(columns))
-        return list(zip(*(self.column(values, kind, len(rows)) for values, kind in zip(columns, self.function.outputs))))
+        return list(
+            zip(*(self.column(values, kind, len(rows)) for values, kind in zip(columns, self.function.outputs)))
+        )
 
     @staticmethod
     def series(values: list[Any], shape: Any) -> Any:
