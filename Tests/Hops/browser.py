@@ -23,7 +23,14 @@ class Browser:
 
     def __init__(self, directory):
         self.process = subprocess.Popen(
-            ["sh", "-c", 'exec chromium "$@" 3<&0 4>&1 >/dev/null', "sh", *OPTIONS, f"--user-data-dir={directory}/browser"],
+            [
+                "sh",
+                "-c",
+                'exec chromium "$@" 3<&0 4>&1 >/dev/null',
+                "sh",
+                *OPTIONS,
+                f"--user-data-dir={directory}/browser",
+            ],
             env={"PATH": os.environ["PATH"], "HOME": str(directory), "TMPDIR": str(directory)},
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
@@ -46,7 +53,10 @@ class Browser:
         self.process.stdin.write(json.dumps(message).encode() + b"\0")
         while (answer := self.next_message()).get("id") != number:
             details = answer.get("params", {})
-            if answer.get("method") == "Runtime.exceptionThrown" or details.get("entry", {}).get("source") == "security":
+            if (
+                answer.get("method") == "Runtime.exceptionThrown"
+                or details.get("entry", {}).get("source") == "security"
+            ):
                 self.problems.append(details)
         assert "error" not in answer, f"{method}: {answer}"
         return answer["result"]

@@ -81,9 +81,21 @@ class SetupOnThreeNodes(ClusterTest):
         self.hops("fg", "insert", "g", "--generate", 200000)
         rows = self.hops("fg", "preview", "g", "--n", 200000, "--json")
         subprocess.run(["tar", "-C", self.store, "-cf", self.directory / "store.tar", "."], check=True)
-        token = self.hivemind_json("auth", "token", "create", "--name", "anna", "--role", "operator", "--namespace", self.namespace)
+        token = self.hivemind_json(
+            "auth", "token", "create", "--name", "anna", "--role", "operator", "--namespace", self.namespace
+        )
         address = self.cluster.nodes[1]["address"].split(":")[0]
-        self.hivemind("context", "add", "anna", "--address", address, "--ca-digest", token["authority_digest"], "--token", token["token"])
+        self.hivemind(
+            "context",
+            "add",
+            "anna",
+            "--address",
+            address,
+            "--ca-digest",
+            token["authority_digest"],
+            "--token",
+            token["token"],
+        )
         self.env |= {"HIVEMIND_CONTEXT": "anna", "HIVEMIND_SOCKET": "", "HIVEMIND_NAMESPACE": ""}
 
         summary = self.setup_store("--python", "/usr/bin/python3", "--port", 8080)
@@ -94,7 +106,9 @@ class SetupOnThreeNodes(ClusterTest):
 
         self.hivemind("secret", "set", "hops-read", stdin="a-new-key-0123456789\n")
         self.assertEqual(self.json("setup")["status"], "unchanged")
-        request = urllib.request.Request(f"http://{address}:8080/v1/groups", headers={"Authorization": "Bearer a-new-key-0123456789"})
+        request = urllib.request.Request(
+            f"http://{address}:8080/v1/groups", headers={"Authorization": "Bearer a-new-key-0123456789"}
+        )
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=120) as response:
             self.assertEqual(json.load(response)[0]["numRows"], 200000)
 

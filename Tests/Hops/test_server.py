@@ -26,7 +26,12 @@ class ServerTest(HopsTest):
         return self.server
 
     def use_keys(self):
-        files = ["--read-key-file", self.write("r", READ + "\n"), "--write-key-file", self.write("w", f"x{WRITE}\n{WRITE}")]
+        files = [
+            "--read-key-file",
+            self.write("r", READ + "\n"),
+            "--write-key-file",
+            self.write("w", f"x{WRITE}\n{WRITE}"),
+        ]
         return self.use(*files)
 
     def connect(self):
@@ -196,7 +201,9 @@ class APITests(ServerTest):
     def test_one_connection_carries_many_requests(self):
         self.use()
         connection = self.raw(b"GET /v1/groups HTTP/1.1\r\n\r\nHEAD /v1/health HTTP/1.1\r\n\r\n" * 20)
-        connection.sendall(b"GET /v1/jobs HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n1\r\n{\r\n1;a\r\n}\r\n0\r\n\r\n")
+        connection.sendall(
+            b"GET /v1/jobs HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n1\r\n{\r\n1;a\r\n}\r\n0\r\n\r\n"
+        )
         connection.sendall(b"GET /v1/projects HTTP/1.1\r\nConnection: close\r\n\r\n")
         received = self.enterContext(connection.makefile("rb")).read()
         self.assertEqual(received.count(b"HTTP/1.1 200"), 42)
@@ -230,7 +237,9 @@ class APITests(ServerTest):
         with socket.socket() as unused:
             unused.bind(("127.0.0.1", 0))
             host = f"127.0.0.1:{unused.getsockname()[1]}"
-            self.assertIn(f"cannot reach the feature store at `{host}`", self.fails("fg", "list", "--host", host, code=3))
+            self.assertIn(
+                f"cannot reach the feature store at `{host}`", self.fails("fg", "list", "--host", host, code=3)
+            )
         self.assertIn("invalid host", self.fails("fg", "list", "--host", "ftp://127.0.0.1", code=2))
 
 
@@ -243,7 +252,9 @@ class JobTests(ServerTest):
         super().setUp()
         program = next(TOOLS.parent.glob("lib/*/site-packages/duckdb_cli/duckdb"))
         self.hold = self.directory / "hold"
-        engine = self.write("engine", f'#!/bin/sh\nwhile [ -e {self.hold} ]; do sleep 0.05; done\nexec {program} "$@"\n')
+        engine = self.write(
+            "engine", f'#!/bin/sh\nwhile [ -e {self.hold} ]; do sleep 0.05; done\nexec {program} "$@"\n'
+        )
         engine.chmod(0o755)
         self.use(env={"HOPS_DUCKDB": str(engine)})
         self.request("POST", "/v1/groups", GROUP)

@@ -28,7 +28,8 @@ func translated(_ error: any Error) -> any Error {
     if let error = error as? HTTPError {
         let isUnreachable = [.couldNotConnect, .connectionLost, .tls].contains(error.code)
         return HopsError(
-            error.code == .timeout ? .timedOut : isUnreachable ? .unreachable : .failed, error.message, hint: error.hint)
+            error.code == .timeout ? .timedOut : isUnreachable ? .unreachable : .failed, error.message, hint: error.hint
+        )
     }
     guard let error = error as? CLIError else { return error }
     let codes: [CLIExitStatus: HopsError.Code] = [

@@ -25,7 +25,8 @@ extension Cluster {
         return archive.reference
     }
 
-    private func upload(_ archive: ImageArchive, without known: Set<String>, _ willSend: (Int64) throws -> Void) throws {
+    private func upload(_ archive: ImageArchive, without known: Set<String>, _ willSend: (Int64) throws -> Void) throws
+    {
         try willSend(archive.layers.filter { !known.contains($0.digest) }.map(\.size).reduce(0, +))
         let file = try NamelessFile()
         defer { withExtendedLifetime(file) {} }

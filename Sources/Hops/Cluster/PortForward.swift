@@ -63,7 +63,9 @@ public final class PortForward: Sendable {
         let copy = fcntl(listener, F_DUPFD_CLOEXEC, 0)
         let status = PlainThread.start {
             defer { close(copy) }
-            while case let connection = accept(copy, nil, nil), connection >= 0 || [EINTR, ECONNABORTED].contains(errno) {
+            while case let connection = accept(copy, nil, nil),
+                connection >= 0 || [EINTR, ECONNABORTED].contains(errno)
+            {
                 guard connection >= 0 else { continue }
                 _ = fcntl(connection, F_SETFD, FD_CLOEXEC)
                 if PlainThread.start({ tunnel.carry(connection) }) != 0 { close(connection) }

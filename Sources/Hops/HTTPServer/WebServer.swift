@@ -26,7 +26,8 @@ public final class WebServer: Sendable {
 
     /// - Parameter address: an IP address.
     /// - Returns: the port, which the system chooses if `port` is zero.
-    public func listen(address: String, port: Int, route: @escaping @Sendable (RequestHead) -> Reception) throws -> Int {
+    public func listen(address: String, port: Int, route: @escaping @Sendable (RequestHead) -> Reception) throws -> Int
+    {
         func failure(_ number: Int32) -> HopsError {
             HopsError(
                 number == EADDRINUSE ? .conflict : .failed,

@@ -65,7 +65,9 @@ public final class Schemas {
     }
 
     private func describeDecoded(_ type: any Decodable.Type) -> (schema: Value, sample: Any?) {
-        var name = String(reflecting: type).splitBytes(at: ".").dropFirst().joined().filter { $0.isLetter || $0.isNumber }
+        var name = String(reflecting: type).splitBytes(at: ".").dropFirst().joined().filter {
+            $0.isLetter || $0.isNumber
+        }
         while known.values.contains(where: { $0.schema["$ref"]?.plainText.hasByteSuffix("/" + name) == true }) {
             name += "_"
         }
@@ -126,7 +128,9 @@ extension Dictionary: Container where Key == String, Value: Decodable {
 extension Optional: Container where Wrapped: Decodable {
     fileprivate static var element: any Decodable.Type { Wrapped.self }
     fileprivate static var empty: Any { Self.none as Any }
-    fileprivate static func schema(of element: Value) -> Value { .object(["anyOf": .list([element, .schema("null")])]) }
+    fileprivate static func schema(of element: Value) -> Value {
+        .object(["anyOf": .list([element, .schema("null")])])
+    }
 }
 
 /// A decoder that records what a type reads, and returns sample values.

@@ -4,7 +4,8 @@ public import HopsModel
 /// The operations that belong to a server rather than to a store.
 public enum ServerOperations {
     public static let health = Operation<Empty, ServerHealth>(.get, "/v1/health", "Check the server; needs no key")
-    public static let projects = Operation<Empty, [String]>(.get, "/v1/projects", "List projects, the default one first")
+    public static let projects = Operation<Empty, [String]>(
+        .get, "/v1/projects", "List projects, the default one first")
     public static let run = Operation<RunRequest, Value>(
         .get, "/v1/runs/{id}", "Get the reply of an operation that was started with `Prefer: respond-async`")
     public static let upload = Operation<UploadRequest, FileReference>(

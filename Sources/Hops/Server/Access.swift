@@ -70,7 +70,9 @@ public struct ListenAddress: Sendable {
         var bytes = [UInt8](repeating: 0, count: 16)
         guard let port = parts.1.flatMap({ UInt16($0) }),
             inet_pton(AF_INET, host, &bytes) == 1 || inet_pton(AF_INET6, host, &bytes) == 1
-        else { throw HopsError(.invalid, "invalid address `\(text)`", hint: "write it as 127.0.0.1:8080 or [::1]:8080") }
+        else {
+            throw HopsError(.invalid, "invalid address `\(text)`", hint: "write it as 127.0.0.1:8080 or [::1]:8080")
+        }
         self.port = Int(port)
     }
 

@@ -19,7 +19,8 @@ public final class ReplicaBackend: StoreBackend {
     /// - Parameters:
     ///   - directory: an empty directory for the copies and for uploads.
     ///   - onlineReads: the IDs of the operations that need only records and the online store.
-    public init(upstream: RemoteClient, directory: String, extensions: StoreExtensions, onlineReads: Set<String>) throws {
+    public init(upstream: RemoteClient, directory: String, extensions: StoreExtensions, onlineReads: Set<String>) throws
+    {
         let isShared = try extensions.online(directory, FeatureStore.defaultProject) != nil
         (self.upstream, self.directory, self.onlineReads) = (upstream, directory, isShared ? onlineReads : [])
         var wrapped = extensions
@@ -59,7 +60,8 @@ public final class ReplicaBackend: StoreBackend {
     }
 
     public func projects() throws -> [String] {
- try upstream.call(ServerOperations.projects.info, .object([]), timeout: .seconds(10)).decode() }
+        try upstream.call(ServerOperations.projects.info, .object([]), timeout: .seconds(10)).decode()
+    }
 
     /// While the other server is down, the last copy stays in use.
     public func maintain() { try? refresh() }

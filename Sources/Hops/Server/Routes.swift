@@ -74,5 +74,7 @@ struct Routes: Sendable {
     }
 
     /// The routes of a path, one for each method.
-    func routes(for path: [String]) -> [Route] { path.count < 2 ? [] : table[path[1]]?.filter { $0.matches(path) } ?? [] }
+    func routes(for path: [String]) -> [Route] {
+        path.count < 2 ? [] : table[path[1]]?.filter { $0.matches(path) } ?? []
+    }
 }

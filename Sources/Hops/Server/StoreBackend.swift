@@ -90,7 +90,8 @@ public final class DirectoryBackend: StoreBackend {
         if let store = stores.withLock({ $0[key] }) { return store }
         let store =
             try key.isEmpty
-            ? FeatureStore(root: root + "/scratch/empty") : FeatureStore(root: root, project: key, extensions: extensions)
+            ? FeatureStore(root: root + "/scratch/empty")
+            : FeatureStore(root: root, project: key, extensions: extensions)
         return stores.withLock { stores in
             if let first = stores[key] { return first }
             if stores.count >= Self.openMax, let other = stores.keys.randomElement() { stores[other] = nil }

@@ -84,7 +84,8 @@ public final class StoreServer: Sendable {
         let candidates = routes.routes(for: request.segments)
         guard let route = candidates.first(where: { $0.info.method.rawValue == request.method }) else {
             let error = HopsError(
-                .notFound, "this server (hops \(hopsVersion)) has no operation \(request.method) \(request.path.prefix(200))",
+                .notFound,
+                "this server (hops \(hopsVersion)) has no operation \(request.method) \(request.path.prefix(200))",
                 hint: "/v1/openapi.json lists its operations; `hops setup` upgrades a store on a cluster")
             var response = WebResponse(error: error, status: candidates.isEmpty ? 404 : 405)
             let methods = candidates.map(\.info.method.rawValue).joined(separator: ", ")
@@ -123,14 +124,16 @@ public final class StoreServer: Sendable {
         if operation.access == .write, access == .read {
             throw HopsError(.denied, "this API key may only read", hint: "use a write key")
         }
-        let project = try request.parameter("project") ?? request.headers["hops-project"].map { percentDecoded($0) ?? $0 }
+        let project =
+            try request.parameter("project") ?? request.headers["hops-project"].map { percentDecoded($0) ?? $0 }
         return Caller(
             project: try project.map(FeatureStore.projectName) ?? settings.project,
             user: request.headers["hops-user"].flatMap { percentDecoded($0) }.map { String($0.prefix(63)) } ?? "api",
             access: settings.isReadOnly ? .read : access)
     }
 
-    private func respond(to request: RequestHead, _ operation: OperationInfo, _ arguments: Value, _ caller: Caller) throws
+    private func respond(to request: RequestHead, _ operation: OperationInfo, _ arguments: Value, _ caller: Caller)
+        throws
         -> WebResponse
     {
         // This must work while held operations have all tickets.
@@ -192,11 +195,12 @@ public final class StoreServer: Sendable {
     }
 
     private static func recordsHandler(kinds: [String]) -> Handler {
-      Handler(ServerOperations.records) { request, context in
-        let (records, revision) = try context.store.cached("replica") {
-        let records = try context.store.exportRecords(kinds: kinds)
-        return (records, "\(StableHash.of(Value.list(records).jsonBytes))")
+        Handler(ServerOperations.records) { request, context in
+            let (records, revision) = try context.store.cached("replica") {
+                let records = try context.store.exportRecords(kinds: kinds)
+                return (records, "\(StableHash.of(Value.list(records).jsonBytes))")
+            }
+            return RecordsReply(revision: revision, records: revision == request.revision ? nil : records)
         }
-        return RecordsReply(revision: revision, records: revision == request.revision ? nil : records)
-    }}
+    }
 }

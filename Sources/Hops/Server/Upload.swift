@@ -22,16 +22,16 @@ final class Upload: BodyReceiver {
     }
 
     func receive(_ bytes: [UInt8]) throws {
-            let descriptor = try opened().descriptor
-            var disk = statvfs()
-            if fstatvfs(descriptor, &disk) == 0, disk.f_blocks > 0,
-                UInt64(disk.f_bavail) * UInt64(disk.f_frsize) < Self.reserveBytes
-            {
-                throw Files.error("store the upload", number: ENOSPC)
-            }
-            let writer = FileWriter(descriptor, name: "the upload")
-            try writer.write(bytes)
-            try writer.flush()
+        let descriptor = try opened().descriptor
+        var disk = statvfs()
+        if fstatvfs(descriptor, &disk) == 0, disk.f_blocks > 0,
+            UInt64(disk.f_bavail) * UInt64(disk.f_frsize) < Self.reserveBytes
+        {
+            throw Files.error("store the upload", number: ENOSPC)
+        }
+        let writer = FileWriter(descriptor, name: "the upload")
+        try writer.write(bytes)
+        try writer.flush()
     }
 
     func finish() throws -> WebResponse {

@@ -62,7 +62,8 @@ public struct SetupCommand: ParsableCommand {
         if let project { config["project"] = project }
         try Settings.updateConfig(config)
 
-        let status = connect ? "connected" : before == nil ? "created" : before?.release == app.release ? "unchanged" : "updated"
+        let status =
+            connect ? "connected" : before == nil ? "created" : before?.release == app.release ? "unchanged" : "updated"
         let summary = [
             "status": status, "host": "\(address)", "namespace": app.namespace, "app": app.name, "image": app.image,
             "volume": ClusterStore.volume, "url": ClusterStore.url,
@@ -88,10 +89,12 @@ public struct SetupCommand: ParsableCommand {
             throw HopsError(.invalid, "give only one of --socket, --context and --host")
         }
         let cluster = try Cluster(
-            socket: socket ?? given?.socket, context: context ?? given?.context, namespace: namespace ?? given?.namespace)
+            socket: socket ?? given?.socket, context: context ?? given?.context,
+            namespace: namespace ?? given?.namespace)
         // An upgrade must not create a second store in the default namespace.
         guard cluster.address.namespace == nil, let saved = try ClusterAddress(host: Settings.readConfig()["host"]),
-            saved.context == cluster.address.context, saved.socket == cluster.address.socket.flatMap({ try? Files.resolve($0) })
+            saved.context == cluster.address.context,
+            saved.socket == cluster.address.socket.flatMap({ try? Files.resolve($0) })
         else { return cluster }
         return try Cluster(saved)
     }
@@ -142,11 +145,17 @@ public struct SetupCommand: ParsableCommand {
         let options = try options(after: current)
         let variables = try env.map { text in
             let parts = text.splitBytes(at: "=", maxSplits: 1, omittingEmpty: false)
-            guard parts.count == 2 else { throw HopsError(.invalid, "invalid --env `\(text)`", hint: "write NAME=VALUE") }
+            guard parts.count == 2 else {
+                throw HopsError(.invalid, "invalid --env `\(text)`", hint: "write NAME=VALUE")
+            }
             return (parts[0], parts[1])
         }
-        let (valkey, replicas) = try (ownApp(StoreServices.valkey, on: cluster), ownApp(StoreServices.replicas, on: cluster))
-        let valkeyImage = try options.online == .valkey ? options.valkeyImage ?? send(StoreOptions.makeValkeyImage(), to: cluster) : nil
+        let (valkey, replicas) = try (
+            ownApp(StoreServices.valkey, on: cluster), ownApp(StoreServices.replicas, on: cluster)
+        )
+        let valkeyImage =
+            try options.online == .valkey
+            ? options.valkeyImage ?? send(StoreOptions.makeValkeyImage(), to: cluster) : nil
         let image = try send(options.makeImage(), to: cluster)
         if let valkeyImage {
             let spec = StoreServices.valkey(valkey?.services.first?.spec, image: valkeyImage)

@@ -55,7 +55,9 @@ enum StoreServices {
         AppFile(kind: .secret, name: name, data: SecretBytes(Array(Files.randomName().utf8)), shared: true)
     }
 
-    private static func server(_ current: ServiceSpec?, name: String, kind: String, image: String, options: StoreOptions)
+    private static func server(
+        _ current: ServiceSpec?, name: String, kind: String, image: String, options: StoreOptions
+    )
         -> ServiceSpec
     {
         var spec = service(current, name: name, kind: kind, image: image)
