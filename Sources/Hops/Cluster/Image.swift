@@ -14,7 +14,7 @@ public struct Image {
     public var environment = ["PATH": "/opt/python/bin:/usr/bin", "HOME": "/tmp", "LANG": "C.UTF-8"]
     var layers: [Layer] = []
 
-    /// An image with `sh`, the user root, and this machine's CA certificates.
+    /// An image with `sh`, the users root and app (65534), and this machine's CA certificates.
     /// - Parameter name: lower-case letters, digits and hyphens.
     public init(_ name: String) throws {
         self.name = name
@@ -23,8 +23,8 @@ public struct Image {
         layer.add(.link("usr/bin"), at: "/bin")
         layer.add(.file(source: try Files.resolve("/bin/sh")), at: "/usr/bin/sh")
         for (path, text) in [
-            "/etc/passwd": "root:x:0:0::/tmp:/bin/sh\n",
-            "/etc/group": "root:x:0:\n", "/etc/nsswitch.conf": "hosts: files dns\n",
+            "/etc/passwd": "root:x:0:0::/tmp:/bin/sh\napp:x:65534:65534::/tmp:/bin/sh\n",
+            "/etc/group": "root:x:0:\napp:x:65534:\n", "/etc/nsswitch.conf": "hosts: files dns\n",
         ] { layer.add(.text(text, isExecutable: false), at: path) }
         for path in [
             "/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/usr/lib/locale/C.utf8",
