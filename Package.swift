@@ -456,7 +456,7 @@ let targets: [Target] = [
     module("HopsHTTPServer", "Sources/Hops/HTTPServer", optimized: true, uses: ["HopsModel", "Threads"]),
     module("HopsOpenAPI", "Sources/Hops/OpenAPI", uses: ["ByteText", "HopsModel", "HopsRemote"]),
     module(
-        "HopsServer", "Sources/Hops/Server",
+        "HopsServer", "Sources/Hops/Server", optimized: true,
         uses: [
             "ByteText", "CStorePage", "HopsFiles", "HopsHTTPServer", "HopsModel", "HopsOpenAPI", "HopsRemote",
             "HopsStorage", "Model", "Threads",

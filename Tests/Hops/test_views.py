@@ -22,7 +22,9 @@ class Views(TableTest):
 
         users = history(120, 30, "score").assign(shop=random.integers(0, 12, 120), part=random.integers(0, 3, 120))
         time = ("--event-time", "ts", "--ttl", "4d", "--online")
-        self.create("users", "key:int,ts:timestamp,score:float,shop:int,part:int", "key", *time, "--partition-key", "part")
+        self.create(
+            "users", "key:int,ts:timestamp,score:float,shop:int,part:int", "key", *time, "--partition-key", "part"
+        )
         self.create("shops", "key:bigint,ts:timestamp,rent:double", "key", *time)
         self.create("names", "key:int,name,price:decimal(6,2),tags:array<int>", "key", "--online")
         self.load("users", users, commits=2)
