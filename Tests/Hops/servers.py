@@ -72,6 +72,11 @@ class Server:
             self.process.kill()
             self.process.wait()
 
+    def restart(self, command):
+        self.stop()
+        self.command = command
+        self.start()
+
     def run(self, *command, stdin=""):
         words = [str(word) for word in command]
         result = subprocess.run(

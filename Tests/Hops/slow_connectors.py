@@ -166,6 +166,14 @@ class MariaDB(DatabaseContract, HopsTest):
     def query_log(self):
         return self.server.directory / "queries"
 
+    def test_a_server_without_tls_is_used_unless_tls_is_required(self):
+        self.create("encrypted", self.url + "?useSSL=true")
+        usual = self.server.command
+        self.addCleanup(self.server.restart, usual)
+        self.server.restart([word for word in usual if not word.startswith("--ssl")])
+        self.hops("connector", "test", "db")
+        self.assertRegex(self.fails("connector", "test", "encrypted", code=3), "TLS|SSL")
+
     def test_types_that_only_mysql_has(self):
         rows = self.json("connector", "preview", "db", "--table=shop.wide")
         self.assertEqual(rows, [{"big": 2**64 - 1, "bits": 257, "kind": "b", "span": "30:00:00"}])

@@ -37,6 +37,8 @@ class Files(HopsTest):
         self.assertEqual(self.preview("--query", query), [{"id": 3, "n": 1}])
         self.assertIn("sales.csv", self.fails("connector", "preview", "my-data", "--table=sale.csv", code=6))
         self.fails("connector", "preview", "my-data", code=2)
+        self.write("data/cut.parquet", (self.directory / "data/copy.parquet").read_bytes()[:-1])
+        self.assertIn("cut.parquet", self.fails("connector", "preview", "my-data", "--table=**.parquet", code=2))
 
     def test_an_external_group_follows_its_source(self):
         group = self.external("sales", "--table=sales", "--event-time=at")

@@ -38,7 +38,9 @@ struct CreateFile: ParsableCommand {
     @OptionGroup var global: GlobalOptions
 
     func run() throws {
-        try common.send(.file, global) { $0.path = try global.settings().host == nil ? Files.resolve(path) : path }
+        // Symbolic links stay in the path, so that they can point to newer data later.
+        let isRelative = try global.settings().host == nil && !path.isEmpty && !path.hasBytePrefix("/")
+        try common.send(.file, global) { $0.path = try isRelative ? Files.resolve(".") + "/" + path : path }
     }
 }
 

@@ -7,7 +7,7 @@ internal import HopsS3
 internal import HopsStorage
 
 /// A folder, or one object, in an S3 bucket. Objects are downloaded once and kept in a cache.
-struct BucketFolder: Folder {
+final class BucketFolder: Folder {
     private static let cacheBytesMax: Int64 = 1 << 30
 
     let location: String
@@ -16,6 +16,7 @@ struct BucketFolder: Folder {
     private let root: String
     private let onlyFile: String?
     private let cache: String
+    private var hasFilledCache = false
 
     init(_ connector: Connector, _ credentials: Credentials, seconds: Int, in store: FeatureStore) throws {
         var keys: S3Keys?
@@ -64,13 +65,18 @@ struct BucketFolder: Folder {
         try bucket.download(object, to: path)
         guard !file.tag.isEmpty, file.bytes <= Self.cacheBytesMax else { return path }
         try Files.ensureDirectory(cache)
-        _ = link(path, cached)
+        if link(path, cached) == 0 { hasFilledCache = true }
+        return path
+    }
+
+    /// Evicts the objects that were unused for the longest time.
+    deinit {
+        guard hasFilledCache else { return }
         var total: Int64 = 0
         let entries = Files.list(cache).map { (path: "\(cache)/\($0)", age: Files.age("\(cache)/\($0)")) }
         for (index, entry) in entries.sorted(by: { $0.age < $1.age }).enumerated() {
             total += Files.size(entry.path)
-            if total > Self.cacheBytesMax || index >= 1000 { Files.remove(entry.path) }
+            if total > Self.cacheBytesMax || index >= 10000 { Files.remove(entry.path) }
         }
-        return path
     }
 }

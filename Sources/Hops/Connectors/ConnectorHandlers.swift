@@ -68,8 +68,7 @@ private func create(_ request: CreateConnectorRequest, _ context: StoreContext) 
             return (name: parts[0].trimmed, value: parts[1])
         }
         if let password = credentials.password { options.append(("password", password)) }
-        var address = try DatabaseAddress(parsing: request.connectionString ?? "", options: options)
-        if credentials.caCertificates != nil, address.tls == .prefer || address.tls == .require { address.tls = .verify }
+        let address = try DatabaseAddress(parsing: request.connectionString ?? "", options: options)
         (connector.connectionString, credentials.password) = (address.description, address.password)
     }
     _ = try connector.open(credentials: credentials, in: context)

@@ -26,6 +26,7 @@ struct DatabaseSource: Source {
         let names = [selection.database, selection.schema, selection.table, credentials.password].compactMap { $0 }
         guard !names.joined().utf8.contains(0) else { throw HopsError(.invalid, "a name or password has a NUL byte") }
         if let certificates = credentials.caCertificates {
+            if address.tls == .prefer || address.tls == .require { address.tls = .verify }
             address.caFile = try context.scratchPath(".pem")
             try Files.write(address.caFile) { try $0.write(certificates) }
         }
@@ -69,7 +70,9 @@ struct DatabaseSource: Source {
 
     /// Writes each row as a JSON list of texts, so that memory use does not depend on the number of rows.
     private func spool(limit: Int?, to path: String) throws -> (columns: [Field], lineBytesMax: Int) {
-        guard selection.query != nil || selection.table != nil else { throw noSelection }
+        guard selection.query != nil || selection.table != nil else {
+            throw HopsError(.invalid, "no table is chosen", hint: "add --table or --query")
+        }
         let connection = try connect(seconds: seconds)
         let table = selection.table ?? ""
         let steps = selection.schema == nil ? table.splitBytes(at: ".", maxSplits: 1) : [table]

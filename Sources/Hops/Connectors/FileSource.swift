@@ -51,10 +51,11 @@ struct FileSource: Source {
     private func readTable(limit: Int?, fields: [Field]) throws -> (path: String, columns: [Field]) {
         let files = try files(ofTable: selection.table ?? "")
         guard !files.isEmpty else { throw try notFound(selection.table ?? "*") }
-        // Without a table, the files must be the parts of one: a single file, or a folder that was chosen.
-        let folders = Set(files.map { $0.name.splitBytes(at: "/").dropLast().prefix(1) })
-        guard selection.table != nil || files.count == 1 || (folders.count == 1 && folders.first?.isEmpty == false)
-        else { throw noSelection }
+        guard selection.table != nil || files.count == 1 else {
+            throw HopsError(
+                .invalid, "`\(folder.location)` has \(files.count) data files",
+                hint: "choose with --table or --query; --table '**' reads all of them as one table")
+        }
         // The first file is usually enough for a preview.
         if let limit, limit > 0, files.count > 1 {
             let first = try run("FROM source", on: ["source": [files[0]]], fields: fields, limit: limit)
@@ -108,6 +109,7 @@ struct FileSource: Source {
         // A user's query sees inferred types. Only decimals are read as declared, because a double would lose digits.
         let declared = fields.filter { if case .decimal = $0.type { true } else { selection.query == nil } }
         for (name, files) in tables {
+            context.progress(0.2, "reading \(name)")
             let staged = try files.map { try stage($0, in: area, fields: declared) }
             engine.files += staged.map(\.data)
             let all = "read_parquet(\(staged.map(\.path).sqlList), union_by_name = true, \(Self.partitionOptions(files)))"
@@ -129,7 +131,6 @@ struct FileSource: Source {
 
     /// Puts a file into the area as Parquet. Text files are read by the same rules as in `fg insert`.
     private func stage(_ file: SourceFile, in area: String, fields: [Field]) throws -> (path: String, data: String) {
-        context.progress(0.2, "reading \(file.name)")
         // DuckDB decodes percent escapes in these folders. Those that are there already must stay as they are.
         let steps = file.partitions.map {
             "\($0.name.percentEncoded)=\($0.value.percentEncoded.replacingBytes("%25", with: "%"))"
@@ -137,13 +138,28 @@ struct FileSource: Source {
         let directory = ([area] + steps).joined(separator: "/")
         let path = "\(directory)/\(Files.randomName()).parquet"
         try Files.ensureDirectory(directory)
-        if file.format == "parquet" { return (path, try folder.stage(file, at: path)) }
+        if file.format == "parquet" {
+            let data = try folder.stage(file, at: path)
+            try Self.requireParquet(data, named: file.name)
+            return (path, data)
+        }
         let transfer = context.store.newTransfer(name: file.name)
         defer { Files.remove(transfer.path) }
         context.allow(try folder.stage(file, at: transfer.path))
         let table = try HopsInput.readTable(transfer.file, fields: fields, in: context)
         guard link(table.path, path) == 0 else { throw Files.error("read `\(file.name)`") }
         return (path, path)
+    }
+
+    /// DuckDB's own error would name the scratch path instead of the file.
+    private static func requireParquet(_ path: String, named name: String) throws {
+        let descriptor = open(path, O_RDONLY | O_CLOEXEC)
+        guard descriptor >= 0 else { throw Files.error("read `\(name)`") }
+        defer { close(descriptor) }
+        var end = [UInt8](repeating: 0, count: 4)
+        guard pread(descriptor, &end, 4, Int(Files.size(path)) - 4) == 4, end == Array("PAR1".utf8) else {
+            throw HopsError(.invalid, "`\(name)` is not a complete Parquet file", hint: "check whether it is still being written")
+        }
     }
 
     /// Converts the text columns that hold only ISO 8601 dates or times. Other spellings can be ambiguous.

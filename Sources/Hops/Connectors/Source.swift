@@ -30,6 +30,3 @@ extension Connector {
         }
     }
 }
-
-let noSelection = HopsError(
-    .invalid, "no table or query is chosen", hint: "add --table or --query; `hops connector tables` lists the tables")
