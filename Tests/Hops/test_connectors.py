@@ -25,16 +25,16 @@ class Files(HopsTest):
     def test_files_and_folders_are_tables(self):
         for zip_code in ("007", "9"):
             (self.directory / f"data/parts/zip={zip_code}").mkdir(parents=True)
-            self.write(f"data/parts/zip={zip_code}/p[0].json", '{"n": 1}')
+            self.write(f"data/parts/zip={zip_code}/p[0].json", '{"n": [1.5]}')
         self.write("data/parts/_SUCCESS.json", "")
         self.preview("--table=sales.csv", "--output=data/copy.parquet")
         self.assertRegex(self.hops("connector", "list"), r"NAME +TYPE +DESCRIPTION\n.*\nmy-data +FILE +Exports")
         self.assertEqual(self.json("connector", "test", "my-data")["status"], "ok")
         self.assertEqual(self.json("connector", "databases", "my-data"), [{"name": "parts"}])
         self.assertEqual(len(self.json("connector", "tables", "my-data")), 4)
-        self.assertEqual(self.preview("--table=parts"), [{"n": 1, "zip": "007"}, {"n": 1, "zip": "9"}])
+        self.assertEqual(self.preview("--table=parts"), [{"n": [1.5], "zip": "007"}, {"n": [1.5], "zip": "9"}])
         query = "WITH big AS (FROM 'c*.parquet' WHERE amount > 2) SELECT id, n FROM big JOIN parts USING (zip);"
-        self.assertEqual(self.preview("--query", query), [{"id": 3, "n": 1}])
+        self.assertEqual(self.preview("--query", query), [{"id": 3, "n": [1.5]}])
         self.assertIn("sales.csv", self.fails("connector", "preview", "my-data", "--table=sale.csv", code=6))
         self.fails("connector", "preview", "my-data", code=2)
         self.write("data/cut.parquet", (self.directory / "data/copy.parquet").read_bytes()[:-1])
@@ -77,6 +77,32 @@ class Files(HopsTest):
         ]:
             self.assertNotIn("private", self.fails("connector", "preview", "my-data", "--query", query))
         self.assertEqual(other.read_text(), "word\nprivate\n")
+
+
+class FilesOnAServer(HopsTest):
+    through_server = False
+
+    def test_a_project_reads_only_its_own_files(self):
+        for project in ("one", "one-more"):
+            (self.directory / "offered" / project).mkdir(parents=True)
+            self.write(f"offered/{project}/t.csv", f"owner\n{project}\n")
+        (self.directory / "offered/one/link").symlink_to(self.directory / "offered/one-more")
+        self.env |= {"HOPS_PROJECT": "one", "HOPS_FILE_ROOT": str(self.directory / "offered")}
+        # A connector that was created without the server must not open more files either.
+        self.hops("connector", "create", "file", "local", "--path=offered")
+        host = ["--host", self.serve().url]
+        self.fails("connector", "tables", "local", *host, code=5)
+        for path in ["..", "../one-more", "link", self.store, "absent"]:
+            self.fails("connector", "create", "file", "x", "--path", path, *host, code=5)
+        self.hops("connector", "create", "file", "own", "--path=.", *host)
+        self.assertEqual(self.json("connector", "preview", "own", "--table=**", *host), [{"owner": "one"}])
+        self.fails("connector", "preview", "own", "--table=link/t.csv", *host, code=6)
+
+    def test_a_server_offers_no_files_by_default_and_never_the_store(self):
+        create = ["connector", "create", "file", "x", "--path=.", "--project=store", "--host"]
+        self.assertIn("HOPS_FILE_ROOT", self.fails(*create, self.serve().url, code=5))
+        self.env["HOPS_FILE_ROOT"] = str(self.directory)
+        self.assertIn("overlaps", self.fails(*create, self.serve().url, code=5))
 
 
 class Settings(HopsTest):

@@ -40,7 +40,9 @@ struct ConnectorList: ParsableCommand {
 
     func run() throws {
         let connectors = try global.client().call(ConnectorOperations.list, Empty())
-        try global.output.list(connectors, ["NAME", "TYPE", "DESCRIPTION"]) { [$0.name, $0.type.rawValue, $0.description] }
+        try global.output.list(connectors, ["NAME", "TYPE", "DESCRIPTION"]) {
+            [$0.name, $0.type.rawValue, $0.description]
+        }
     }
 }
 

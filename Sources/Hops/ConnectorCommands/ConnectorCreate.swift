@@ -13,7 +13,8 @@ struct ConnectorCreate: ParsableCommand {
         commandName: "create", abstract: "Create a connector.",
         discussion: "Snowflake and BigQuery are not supported.",
         subcommands: [
-            CreateFile.self, CreateS3.self, CreateJDBC.self, CreatePostgres.self, CreateMySQL.self, CreateSnowflake.self,
+            CreateFile.self, CreateS3.self, CreateJDBC.self, CreatePostgres.self, CreateMySQL.self,
+            CreateSnowflake.self,
             CreateBigQuery.self,
         ])
 }
@@ -22,7 +23,9 @@ struct CreateOptions: ParsableArguments {
     @Argument(help: "Name of the connector.") var name: String
     @Option(help: .init("Description.", valueName: "text")) var description: String?
 
-    func send(_ type: Connector.Kind, _ global: GlobalOptions, _ fill: (inout CreateConnectorRequest) throws -> Void) throws {
+    func send(_ type: Connector.Kind, _ global: GlobalOptions, _ fill: (inout CreateConnectorRequest) throws -> Void)
+        throws
+    {
         var request = CreateConnectorRequest(name: name, type: type, description: description)
         try fill(&request)
         let connector = try global.client().call(ConnectorOperations.create, request)
@@ -65,7 +68,8 @@ struct CreateS3: ParsableCommand {
             let steps = parts.dropFirst() + [path].compactMap { $0 }
             (request.bucket, request.path) = (parts.first, steps.isEmpty ? nil : steps.joined(separator: "/"))
             request.region = region ?? environmentValue("AWS_REGION") ?? environmentValue("AWS_DEFAULT_REGION")
-            request.endpoint = endpoint ?? environmentValue("AWS_ENDPOINT_URL_S3") ?? environmentValue("AWS_ENDPOINT_URL")
+            request.endpoint =
+                endpoint ?? environmentValue("AWS_ENDPOINT_URL_S3") ?? environmentValue("AWS_ENDPOINT_URL")
             request.credentials = try keys.read(usesEnvironment: !anonymous)
             request.credentials?.caCertificates = try certificates.read()
         }
@@ -73,9 +77,12 @@ struct CreateS3: ParsableCommand {
 }
 
 struct DatabaseOptions: ParsableArguments {
-    @Option(name: [.long, .customLong("url")], help: .init("Such as jdbc:postgresql://HOST:PORT/DATABASE.", valueName: "url"))
+    @Option(
+        name: [.long, .customLong("url")],
+        help: .init("Such as jdbc:postgresql://HOST:PORT/DATABASE.", valueName: "url"))
     var connectionString: String?
-    @Option(help: .init("Host of the database, instead of a connection string.", valueName: "name")) var hostname: String?
+    @Option(help: .init("Host of the database, instead of a connection string.", valueName: "name")) var hostname:
+        String?
     @Option(help: .init("Port, with --hostname.", valueName: "n")) var port: UInt16?
     @Option(help: .init("Database.", valueName: "name")) var database: String?
     @Option(help: .init("User.", valueName: "name")) var user: String?
@@ -95,7 +102,8 @@ struct DatabaseOptions: ParsableArguments {
         guard let text else {
             throw HopsError(
                 .invalid, dialect == nil ? "give --connection-string" : "give either --connection-string or --hostname",
-                hint: "--hostname and --port go with `create postgresql` and `create mysql`; --host names a hops server")
+                hint: "--hostname and --port go with `create postgresql` and `create mysql`; --host names a hops server"
+            )
         }
         let address = try DatabaseAddress(parsing: text)
         guard address.dialect == dialect ?? address.dialect else {
@@ -107,7 +115,8 @@ struct DatabaseOptions: ParsableArguments {
                 + arguments.flatMap { $0.splitBytes(at: ",") }
             var credentials = Credentials()
             (credentials.password, credentials.caCertificates) = (try password.read(), try certificates.read())
-            let isGiven = address.password != nil || options.contains { $0.trimmed.lowercased().hasBytePrefix("password=") }
+            let isGiven =
+                address.password != nil || options.contains { $0.trimmed.lowercased().hasBytePrefix("password=") }
             if !isGiven, credentials.password == nil {
                 credentials.password = environmentValue(address.dialect == .mysql ? "MYSQL_PWD" : "PGPASSWORD")
             }

@@ -7,17 +7,23 @@ internal import HopsModel
 internal import HopsTerminal
 
 struct PasswordOptions: ParsableArguments {
-    @Option(help: .init("Password. Other users can see it in the process list.", valueName: "text")) var password: String?
+    @Option(help: .init("Password. Other users can see it in the process list.", valueName: "text")) var password:
+        String?
     @Option(help: .init("File that has the password, or - for standard input.", valueName: "path"))
     var passwordFile: String?
     @Option(help: .init("Environment variable that has the password.", valueName: "name")) var passwordEnv: String?
 
-    func read() throws -> String? { try secret("--password", text: password, file: passwordFile, variable: passwordEnv) }
+    func read() throws -> String? {
+        try secret("--password", text: password, file: passwordFile, variable: passwordEnv)
+    }
 }
 
 struct KeyOptions: ParsableArguments {
     @Option(help: .init("Access key ID (default: AWS_ACCESS_KEY_ID).", valueName: "id")) var accessKey: String?
-    @Option(help: .init("Secret key (default: AWS_SECRET_ACCESS_KEY). Other users can see it in the process list.", valueName: "key"))
+    @Option(
+        help: .init(
+            "Secret key (default: AWS_SECRET_ACCESS_KEY). Other users can see it in the process list.", valueName: "key"
+        ))
     var secretKey: String?
     @Option(help: .init("File that has the secret key, or - for standard input.", valueName: "path"))
     var secretKeyFile: String?
@@ -40,12 +46,15 @@ struct KeyOptions: ParsableArguments {
 }
 
 struct CertificateOption: ParsableArguments {
-    @Option(help: .init("PEM file with the CA certificates that verify the server.", valueName: "path")) var caFile: String?
+    @Option(help: .init("PEM file with the CA certificates that verify the server.", valueName: "path")) var caFile:
+        String?
 
     func read() throws -> String? {
         guard let caFile else { return nil }
         let text = try Files.text(caFile)
-        guard text.containsBytes("BEGIN CERTIFICATE") else { throw HopsError(.invalid, "`\(caFile)` has no PEM certificate") }
+        guard text.containsBytes("BEGIN CERTIFICATE") else {
+            throw HopsError(.invalid, "`\(caFile)` has no PEM certificate")
+        }
         return text
     }
 }

@@ -21,7 +21,8 @@ struct GroupCreateExternal: ParsableCommand {
     @Option(help: .init("Features and their types (default: the columns of the source).", valueName: "name:type,..."))
     var features: [String] = []
     @Option(help: .init("Feature that holds the time of a row.", valueName: "name")) var eventTime: String?
-    @Option(help: .init("Vector feature. Implies --online.", valueName: "name:dim[:metric]")) var embedding: [String] = []
+    @Option(help: .init("Vector feature. Implies --online.", valueName: "name:dim[:metric]")) var embedding: [String] =
+        []
     @Flag(help: "Copy the newest row of each key to the online store now.") var online = false
     @Option(help: .init("How long a row stays valid after its event time, such as 2h or 7d.", valueName: "duration"))
     var ttl: String?
@@ -55,7 +56,8 @@ struct GroupMaterialize: ParsableCommand {
         reply.warnings?.forEach(Output.warn)
         let group = "\(reply.featureGroup):\(reply.version)"
         try global.output.done(
-            reply, reply.commit == nil ? "\(group) is up to date" : "Materialized \(counted(reply.rows, "row")) of \(group)")
+            reply,
+            reply.commit == nil ? "\(group) is up to date" : "Materialized \(counted(reply.rows, "row")) of \(group)")
     }
 }
 
@@ -70,6 +72,7 @@ struct GroupMaterializeOnline: ParsableCommand {
         let reply = try global.client().call(MaterializeOperations.online, target.reference)
         reply.warnings?.forEach(Output.warn)
         try global.output.done(
-            reply, "Loaded \(counted(reply.rows, "key")) of \(reply.featureGroup):\(reply.version) into the online store")
+            reply,
+            "Loaded \(counted(reply.rows, "key")) of \(reply.featureGroup):\(reply.version) into the online store")
     }
 }

@@ -23,7 +23,8 @@ final class BucketFolder: Folder {
         if let accessKey = credentials.accessKey, let secretKey = credentials.secretKey {
             keys = S3Keys(accessKey: accessKey, secretKey: secretKey, sessionToken: credentials.sessionToken)
         } else if credentials.accessKey ?? credentials.secretKey ?? credentials.sessionToken != nil {
-            throw HopsError(.invalid, "S3 needs both an access key and a secret key", hint: "a public bucket needs neither")
+            throw HopsError(
+                .invalid, "S3 needs both an access key and a secret key", hint: "a public bucket needs neither")
         }
         bucket = try Bucket(
             name: connector.bucket ?? "", region: connector.region ?? "", endpoint: connector.endpoint, keys: keys,

@@ -50,7 +50,8 @@ private func create(_ request: CreateConnectorRequest, _ context: StoreContext) 
             .invalid, "invalid connector name `\(request.name)`",
             hint: "use up to 63 letters, digits, `_` and `-`, and start with a letter")
     }
-    var connector = Connector(name: Name.folded(request.name), type: request.type, description: request.description ?? "")
+    var connector = Connector(
+        name: Name.folded(request.name), type: request.type, description: request.description ?? "")
     var credentials = request.credentials ?? Credentials()
     switch request.type {
     case .file: connector.path = request.path
@@ -83,7 +84,8 @@ private func update(_ request: UpdateConnectorRequest, _ context: StoreContext) 
             .invalid, "no new credentials for the \(connector.type.rawValue) connector `\(connector.name)`",
             hint: "a JDBC connector takes --password-file; an S3 connector takes --access-key and --secret-key-file")
     }
-    credentials.caCertificates = try credentials.caCertificates ?? context.store.credentials(of: connector).caCertificates
+    credentials.caCertificates =
+        try credentials.caCertificates ?? context.store.credentials(of: connector).caCertificates
     _ = try connector.open(credentials: credentials, in: context)
     return shown(try context.store.setCredentials(credentials, of: connector))
 }

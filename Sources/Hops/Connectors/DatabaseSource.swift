@@ -14,14 +14,18 @@ struct DatabaseSource: Source {
     private let seconds: Int
     private let context: StoreContext
 
-    init(_ connector: Connector, _ credentials: Credentials, _ selection: Selection, seconds: Int, in context: StoreContext)
+    init(
+        _ connector: Connector, _ credentials: Credentials, _ selection: Selection, seconds: Int,
+        in context: StoreContext
+    )
         throws
     {
         (self.selection, self.seconds, self.context) = (selection, seconds, context)
         address = try DatabaseAddress(parsing: connector.connectionString ?? "")
         address.password = credentials.password
         // In MySQL, a schema is a database.
-        address.database = selection.database ?? (address.dialect == .mysql ? selection.schema : nil) ?? address.database
+        address.database =
+            selection.database ?? (address.dialect == .mysql ? selection.schema : nil) ?? address.database
         address.schema = selection.schema?.sqlName ?? address.schema
         let names = [selection.database, selection.schema, selection.table, credentials.password].compactMap { $0 }
         guard !names.joined().utf8.contains(0) else { throw HopsError(.invalid, "a name or password has a NUL byte") }
@@ -94,13 +98,16 @@ struct DatabaseSource: Source {
     private static func value(_ text: String, of column: Field, wanted: FeatureType?) -> String {
         if column.type == .binary { return "unhex(\(text))" }
         let wanted = wanted ?? column.type
-        if column.type == .string || wanted == .string || (column.type == .boolean && wanted != .boolean) { return text }
+        if column.type == .string || wanted == .string || (column.type == .boolean && wanted != .boolean) {
+            return text
+        }
         if column.type == .double, wanted != .double, wanted != .float {
             // The exponent keeps 1.234 from being taken for a number with a thousands separator.
             return #"regexp_replace(\#(text), '^(-?\d+\.\d+)$', '\1e0')"#
         }
         let value = column.type.isNested ? "(\(text)::JSON)::VARCHAR[]" : text
-        let message = "\("column `\(column.name)`: `".sqlText) || \(text) || \("` is not a valid \(column.type)".sqlText)"
+        let message =
+            "\("column `\(column.name)`: `".sqlText) || \(text) || \("` is not a valid \(column.type)".sqlText)"
         let cast = "TRY(CAST(\(value) AS \(column.type.sql)))"
         return "CASE WHEN \(text) IS NOT NULL THEN coalesce(\(cast), error(\(message))) END"
     }

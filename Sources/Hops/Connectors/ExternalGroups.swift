@@ -34,7 +34,8 @@ public func externalBatch(of group: FeatureGroup, limit: Int? = nil, in context:
 /// Only an online group copies its rows when it is created.
 func externalJobName(_ request: CreateExternalRequest, _ store: FeatureStore) throws -> String? {
     guard request.onlineEnabled == true || request.embeddings?.isEmpty == false else { return nil }
-    return "\(try Name.normalized(request.name, of: FeatureGroup.kind))_\(request.version ?? 1)_online_fg_materialization"
+    return
+        "\(try Name.normalized(request.name, of: FeatureGroup.kind))_\(request.version ?? 1)_online_fg_materialization"
 }
 
 func createExternalGroup(_ request: CreateExternalRequest, _ context: StoreContext) throws -> CreateExternalReply {
@@ -51,7 +52,8 @@ func createExternalGroup(_ request: CreateExternalRequest, _ context: StoreConte
         primaryKey: request.primaryKey, eventTime: request.eventTime, embeddings: request.embeddings ?? [],
         online: request.onlineEnabled ?? false, ttlSeconds: request.ttlSeconds)
     (group.type, group.description) = (.external, request.description ?? "")
-    group.source = .object([.init("connector", .text(connector.name))] + (try Value(encoding: request.source).members ?? []))
+    group.source = .object(
+        [.init("connector", .text(connector.name))] + (try Value(encoding: request.source).members ?? []))
     var warnings: [String] = []
     var batch: Batch?
     do {

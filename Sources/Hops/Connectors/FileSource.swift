@@ -25,7 +25,8 @@ struct FileSource: Source {
     func test() throws -> String { try folder.test() }
 
     func databases() throws -> [String] {
-        Set(try folder.files(prefix: "").map { $0.name.splitBytes(at: "/") }.filter { $0.count > 1 }.map { $0[0] }).sorted()
+        Set(try folder.files(prefix: "").map { $0.name.splitBytes(at: "/") }.filter { $0.count > 1 }.map { $0[0] })
+            .sorted()
     }
 
     func tables() throws -> [SourceTable] {
@@ -60,7 +61,9 @@ struct FileSource: Source {
         if let limit, limit > 0, files.count > 1 {
             let first = try run("FROM source", on: ["source": [files[0]]], fields: fields, limit: limit)
             let names = Set(first.columns.map { Name.folded($0.name) })
-            if first.rows == limit, fields.allSatisfy({ names.contains($0.name) }) { return (first.path, first.columns) }
+            if first.rows == limit, fields.allSatisfy({ names.contains($0.name) }) {
+                return (first.path, first.columns)
+            }
         }
         let result = try run("FROM source", on: ["source": files], fields: fields, limit: limit)
         return (result.path, result.columns)
@@ -93,7 +96,9 @@ struct FileSource: Source {
         var (names, defined, pending) = (Set<String>(), Set<String>(), [root])
         while let node = pending.popLast() {
             if node["type"] == .text("BASE_TABLE"), let name = node["table_name"]?.plainText { names.insert(name) }
-            for entry in node["cte_map"]?["map"]?.list ?? [] { defined.insert(entry["key"]?.plainText.lowercased() ?? "") }
+            for entry in node["cte_map"]?["map"]?.list ?? [] {
+                defined.insert(entry["key"]?.plainText.lowercased() ?? "")
+            }
             pending += node.list ?? node.members?.map(\.value) ?? []
         }
         return (names, defined)
@@ -112,7 +117,8 @@ struct FileSource: Source {
             context.progress(0.2, "reading \(name)")
             let staged = try files.map { try stage($0, in: area, fields: declared) }
             engine.files += staged.map(\.data)
-            let all = "read_parquet(\(staged.map(\.path).sqlList), union_by_name = true, \(Self.partitionOptions(files)))"
+            let all =
+                "read_parquet(\(staged.map(\.path).sqlList), union_by_name = true, \(Self.partitionOptions(files)))"
             let isText = files.allSatisfy { $0.format != "parquet" }
             let rows = isText ? try Self.withTimes(all, fields: fields, engine: engine) : "FROM \(all)"
             engine.setup += "CREATE VIEW \(name.sqlName) AS \(rows);\n"
@@ -146,9 +152,21 @@ struct FileSource: Source {
         let transfer = context.store.newTransfer(name: file.name)
         defer { Files.remove(transfer.path) }
         context.allow(try folder.stage(file, at: transfer.path))
-        let table = try HopsInput.readTable(transfer.file, fields: fields, in: context)
+        let nested = file.format?.containsBytes("json") == true ? try nestedFields(inJSON: transfer.file) : []
+        let others = nested.filter { field in !fields.contains { $0.name == field.name } }
+        let table = try HopsInput.readTable(transfer.file, fields: fields + others, in: context)
         guard link(table.path, path) == 0 else { throw Files.error("read `\(file.name)`") }
         return (path, path)
+    }
+
+    /// `readTable` infers only scalar types, so DuckDB finds those of lists and objects.
+    private func nestedFields(inJSON file: FileReference) throws -> [Field] {
+        let path = try context.path(of: file).sqlText
+        // If DuckDB cannot parse the file, `readTable` either can or reports the row.
+        let columns = try? context.engine.columns(of: "FROM read_json(\(path), hive_partitioning = false)")
+        return (columns ?? []).filter(\.type.isNested).compactMap { column in
+            (try? FeatureType(parsing: column.type.description)).map { Field(Name.folded(column.name), $0) }
+        }
     }
 
     /// DuckDB's own error would name the scratch path instead of the file.
@@ -158,7 +176,8 @@ struct FileSource: Source {
         defer { close(descriptor) }
         var end = [UInt8](repeating: 0, count: 4)
         guard pread(descriptor, &end, 4, Int(Files.size(path)) - 4) == 4, end == Array("PAR1".utf8) else {
-            throw HopsError(.invalid, "`\(name)` is not a complete Parquet file", hint: "check whether it is still being written")
+            throw HopsError(
+                .invalid, "`\(name)` is not a complete Parquet file", hint: "check whether it is still being written")
         }
     }
 

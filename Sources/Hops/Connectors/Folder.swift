@@ -30,7 +30,9 @@ struct SourceFile {
 
     /// The `name=value` folders in the name.
     var partitions: [(name: String, value: String)] {
-        name.splitBytes(at: "/").dropLast().map { $0.splitBytes(at: "=") }.filter { $0.count == 2 }.map { ($0[0], $0[1]) }
+        name.splitBytes(at: "/").dropLast().map { $0.splitBytes(at: "=") }.filter { $0.count == 2 }.map {
+            ($0[0], $0[1])
+        }
     }
 }
 
@@ -44,8 +46,8 @@ extension Folder {
         let listed = try all(prefix: literal)
         let folder = name.isEmpty || name.hasByteSuffix("/") ? name : name + "/"
         // The files of such a table also hold its deleted rows.
-        for marker in ["_delta_log/", ".hoodie/"] where listed.contains(where: { $0.name.hasBytePrefix(folder + marker) })
-        {
+        for marker in ["_delta_log/", ".hoodie/"]
+        where listed.contains(where: { $0.name.hasBytePrefix(folder + marker) }) {
             throw HopsError(
                 .invalid, "`\(name)` is a Delta Lake or Hudi table, which hops cannot read",
                 hint: "export it as plain Parquet files")
@@ -57,7 +59,8 @@ extension Folder {
             files.filter { fnmatch(name, $0.name, name.containsBytes("**") ? 0 : FNM_PATHNAME) == 0 },
         ]
         guard byStem.count < 2 else {
-            throw HopsError(.invalid, "several files are named `\(name)`", hint: "add the extension, as in `\(byStem[0].name)`")
+            throw HopsError(
+                .invalid, "several files are named `\(name)`", hint: "add the extension, as in `\(byStem[0].name)`")
         }
         return choices.first { !$0.isEmpty } ?? []
     }
@@ -70,7 +73,8 @@ extension Folder {
         var files: [SourceFile] = []
         try list(prefix: prefix) { file in
             guard files.count < 100_000 else {
-                throw HopsError(.invalid, "`\(location)` has more than 100000 files", hint: "choose a folder with --database")
+                throw HopsError(
+                    .invalid, "`\(location)` has more than 100000 files", hint: "choose a folder with --database")
             }
             files.append(file)
         }

@@ -14,7 +14,9 @@ struct LocalFolder: Folder {
     private let onlyFile: String?
 
     init(_ path: String, in store: FeatureStore) throws {
-        guard !path.isEmpty, !path.utf8.contains(0) else { throw HopsError(.invalid, "a file connector needs a --path") }
+        guard !path.isEmpty, !path.utf8.contains(0) else {
+            throw HopsError(.invalid, "a file connector needs a --path")
+        }
         let resolved: String
         boundary = store.isLocal ? nil : try Self.boundary(of: store)
         if let boundary {
@@ -64,7 +66,8 @@ struct LocalFolder: Folder {
     }
 
     private static func boundary(of store: FeatureStore) throws -> String {
-        let hint = "use an s3 connector, or start the server with HOPS_FILE_ROOT=DIR and put files in DIR/\(store.project)"
+        let hint =
+            "use an s3 connector, or start the server with HOPS_FILE_ROOT=DIR and put files in DIR/\(store.project)"
         guard let root = environmentValue("HOPS_FILE_ROOT"), let area = try? Files.resolve("\(root)/\(store.project)")
         else { throw HopsError(.denied, "the server offers no files to project `\(store.project)`", hint: hint) }
         let isDefault = store.project == FeatureStore.defaultProject

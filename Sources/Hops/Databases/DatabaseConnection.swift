@@ -33,7 +33,9 @@ extension DatabaseConnection {
 
     /// Runs a query for the schema, name and type of tables.
     public func tables(in query: String) throws -> [(schema: String, name: String, isView: Bool)] {
-        try rows(query).filter { $0.count == 3 }.map { ($0[0] ?? "", $0[1] ?? "", $0[2]?.containsBytes("VIEW") == true) }
+        try rows(query).filter { $0.count == 3 }.map {
+            ($0[0] ?? "", $0[1] ?? "", $0[2]?.containsBytes("VIEW") == true)
+        }
     }
 }
 

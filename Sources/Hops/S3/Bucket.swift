@@ -14,7 +14,9 @@ public struct Bucket: Sendable {
         public var bytes: Int64
         public var tag: String
 
-        public init(key: String, bytes: Int64 = 0, tag: String = "") { (self.key, self.bytes, self.tag) = (key, bytes, tag) }
+        public init(key: String, bytes: Int64 = 0, tag: String = "") {
+            (self.key, self.bytes, self.tag) = (key, bytes, tag)
+        }
     }
 
     private static let client = HTTPClient(userAgent: "hops", proxies: .environment())

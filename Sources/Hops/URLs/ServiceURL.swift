@@ -36,7 +36,9 @@ public struct ServiceURL: Sendable {
         let login = cut(pieces.joined(separator: "@"), at: ":")
         var (rawHost, rawPort) = cut(address, at: ":")
         if address.hasBytePrefix("["), case (let inside, let after?) = cut(String(address.dropFirst()), at: "]") {
-            (rawHost, rawPort) = (inside, after.isEmpty ? nil : after.hasBytePrefix(":") ? cut(after, at: ":").tail : "")
+            (rawHost, rawPort) = (
+                inside, after.isEmpty ? nil : after.hasBytePrefix(":") ? cut(after, at: ":").tail : ""
+            )
         }
         guard !rawHost.isEmpty, rawHost.utf8.allSatisfy({ $0.isUnreservedInURL || $0 == UInt8(ascii: ":") }) else {
             throw invalid("it needs exactly one host name or IP address")

@@ -168,6 +168,7 @@ public final class ValkeyOnlineStore: OnlineStore {
         guard bytes.count > ValkeyScripts.headerBytes, let time = number(at: 0), let sequence = number(at: 20) else {
             throw HopsError(.failed, "Valkey has a row that hops did not write", hint: "delete the group's hash")
         }
-        return OnlineRow(key: key, eventTime: time, sequence: sequence, json: Array(bytes[ValkeyScripts.headerBytes...]))
+        return OnlineRow(
+            key: key, eventTime: time, sequence: sequence, json: Array(bytes[ValkeyScripts.headerBytes...]))
     }
 }
