@@ -7,7 +7,9 @@ import time
 
 class OnlineContract:
     def create(self, *options, features="id:string,at:bigint,v:string"):
-        self.hops("fg", "create", "g", "--primary-key=id", "--event-time=at", "--online", "--features", features, *options)
+        self.hops(
+            "fg", "create", "g", "--primary-key=id", "--event-time=at", "--online", "--features", features, *options
+        )
         self.hops("fv", "create", "view", "--feature-group=g")
 
     def get(self, *keys):

@@ -8,7 +8,7 @@ import os
 import servers
 from support import HopsTest, wait_until
 
-TEXT = 'a\'"\\,\nü😀'
+TEXT = "a'\"\\,\nü😀"
 
 
 class DatabaseContract:
@@ -53,7 +53,9 @@ class DatabaseContract:
     def test_given_features_convert_the_columns(self):
         query = "SELECT id, 1.234 AS price, 1.50 AS label, active, name FROM users WHERE id = 1"
         features = "id:string,price:decimal(5,3),label:string,active:boolean"
-        self.hops("fg", "create-external", "g", "--connector=db", "--query", query, "--primary-key=id", "--features", features)
+        self.hops(
+            "fg", "create-external", "g", "--connector=db", "--query", query, "--primary-key=id", "--features", features
+        )
         self.assertEqual(self.rows("g"), [{"id": "1", "price": 1.234, "label": "1.50", "active": True}])
 
     def test_the_database_receives_the_limit(self):
@@ -63,7 +65,9 @@ class DatabaseContract:
 
     def test_memory_does_not_grow_with_the_rows(self):
         query = f"SELECT id, repeat('x', 2000) AS padding FROM ({self.series(200000)}) AS numbers"
-        self.hops("fg", "create-external", "g", "--connector=db", "--query", query, "--primary-key=id", "--features=id:int")
+        self.hops(
+            "fg", "create-external", "g", "--connector=db", "--query", query, "--primary-key=id", "--features=id:int"
+        )
         process = self.start("fg", "materialize", "g", "--json")
         peaks = []
 
@@ -79,7 +83,13 @@ class DatabaseContract:
         self.assertLess(max(peaks), 150_000)
 
     def test_queries_cannot_write(self):
-        for query in ["DELETE FROM users", "DROP TABLE users", "SELECT 1; DELETE FROM users", "SELECT wipe()", *self.writes]:
+        for query in [
+            "DELETE FROM users",
+            "DROP TABLE users",
+            "SELECT 1; DELETE FROM users",
+            "SELECT wipe()",
+            *self.writes,
+        ]:
             with self.subTest(query):
                 self.fails("connector", "preview", "db", "--query", query, code=2)
         self.assertEqual(self.server.sql("SELECT count(*) FROM users"), "3")
@@ -96,7 +106,9 @@ class DatabaseContract:
 
     def test_the_password_of_the_reading_process_is_not_used(self):
         self.hops("connector", "create", "jdbc", "bare", "--url", self.url, "--user=app")
-        self.fails("connector", "test", "bare", env={"PGPASSWORD": servers.PASSWORD, "MYSQL_PWD": servers.PASSWORD}, code=4)
+        self.fails(
+            "connector", "test", "bare", env={"PGPASSWORD": servers.PASSWORD, "MYSQL_PWD": servers.PASSWORD}, code=4
+        )
 
     def test_certificates_are_verified(self):
         self.create("trusted", self.url, "--ca-file", self.server.ca)

@@ -44,7 +44,9 @@ class Files(HopsTest):
         group = self.external("sales", "--table=sales", "--event-time=at")
         self.assertEqual([f["type"] for f in group["features"]], ["bigint", "timestamp", "string", "double"])
         self.write("data/sales.csv", SALES + "3,2024-01-03,9,4\n")
-        self.assertEqual([(r["zip"], r["amount"]) for r in self.rows("sales")], [("007", 1.5), ("0150", 2.25), ("9", 4)])
+        self.assertEqual(
+            [(r["zip"], r["amount"]) for r in self.rows("sales")], [("007", 1.5), ("0150", 2.25), ("9", 4)]
+        )
         statistics = self.json("fg", "stats", "sales", "--features=amount")["featureDescriptiveStatistics"]
         self.assertEqual(statistics[0]["max"], 4)
         self.hops("fg", "create", "visits", "--primary-key=id", "--event-time=t", "--features=id:bigint,t:timestamp")

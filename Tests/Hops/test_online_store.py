@@ -9,7 +9,9 @@ from support import HopsTest
 
 class SQLite(online_contract.OnlineContract, HopsTest):
     def test_materialize_keeps_online_only_values_exact(self):
-        self.create(features="id:string,at:timestamp,v:decimal(38,10),b:binary,f:float,l:array<string>,s:struct<x:double>")
+        self.create(
+            features="id:string,at:timestamp,v:decimal(38,10),b:binary,f:float,l:array<string>,s:struct<x:double>"
+        )
         row = {"id": "a", "at": "2024-01-31 08:00:00.000001", "v": "1234567890123456789012345678.0123456789"}
         row |= {"b": "a\\x00\\xFF", "f": "NaN", "l": ["x,'\"", None], "s": {"x": 0.1}}
         self.insert("g", [row], "--online-only")
@@ -17,7 +19,9 @@ class SQLite(online_contract.OnlineContract, HopsTest):
         self.assertEqual(self.rows("g"), [])
         self.hops("fg", "materialize", "g")
         self.insert("g", [row | {"id": "b"}])
-        materialized, inserted = (line.rstrip(",")[12:] for line in self.hops("fg", "preview", "g", "--json").split("\n")[1:3])
+        materialized, inserted = (
+            line.rstrip(",")[12:] for line in self.hops("fg", "preview", "g", "--json").split("\n")[1:3]
+        )
         self.assertEqual(materialized, inserted)
         self.assertIn(row["v"], materialized)
 
