@@ -50,7 +50,7 @@ class ThreeNodeTest(ClusterTest, test_tutorial.TutorialSteps):
     def node_states(self):
         # There is no answer while the cluster elects a leader.
         output = wait_until(lambda: self.hivemind("node", "ls", "-o", "json", check=False), "a node answers", 120)
-        return {node["name"]: node["status"] for node in json.loads(output)["items"]}
+        return {node["name"]: node["state"] for node in json.loads(output)["items"]}
 
     def test_the_model_answers_on_three_nodes_and_after_the_loss_of_one(self):
         del self.env["HOPS_STORE"]
