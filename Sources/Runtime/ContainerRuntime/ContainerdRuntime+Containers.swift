@@ -97,13 +97,12 @@ extension ContainerdRuntime {
                     isKept: container.service.restart != .no)
                 create.terminal = mode == .terminal
             }
-            let pid = try await client.unary.tasks.create(create).pid
+            let pid = try await uninterrupted { [client, create] in try await client.unary.tasks.create(create).pid }
             nfs.hold(exports, for: container.id)
             var start = Containerd_Services_Tasks_V1_StartRequest()
             start.containerID = container.id.raw
-            try Task.checkCancellation()
             // Whoever gives up now has to hear that it began: what is to run once would run again elsewhere.
-            try await Task.detached { [self, start] in _ = try await client.unary.tasks.start(start) }.value
+            try await uninterrupted { [client, start] in _ = try await client.unary.tasks.start(start) }
             let startedAt = Self.now()
             try await runPostStart(of: container)
             return StartedContainer(pid: Int32(bitPattern: pid), startedAt: startedAt, readiness: readiness)
@@ -183,7 +182,9 @@ extension ContainerdRuntime {
         // No record names it between two containers.
         request.labels = ["containerd.io/gc.root": Self.now().description, ContainerLabel.task: task.raw]
         do {
-            return try await client.unary.snapshots.prepare(request).mounts
+            return try await uninterrupted { [client, request] in
+                try await client.unary.snapshots.prepare(request).mounts
+            }
         } catch let error as RPCError where error.code == .alreadyExists {
             var known = Containerd_Services_Snapshots_V1_MountsRequest()
             known.snapshotter = configuration.snapshotter
@@ -239,7 +240,7 @@ extension ContainerdRuntime {
         request.container.runtime.options.value = try options.serializedData()
         request.container.spec.typeURL = "types.containerd.io/opencontainers/runtime-spec/1/Spec"
         request.container.spec.value = try encoder.encode(document)
-        _ = try await client.unary.containers.create(request)
+        try await uninterrupted { [client, request] in _ = try await client.unary.containers.create(request) }
     }
 
     private func deliverFiles(of container: ContainerSpec, for user: OCIDocument.User) async throws {

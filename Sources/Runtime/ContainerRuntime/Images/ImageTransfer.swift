@@ -262,7 +262,7 @@ extension ImageStore {
         request.labels = ["containerd.io/gc.expire": expiry.description]
         let call = request
         let lease = try await explaining("create a containerd lease for an image") {
-            try await client.unary.leases.create(call).lease.id
+            try await uninterrupted { [client] in try await client.unary.leases.create(call).lease.id }
         }
         var delete = Containerd_Services_Leases_V1_DeleteRequest()
         delete.id = lease

@@ -87,7 +87,7 @@ struct Unpacker: Sendable {
         prepare.parent = parent
         let call = prepare
         let mounts = try await explaining("prepare a snapshot of \(image)") {
-            try await client.unary.snapshots.prepare(call).mounts
+            try await uninterrupted { [client] in try await client.unary.snapshots.prepare(call).mounts }
         }
         do {
             var request = Containerd_Services_Diff_V1_ApplyRequest()
@@ -129,7 +129,7 @@ struct Unpacker: Sendable {
         prepare.key = "sync-\(UInt64.random(in: 0 ... .max))"
         let call = prepare
         let mounts = try await explaining("prepare a snapshot for \(image)") {
-            try await client.unary.snapshots.prepare(call).mounts
+            try await uninterrupted { [client] in try await client.unary.snapshots.prepare(call).mounts }
         }
         do { try await Self.sync(mounts) } catch {
             await remove(prepare.key)

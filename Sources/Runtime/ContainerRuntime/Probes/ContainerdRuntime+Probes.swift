@@ -113,7 +113,7 @@ extension ContainerdRuntime {
         exec.stderr = output.path
         exec.spec.typeURL = "types.containerd.io/opencontainers/runtime-spec/1/Process"
         exec.spec.value = try JSONEncoder().encode(process)
-        _ = try await client.unary.tasks.exec(exec)
+        try await uninterrupted { [client, exec] in _ = try await client.unary.tasks.exec(exec) }
         let code = await Result.of { [self] in try await exitCode(of: name, in: container, within: limit) }
         output.end()
         let said = await reader.value
@@ -145,7 +145,9 @@ extension ContainerdRuntime {
         var pid: pid_t = 0
         var failure: (any Error)?
         do {
-            pid = pid_t(bitPattern: try await client.unary.tasks.start(start).pid)
+            pid = try await uninterrupted { [client, start] in
+                pid_t(bitPattern: try await client.unary.tasks.start(start).pid)
+            }
             var wait = Containerd_Services_Tasks_V1_WaitRequest()
             wait.containerID = container.raw
             wait.execID = exec
