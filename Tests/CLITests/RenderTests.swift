@@ -87,7 +87,7 @@ struct RenderTests {
         try expectGolden(result.transcript, "output/\(String(name)).txt")
     }
 
-    @Test func `a terminal gets colours, narrow last columns and next commands, NO_COLOR takes the colours`()
+    @Test func `a terminal gets colours, wrapped last columns and next commands, NO_COLOR takes the colours`()
         async throws
     {
         let long = Sample.task(
@@ -96,11 +96,11 @@ struct RenderTests {
         let daemon = FakeDaemon().on("GET /v1/tasks", .ok(Sample.list(Sample.task("kaaaaaaaaaaa"), long)))
         let colored = await hivemind("ps", daemon: daemon, options: .init(isTTY: true))
         #expect(colored.out.contains("\u{1B}[32mrunning\u{1B}[0m"))
-        #expect(colored.err.contains("hivemind app logs web --task kaaaaaaaaaaa"))
+        #expect(colored.err.contains("hivemind app logs web --task kccccccccccc"))
         let plain = await hivemind("ps", daemon: daemon, options: .init(isTTY: true, environment: ["NO_COLOR": "1"]))
         #expect(!plain.out.contains("\u{1B}"))
         #expect(plain.out.split(separator: "\n").allSatisfy { $0.count <= 100 })
-        #expect(plain.out.contains("…"))
+        #expect(plain.out.split(separator: "long").count == 13, "nothing is cut: \(plain.out)")
         let piped = await hivemind("ps", daemon: daemon)
         #expect(!piped.out.contains("\u{1B}") && !piped.out.contains("…") && piped.err.isEmpty)
     }
@@ -109,7 +109,7 @@ struct RenderTests {
         var block = Block()
         let silent = RuntimeInfo(kind: "containerd", version: "", address: "/c.sock", isReady: false, conditions: [])
         StatusCommand.add(silent, to: &block)
-        #expect(block.rendered(.plain) == "runtime:  containerd, not ready\nsocket:   /c.sock\n")
+        #expect(block.rendered(.plain) == "runtime:   containerd, not ready\nendpoint:  /c.sock\n")
     }
 
     @Test func `JSON is the answer byte for byte but for white space`() {

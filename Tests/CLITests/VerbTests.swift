@@ -153,7 +153,7 @@ struct VerbTests {
         let terminal = FakeTerminal.Options(isTTY: true)
         let all = await hivemind("ps", daemon: daemon, options: terminal)
         for shown in [all, await hivemind("ps", "web", daemon: daemon, options: terminal)] {
-            let line = shown.out.split(separator: "\n").last ?? ""
+            let line = shown.out.split(separator: "\n").suffix(2).joined()
             for text in ["2 not placed", "pending", "node `alpha`: lacks"] {
                 #expect(line.contains(text), "\(shown)")
             }

@@ -231,6 +231,12 @@ package struct RolloutOutcome: Sendable {
 
     private func showLog(of task: TaskID?) async {
         guard let task else { return }
+        let known = try? await client.call(TaskAPI.list, query: [("app", app), ("all", "true")]).value.items
+        let name: String =
+            known?.first { $0.id == task }.map {
+                AppLogLine.name(app: $0.app, service: $0.service, replica: $0.replica, task: task)
+            } ?? task.raw
+        let failed: String = name == task.raw ? "task \(task) of app `\(app)`" : "task \(name) (\(task))"
         var lines: [String] = []
         do {
             try await client.logs(
@@ -240,10 +246,10 @@ package struct RolloutOutcome: Sendable {
             // A task that never had a container has no log.
         } catch {
             let text = (error as? CLIError)?.message ?? "\(error)"
-            return terminal.note("cannot read the log of failed task \(task) of app `\(app)`: \(text)")
+            return terminal.note("cannot read the log of failed \(failed): \(text)")
         }
-        if lines.isEmpty { return terminal.note("failed task \(task) of app `\(app)` wrote no log") }
-        terminal.note("last log lines of failed task \(task) of app `\(app)`:")
+        if lines.isEmpty { return terminal.note("failed \(failed) wrote no log") }
+        terminal.note("last log lines of failed \(failed):")
         for line in lines.suffix(Self.tailLines) { terminal.note(line) }
     }
 }

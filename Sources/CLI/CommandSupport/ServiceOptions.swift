@@ -12,7 +12,7 @@ package struct ServiceOptions: ParsableArguments {
     package var image: String?
 
     // Optional, without defaults: an update changes only what was given.
-    @Option(help: ArgumentHelp("Number of replicas, 0 to 1000 (default 1).", valueName: "n"))
+    @Option(help: ArgumentHelp("Number of replicas, 0 to 1000 (default: 1).", valueName: "n"))
     package var replicas: Int?
 
     @Option(
@@ -54,7 +54,7 @@ package struct ServiceOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Mount a secret as an in-memory file (default /run/secrets/NAME), or set an environment variable with "
+            "Mount a secret as an in-memory file (default: /run/secrets/NAME), or set an environment variable with "
                 + "NAME:env:VARIABLE; repeatable.",
             valueName: "name[:target]"))
     package var secret: [String] = []
@@ -92,7 +92,7 @@ package struct ServiceOptions: ParsableArguments {
     @Option(help: ArgumentHelp("Maximum number of replicas per node.", valueName: "n"))
     var maxPerNode: Int?
 
-    @Option(help: ArgumentHelp("Maximum number of processes and threads (default 4096).", valueName: "n"))
+    @Option(help: ArgumentHelp("Maximum number of processes and threads (default: 4096).", valueName: "n"))
     var pids: Int64?
 
     @Option(
@@ -149,7 +149,7 @@ package struct ServiceOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Time to wait for the container to stop before killing it (default 10s).", valueName: "duration"))
+            "Time to wait for the container to stop before killing it (default: 10s).", valueName: "duration"))
     var stopTimeout: String?
 
     @Option(

@@ -7,7 +7,7 @@ package struct WaitOptions: ParsableArguments {
     @Flag(name: .customLong("no-wait"), help: "Return immediately instead of waiting for completion.")
     package var isNotWaiting = false
 
-    @Option(help: ArgumentHelp("Stop waiting after this time (default 5m).", valueName: "duration"))
+    @Option(help: ArgumentHelp("Stop waiting after this time (default: 5m).", valueName: "duration"))
     package var timeout: String?
 
     package init() {}

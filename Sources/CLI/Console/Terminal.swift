@@ -144,7 +144,9 @@ package struct Terminal: Sendable {
 
     package func print(_ text: String) { write(Array("\(text)\n".utf8)) }
     /// Everything that is not data.
-    package func note(_ text: String) { writeError(Array("\(text)\n".utf8)) }
+    package func note(_ text: String) {
+        writeError(Array("\(isErrorTTY ? text.foldedMessage(to: width) : text)\n".utf8))
+    }
 
     /// As the caller sees it (`PWD` may name a link), else as the kernel does.
     package var workingDirectory: String {

@@ -79,7 +79,11 @@ package struct PsCommand: AsyncParsableCommand {
         guard let first = tasks.value.items.first else {
             return output.next(all ? "app ls" : "ps --all", afterReading: true)
         }
-        output.next("app logs \(first.app) --task \(first.id)", afterReading: true)
+        let failed = tasks.value.items.filter { task in
+            task.state == "failed" || task.reason.map { [.crashLoop, .exited, .outOfMemory].contains($0.code) } == true
+        }
+        let task = failed.max { $0.createdAt < $1.createdAt } ?? tasks.value.items.first(where: \.ready) ?? first
+        output.next("app logs \(task.app) --task \(task.id)", afterReading: true)
     }
 
     /// What `-o json` shows of several, or of a part of an app.

@@ -16,14 +16,14 @@ package struct DaemonCommand: DaemonVerb {
             """)
 
     @Option(
-        help: ArgumentHelp("Directory for state, volumes and logs (default /var/lib/hivemind).", valueName: "dir"),
+        help: ArgumentHelp("Directory for state, volumes and logs (default: /var/lib/hivemind).", valueName: "dir"),
         completion: .directory)
     package var dataDir: String?
-    @Option(help: ArgumentHelp("Path of the API socket (default /run/hivemind/hivemind.sock).", valueName: "path"))
+    @Option(help: ArgumentHelp("Path of the API socket (default: /run/hivemind/hivemind.sock).", valueName: "path"))
     package var socket: String?
     @Option(
         help: ArgumentHelp(
-            "Also serve the API on this address, with TLS and token authentication (default port 4483; in a cluster, "
+            "Also serve the API on this address, with TLS and token authentication (default port: 4483; in a cluster, "
                 + "the default is the node's address).",
             valueName: "address[:port]"))
     package var listen: String?
@@ -31,7 +31,7 @@ package struct DaemonCommand: DaemonVerb {
         help: ArgumentHelp(
             "Socket of an existing containerd (default: start a private containerd).", valueName: "address"))
     package var containerd: String?
-    @Option(help: ArgumentHelp("Container runtime: containerd or simulated (default containerd).", valueName: "kind"))
+    @Option(help: ArgumentHelp("Container runtime: containerd or simulated (default: containerd).", valueName: "kind"))
     package var runtime: String?
     @Option(
         help: ArgumentHelp("JSON file with the cluster's members and this node's certificate.", valueName: "file"))
@@ -40,39 +40,39 @@ package struct DaemonCommand: DaemonVerb {
     package var nodeName: String?
     @Option(
         help: ArgumentHelp(
-            "Log level: trace, debug, info, notice, warning, error or critical (default info).", valueName: "level")
+            "Log level: trace, debug, info, notice, warning, error or critical (default: info).", valueName: "level")
     )
     package var logLevel: String?
     @Option(
         help: ArgumentHelp(
-            "Interval between checks that all members have the same state (default 10m).", valueName: "time"))
+            "Interval between checks that all members have the same state (default: 10m).", valueName: "time"))
     package var compareInterval: String?
     @Option(
         help: ArgumentHelp(
-            "Interval between saved snapshots of the cluster state, or off (default 24h; the last seven are kept).",
+            "Interval between saved snapshots of the cluster state, or off (default: 24h; the last seven are kept).",
             valueName: "time"))
     package var snapshotInterval: String?
     @Option(
         help: ArgumentHelp(
-            "Time that a new release's tasks must stay healthy before the release succeeds (default 10s).",
+            "Time that a new release's tasks must stay healthy before the release succeeds (default: 10s).",
             valueName: "time"))
     package var minHealthy: String?
     @Option(
         help: ArgumentHelp(
-            "Address range for containers (default 10.210.0.0/16). It can change only while the node is standalone "
+            "Address range for containers (default: 10.210.0.0/16). It can change only while the node is standalone "
                 + "and has no apps.",
             valueName: "cidr"))
     package var containerSubnet: String?
     @Option(
         help: ArgumentHelp(
-            "Address range for services' virtual IPs (default 10.211.0.0/16). It can change only while the node is "
+            "Address range for services' virtual IPs (default: 10.211.0.0/16). It can change only while the node is "
                 + "standalone and has no apps.",
             valueName: "cidr"))
     package var virtualSubnet: String?
     @Flag(help: "Also assign IPv6 addresses to containers and services. Set this on every node.")
     package var ipv6 = false
     @Option(
-        help: ArgumentHelp("HTTP and HTTPS ports for web routes (default 80,443).", valueName: "port,port"))
+        help: ArgumentHelp("HTTP and HTTPS ports for web routes (default: 80,443).", valueName: "port,port"))
     package var webPorts: String?
     @Flag(help: "Prevent processes in all containers on this node from gaining privileges, for example through sudo.")
     package var noNewPrivileges = false
@@ -94,7 +94,7 @@ package struct DaemonCommand: DaemonVerb {
     package var registryMirror: [String] = []
     @Option(
         help: ArgumentHelp(
-            "YAML configuration file (default /etc/hivemind/daemon.yaml, if it exists).", valueName: "file"))
+            "YAML configuration file (default: /etc/hivemind/daemon.yaml, if it exists).", valueName: "file"))
     package var config: String?
 
     package init() {}

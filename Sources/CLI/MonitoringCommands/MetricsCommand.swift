@@ -33,7 +33,8 @@ package struct MetricsCommand: AsyncParsableCommand {
             "Metrics to show (default: CPU, memory, network, requests and connections).", valueName: "names"))
     package var name: String?
     @Option(
-        help: ArgumentHelp("Show metrics since this time: 10m, 7d or an RFC 3339 time (default 1h).", valueName: "time")
+        help: ArgumentHelp(
+            "Show metrics since this time: 10m, 7d or an RFC 3339 time (default: 1h).", valueName: "time")
     )
     package var since: String?
     @Flag(name: [.customShort("a"), .long], help: "Include tasks that have exited.")

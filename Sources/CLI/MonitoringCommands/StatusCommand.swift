@@ -47,15 +47,24 @@ package struct StatusCommand: AsyncParsableCommand {
             block.add("hint", obstacles.first { $0.message == condition }?.hint)
         }
         try output.show(json: view.body, names: [status.node]) { block.rendered($0) }
+        // A token that may not list nodes still gets the status.
+        if !output.format.isForPrograms, let nodes = try? await client.call(NodeAPI.list, query: Self.localRead) {
+            for node in nodes.value.items.filter({ $0.state == "down" }).prefix(10) {
+                output.note("warning: node `\(node.name)` is down; see `hivemind why node \(node.name)`")
+            }
+        }
         output.next(status.apps == 0 ? "app deploy NAME --image IMAGE" : "app ls", afterReading: true)
     }
+
+    /// `status` must answer without a leader.
+    private static let localRead: [(String, String?)] = [("consistency", "local")]
 
     package static func add(_ runtime: RuntimeInfo, to block: inout Block) {
         let state = runtime.isReady ? "ready" : "not ready"
         // It says its version once it answers.
         let program = runtime.version.isEmpty ? runtime.kind : "\(runtime.kind) \(runtime.version)"
         block.add("runtime", "\(program), \(state)", runtime.isReady ? .good : .bad)
-        block.add("socket", runtime.address)
+        block.add("endpoint", runtime.address)
         for condition in runtime.conditions { block.add("condition", condition, .busy) }
     }
 }

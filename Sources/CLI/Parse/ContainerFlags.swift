@@ -30,7 +30,7 @@ package struct ContainerFlags: ParsableArguments {
         help: ArgumentHelp("DNS resolver option, such as ndots:2; repeatable.", valueName: "option"))
     package var dnsOption: [String] = []
 
-    @Option(help: ArgumentHelp("Maximum size of each container's log (default 30m).", valueName: "size"))
+    @Option(help: ArgumentHelp("Maximum size of each container's log (default: 30m).", valueName: "size"))
     package var logSize: String?
 
     /// Docker's way to say the same.

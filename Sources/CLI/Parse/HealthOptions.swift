@@ -20,20 +20,20 @@ package struct HealthOptions: ParsableArguments {
     @Option(help: ArgumentHelp("Health check by TCP connection to this port.", valueName: "port"))
     var healthTcp: UInt16?
 
-    @Option(help: ArgumentHelp("Time between health checks (default 10s).", valueName: "duration"))
+    @Option(help: ArgumentHelp("Time between health checks (default: 10s).", valueName: "duration"))
     var healthInterval: String?
 
-    @Option(help: ArgumentHelp("Timeout of one health check (default 5s).", valueName: "duration"))
+    @Option(help: ArgumentHelp("Timeout of one health check (default: 5s).", valueName: "duration"))
     var healthTimeout: String?
 
     @Option(
         help: ArgumentHelp(
-            "Consecutive failed health checks before the container is replaced (default 3).", valueName: "n"))
+            "Consecutive failed health checks before the container is replaced (default: 3).", valueName: "n"))
     var healthRetries: Int?
 
     @Option(
         help: ArgumentHelp(
-            "Time for a new container to become healthy (default 1m, or 0s if an interval or retries are set).",
+            "Time for a new container to become healthy (default: 1m, or 0s if an interval or retries are set).",
             valueName: "duration"))
     var healthStartPeriod: String?
 

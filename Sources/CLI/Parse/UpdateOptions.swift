@@ -12,35 +12,35 @@ package struct UpdateOptions: ParsableArguments {
             valueName: "10%|n"))
     package var canary: String?
 
-    @Option(help: ArgumentHelp("Number of replicas to replace at a time, 0 for all (default 1).", valueName: "n"))
+    @Option(help: ArgumentHelp("Number of replicas to replace at a time, 0 for all (default: 1).", valueName: "n"))
     var updateParallelism: Int?
 
     @Option(
         help: ArgumentHelp(
-            "Delay between updating one batch of replicas and the next (default 0s).", valueName: "duration"))
+            "Delay between updating one batch of replicas and the next (default: 0s).", valueName: "duration"))
     var updateDelay: String?
 
     @Option(
         help: ArgumentHelp(
-            "Update order: start-first or stop-first (default start-first, but stop-first for a service that writes "
+            "Update order: start-first or stop-first (default: start-first, but stop-first for a service that writes "
                 + "to a volume or uses a host port or device).",
             valueName: "order"))
     var updateOrder: UpdateRules.Order?
 
     @Option(
         help: ArgumentHelp(
-            "Action when a new task fails: rollback, pause or continue (default rollback).", valueName: "action"))
+            "Action when a new task fails: rollback, pause or continue (default: rollback).", valueName: "action"))
     var updateFailureAction: UpdateRules.FailureAction?
 
     @Option(
         help: ArgumentHelp(
-            "Time that a new task must run without failing before the rollout continues (default 1500ms).",
+            "Time that a new task must run without failing before the rollout continues (default: 1500ms).",
             valueName: "duration"))
     var updateMonitor: String?
 
     @Option(
         help: ArgumentHelp(
-            "Fraction of replicas that may fail before the rollout counts as failed (default 0).", valueName: "0.1"))
+            "Fraction of replicas that may fail before the rollout counts as failed (default: 0).", valueName: "0.1"))
     var updateMaxFailureRatio: Double?
 
     @Option(
@@ -52,7 +52,7 @@ package struct UpdateOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Time to keep the old tasks running after a blue-green switch, for instant rollback (default 5m).",
+            "Time to keep the old tasks running after a blue-green switch, for instant rollback (default: 5m).",
             valueName: "duration"))
     var keepOld: String?
 
@@ -63,7 +63,7 @@ package struct UpdateOptions: ParsableArguments {
             valueName: "command"))
     package var beforeRelease: String?
 
-    @Option(help: ArgumentHelp("Timeout of the --before-release command (default 10m).", valueName: "duration"))
+    @Option(help: ArgumentHelp("Timeout of the --before-release command (default: 10m).", valueName: "duration"))
     var beforeReleaseTimeout: String?
 
     package init() {}

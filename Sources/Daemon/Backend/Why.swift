@@ -49,7 +49,7 @@ extension NodeBackend {
             let incidents = try state.incidents()
             let loops = picture.tasks.compactMap { CrashLoop($0, in: picture, now: now) }
             let looping = Set(loops.map(\.task.id))
-            var faults = WhyCauses()
+            var faults = WhyCauses(canRollBack: app.release > 1 && app.rollout?.state == .succeeded)
             // The items that `faults` covers.
             var grouped: Set<WhyView.Item> = []
             var items: [WhyView.Item] = try WhyApp.stopped(picture, state)
@@ -110,6 +110,7 @@ extension NodeBackend {
         }
         items += WhyApp.domains(try await webRoutes(namespace: key.namespace).items, of: key)
         causes += WhyView.Cause.grouped(items.filter { !grouped.contains($0) })
+        causes += try await downNodes(with: key)
         items = looping + items
         if let rollout = app.rollout, let failure {
             if let task = rollout.failedTask, let words = await lastWords(of: task, key, causes) {
@@ -128,6 +129,17 @@ extension NodeBackend {
         return WhyView(
             kind: "app", name: key.name, answer: WhyApp.answer(app, cause: app.reason), items: items,
             summary: WhyApp.answer(app, cause: nil), causes: causes)
+    }
+
+    /// They explain why tasks of the app were replaced, and why the old ones are still listed.
+    private func downNodes(with key: ObjectKey) async throws -> [WhyView.Cause] {
+        let nodes: [NodeRow] = try await state.read { state in
+            let used = Set(try state.tasks(app: key).filter { $0.endedAt == nil }.map(\.node))
+            return try state.nodes().filter { $0.liveness == .down && used.contains($0.id) }
+        }
+        return nodes.compactMap { node in
+            Self.trouble(of: node).map { WhyView.Cause(about: "node \(node.name) is down", reason: $0) }
+        }
     }
 
     /// Adds the end of the log to the first causes that have a task.
@@ -377,7 +389,8 @@ extension NodeBackend {
         case .suspect: return Reason(.nodeDown, "is not responding")
         case .down:
             return Reason(
-                .nodeDown, "is down; its tasks run on other nodes, except those that write to a volume on it",
+                .nodeDown,
+                "its daemon does not respond; its tasks run on other nodes, except those that write to a volume on it",
                 hint: "start the daemon on that node; if the node is permanently lost, run: hivemind node remove "
                     + "\(node.name)")
         case .ready: break

@@ -21,6 +21,10 @@ struct WhyCauses {
     }
 
     private var groups: [Group] = []
+    private let canRollBack: Bool
+
+    /// - Parameter canRollBack: the app has an earlier release, and no rollback has happened yet.
+    init(canRollBack: Bool = false) { self.canRollBack = canRollBack }
 
     /// The task as commands accept it: `web.2` or `shop/api.1`.
     static func name(of task: TaskRow) -> String {
@@ -82,7 +86,7 @@ struct WhyCauses {
         let sorted: [Group] = [Severity.crashLoop, .current, .past].flatMap { level in
             groups.filter { $0.severity == level }
         }
-        var causes: [WhyView.Cause] = sorted.map(Self.cause)
+        var causes: [WhyView.Cause] = sorted.map(cause)
         guard let rollout else { return causes }
         let reason: Reason = rollout.reason ?? Reason(.rolledBack, "no reason was recorded")
         var release = WhyView.Cause(about: "release \(rollout.release)", reason: reason)
@@ -103,7 +107,7 @@ struct WhyCauses {
         return [release] + causes
     }
 
-    private static func cause(_ group: Group) -> WhyView.Cause {
+    private func cause(_ group: Group) -> WhyView.Cause {
         let task: TaskRow = group.tasks[0]
         var cause = WhyView.Cause(about: "service \(task.service)", reason: group.reason)
         cause.service = task.service
@@ -111,11 +115,13 @@ struct WhyCauses {
         cause.at = group.at
         guard group.isCrash else { return cause }
         cause.task = task.id
-        cause.taskName = name(of: task)
+        cause.taskName = Self.name(of: task)
         if cause.reason.hint == nil {
             let previous: String = task.status.restarts > 0 ? " --previous" : ""
             let logs = "hivemind logs \(task.app.name)/\(task.service)\(previous)\(WhyApp.context(of: task.app))"
-            cause.reason.hint = "correct the error and deploy again. For the full log, run: \(logs)"
+            let back = ", or run `hivemind app rollback \(task.app.name)\(WhyApp.context(of: task.app))`"
+            cause.reason.hint =
+                "correct the error and deploy again\(canRollBack ? back : ""). For the full log, run: \(logs)"
         }
         return cause
     }

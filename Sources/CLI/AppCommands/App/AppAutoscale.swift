@@ -35,7 +35,7 @@ struct AppAutoscale: AsyncParsableCommand {
             """)
 
     @OptionGroup var app: AppNameArgument
-    @Option(help: ArgumentHelp("Minimum number of replicas (default 1); 0 scales to zero when idle.", valueName: "n"))
+    @Option(help: ArgumentHelp("Minimum number of replicas (default: 1); 0 scales to zero when idle.", valueName: "n"))
     var min: Int?
     @Option(help: ArgumentHelp("Maximum number of replicas.", valueName: "n"))
     var max: Int?
@@ -63,7 +63,7 @@ struct AppAutoscale: AsyncParsableCommand {
     var commandIn: String?
     @Option(
         help: ArgumentHelp(
-            "Scale to zero after this time without a request; needs --min 0 (default 10m).", valueName: "time"))
+            "Scale to zero after this time without a request; needs --min 0 (default: 10m).", valueName: "time"))
     var idle: String?
     @Flag(help: "Turn off autoscaling and keep the current replica count.")
     var off = false

@@ -34,7 +34,12 @@ struct AppHistory: AsyncParsableCommand {
         try output.show(json: releases.body, names: releases.value.items.map { String($0.release) }) {
             Self.table(releases.value.items, now: now).rendered($0) + Self.logs(releases.value.items)
         }
-        output.next("app diff \(name)", "app rollback \(name)", afterReading: true)
+        guard releases.value.items.count > 1 else { return }
+        if releases.value.items.first?.state == .rolledBack {
+            output.next("app diff \(name)", "why \(name)", afterReading: true)
+        } else {
+            output.next("app diff \(name)", "app rollback \(name)", afterReading: true)
+        }
     }
 
     /// The last log lines of releases that failed.
@@ -50,7 +55,7 @@ struct AppHistory: AsyncParsableCommand {
         Table(
             ["RELEASE", "AGE", "IMAGE", "RESULT", "BY", "CHANGES"],
             releases.map { release in
-                var words = release.changes ?? []
+                var words = (release.changes ?? []).map(Format.change)
                 if let number = release.rollbackTo { words.insert("rollback to \(number)", at: 0) }
                 if release.state == .running {
                     let command = "waiting for `app promote` or `app abort`"

@@ -68,7 +68,7 @@ package struct AppRollback: AsyncParsableCommand {
         do {
             let releases = try await client.call(AppAPI.releases, app)
             guard let newest = releases.value.items.first, let number = newest.rollbackTo else { return }
-            let changes = newest.changes.map { ": \($0.joined(separator: ", "))" } ?? ""
+            let changes = newest.changes.map { ": \($0.map(Format.change).joined(separator: ", "))" } ?? ""
             output.note("rolling back to release \(number)\(changes); the replica count is unchanged")
         } catch {
             output.note("cannot show what the rollback changes: \((error as? CLIError)?.message ?? "\(error)")")

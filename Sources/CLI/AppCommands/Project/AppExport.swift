@@ -28,7 +28,7 @@ struct AppExport: AsyncParsableCommand {
     @OptionGroup var app: AppNameArgument
     /// As in `export kube web`.
     @Argument(help: .hidden) var second: String?
-    @Option(name: .customLong("as"), help: "Export format (default compose).")
+    @Option(name: .customLong("as"), help: "Export format (default: compose).")
     var form: Form?
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption

@@ -29,7 +29,7 @@ package struct UpCommand: AsyncParsableCommand {
             """)
 
     @OptionGroup(title: "Compose file") package var project: ProjectOptions
-    @Argument(help: "Services to deploy (default all). You can name them without a directory.")
+    @Argument(help: "Services to deploy (default: all). You can name them without a directory.")
     var services: [String] = []
     @Flag(help: "Show what would change or be rejected, without changing anything.")
     var dryRun = false

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
 internal import ArgumentParser
 internal import Console
 internal import Model
@@ -19,6 +21,15 @@ struct DevClusterList: AsyncParsableCommand {
         let nodes = try DevCluster.read(options.dir)?.nodes ?? []
         try output.show(json: Array(try JSON.encode(nodes)), names: nodes.map(\.name)) {
             Self.table(nodes).rendered($0)
+        }
+        guard !output.format.isForPrograms else { return }
+        for node in nodes {
+            var target = global
+            target.socket = node.socket
+            do { _ = try await target.client().call(SystemAPI.status) } catch let error as CLIError {
+                guard error.exit == .connection || error.exit == .timeout else { continue }
+                output.note("warning: \(node.name) does not respond; its log is \(options.dir)/\(node.name).log")
+            }
         }
     }
 

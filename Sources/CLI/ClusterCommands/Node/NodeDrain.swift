@@ -11,8 +11,8 @@ struct NodeDrain: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "drain", abstract: "Move all tasks off a node and schedule no new ones.",
         discussion: """
-            Each task is stopped only after its replacement is running. Jobs and one-shot
-            tasks (`--restart no`) run to completion. A task that writes to a volume on the
+            Each task is stopped only after its replacement is running. Jobs and tasks
+            with `--restart no` run to completion. A task that writes to a volume on the
             node stays unless the volume moves too. On a terminal, the command asks whether
             to move volumes; --move-volumes moves them without a prompt.
 

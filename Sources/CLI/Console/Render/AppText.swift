@@ -59,7 +59,8 @@ package enum AppText {
     /// Names, virtual address and published ports.
     static func addAddresses(of app: AppView, to block: inout Block) {
         // Of several services it is the name of the one that is called like the app.
-        if app.services.count < 2 || app.services.contains(where: { $0.name == app.name }) {
+        let hasMainService: Bool = app.services.count < 2 || app.services.contains { $0.name == app.name }
+        if hasMainService {
             block.add("name", Format.name(app.name, app.namespace))
         }
         if app.services.count > 1 {
@@ -67,7 +68,8 @@ package enum AppText {
                 block.add("name", Format.name(service, app.name, app.namespace))
             }
         }
-        block.add("address", app.vip?.description)
+        // Otherwise it would be the address of an arbitrary service, such as a migration.
+        if hasMainService { block.add("address", app.vip?.description) }
         for line in PublishedText.lines(of: app) { block.add("published", line) }
     }
 

@@ -98,6 +98,14 @@ package enum Format {
         }
     }
 
+    /// A change between two releases. The API names some by their JSON key: `stop_timeout_milliseconds` becomes `stop timeout`.
+    package static func change(_ text: String) -> String {
+        let field = text.split(separator: ": ").last ?? ""
+        guard !field.contains(" ") else { return text }
+        let words = field.split(separator: "_").filter { $0 != "milliseconds" && $0 != "bytes" }
+        return text.dropLast(field.count) + words.joined(separator: " ")
+    }
+
     /// `GET / at port 80, every 30s, 3 tries`
     package static func health(_ check: HealthCheck) -> String {
         let own = probe(check.probe, every: check.intervalMilliseconds, tries: check.retries)

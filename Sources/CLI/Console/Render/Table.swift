@@ -59,7 +59,7 @@ package struct Style: Sendable, Hashable {
 
 /// The one table: left-aligned columns two spaces apart, no trailing blanks.
 ///
-/// Only the last column is cut to fit a terminal, and never with `-o wide`.
+/// On a terminal, the last column wraps, or moves below its row if it has too little room. `-o wide` and pipes get one line per row.
 package struct Table: Sendable {
     package struct Column: Sendable, ExpressibleByStringLiteral {
         package var title: String
@@ -96,17 +96,43 @@ package struct Table: Sendable {
         return lines.map { cells in
             var line = ""
             for (position, column) in shown.enumerated() {
-                let isLast = position == shown.count - 1
                 let cell = cells[column]
-                let text = isLast ? cell.text.truncated(to: widths[position]) : cell.text
-                let padding = String(repeating: " ", count: max(0, widths[position] - text.displayWidth))
-                if columns[column].isRight { line += padding }
-                line += cell.paint.applied(to: text, style.usesColor)
-                if !columns[column].isRight, !isLast { line += padding }
-                if !isLast { line += "  " }
+                let padding = String(repeating: " ", count: max(0, widths[position] - cell.text.displayWidth))
+                let text = cell.paint.applied(to: cell.text, style.usesColor)
+                if position < shown.count - 1 {
+                    line += (columns[column].isRight ? padding + text : text + padding) + "  "
+                } else if cell.text.displayWidth <= max(widths[position], Self.shortCell) {
+                    line += columns[column].isRight ? padding + text : text
+                } else {
+                    let margin = widths.dropLast().reduce(0) { $0 + $1 + 2 }
+                    line = Self.row(line, wrapping: cell, of: columns[column], margin: margin, style)
+                }
             }
             return line + "\n"
         }.joined()
+    }
+
+    /// A cell this short stays on its line, even in a window that is too narrow for the table.
+    private static let shortCell = 12
+    private static let wrappedWidthMin = 30
+    /// `-o wide` shows the rest.
+    private static let wrappedLinesMax = 8
+
+    /// - Parameter start: the other cells of the row, `margin` columns wide.
+    private static func row(_ start: String, wrapping cell: Cell, of column: Column, margin: Int, _ style: Style)
+        -> String
+    {
+        let width = style.width ?? .max
+        let isBelow = margin > 0 && width - margin < wrappedWidthMin
+        let label = "  \(column.title.lowercased()): "
+        let indent = isBelow ? label.displayWidth : margin
+        var lines = cell.text.wrapped(to: max(20, width - indent))
+        if lines.count > wrappedLinesMax { lines = lines.prefix(wrappedLinesMax - 1) + ["…"] }
+        let text = lines.map { cell.paint.applied(to: $0, style.usesColor) }
+            .joined(separator: "\n" + String(repeating: " ", count: indent))
+        guard isBelow else { return start + text }
+        let trimmed = start.dropLast(start.reversed().prefix { $0 == " " }.count)
+        return "\(trimmed)\n\(Paint.dim.applied(to: label, style.usesColor))\(text)"
     }
 }
 
@@ -137,7 +163,13 @@ package struct Block: Sendable {
         var text = ""
         for (label, cell) in fields {
             let name = Paint.dim.applied(to: "\(label):".padded(to: width), style.usesColor)
-            text += "\(name)  \(cell.paint.applied(to: cell.text, style.usesColor))\n"
+            var lines = [cell.text]
+            if let room = style.width.map({ $0 - width - 2 }), !style.isWide, cell.text.displayWidth > room {
+                lines = cell.text.wrapped(to: max(20, room), hasCommands: true, breaksWords: false)
+            }
+            let value = lines.map { cell.paint.applied(to: $0, style.usesColor) }
+                .joined(separator: "\n" + String(repeating: " ", count: width + 2))
+            text += "\(name)  \(value)\n"
         }
         for (title, table) in sections {
             text += "\n\(Paint.strong.applied(to: title, style.usesColor))\n"

@@ -13,12 +13,13 @@ extension String {
     ///
     /// Commands and text in backticks are never broken, so that they can be copied. One that is too long has a line of its own.
     /// - Parameter hasCommands: the text is a hint, in which commands may also appear without backticks.
-    package func wrapped(to columns: Int, hasCommands: Bool = false) -> [String] {
+    /// - Parameter breaksWords: false keeps a long path or digest whole, and the terminal wraps it.
+    package func wrapped(to columns: Int, hasCommands: Bool = false, breaksWords: Bool = true) -> [String] {
         var lines: [String] = []
         var line = ""
         var width = 0
         for unit in printable.units(hasCommands: hasCommands) {
-            for piece in unit.isCommand ? [unit.text] : unit.text.broken(to: columns) {
+            for piece in unit.isCommand || !breaksWords ? [unit.text] : unit.text.broken(to: columns) {
                 let needed = piece.displayWidth
                 if !line.isEmpty, width + 1 + needed > columns {
                     lines.append(line)
@@ -29,6 +30,27 @@ extension String {
             }
         }
         return line.isEmpty ? lines : lines + [line]
+    }
+
+    /// A message for a terminal: long lines continue below their label (`error:`, `hint:`), or with an indent.
+    ///
+    /// Lines with a layout of their own stay as they are: quoted logs, tables and coloured text.
+    func foldedMessage(to columns: Int) -> String {
+        split(separator: "\n", omittingEmptySubsequences: false).map { line -> String in
+            let indent = line.prefix { $0 == " " }
+            let word = line.dropFirst(indent.count).prefix { $0 != " " }
+            // A coloured label starts with `ESC [ N m`.
+            let bare = word.hasPrefix("\u{1B}") ? word.drop { $0 != "m" }.dropFirst().prefix { $0 != "\u{1B}" } : word
+            let isLabel = bare.hasSuffix(":") && bare.count <= 8
+            let head = String(line.prefix(indent.count + (isLabel ? word.count + 1 : 0)))
+            let text = String(line.dropFirst(head.count))
+            let used = indent.count + (isLabel ? bare.count + 1 : 0)
+            guard used + text.displayWidth > columns, word != "|", text == text.printable, !text.contains("  ")
+            else { return String(line) }
+            let margin = isLabel ? used : used + 2
+            let lines = text.wrapped(to: Swift.max(20, columns - margin), hasCommands: true, breaksWords: false)
+            return head + lines.joined(separator: "\n" + String(repeating: " ", count: margin))
+        }.joined(separator: "\n")
     }
 
     /// Printable lines of at most `columns`, broken at any character. Spaces are kept.

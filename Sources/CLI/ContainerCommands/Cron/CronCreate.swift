@@ -27,12 +27,12 @@ struct CronCreate: AsyncParsableCommand {
     @OptionGroup var cron: NameArgument
     @Option(help: ArgumentHelp("Cron expression: minute, hour, day, month, weekday.", valueName: "0 3 * * *"))
     var schedule: String
-    @Option(help: ArgumentHelp("Time zone of the schedule (default UTC).", valueName: "Europe/Berlin"))
+    @Option(help: ArgumentHelp("Time zone of the schedule (default: UTC).", valueName: "Europe/Berlin"))
     var zone: String?
     @Option(
         help: """
             Action when a run is due and the previous job has not finished: skip the run, wait, or replace the \
-            previous job (default skip).
+            previous job (default: skip).
             """)
     var overlap: JobOverlap?
     @Option(

@@ -24,7 +24,7 @@ struct JobList: AsyncParsableCommand {
     var name: String?
     @Option(help: "Show only the jobs in this state.")
     var state: JobState?
-    @Option(help: ArgumentHelp("Maximum number of jobs to show, newest first (default all).", valueName: "n"))
+    @Option(help: ArgumentHelp("Maximum number of jobs to show, newest first (default: all).", valueName: "n"))
     var limit: Int?
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions

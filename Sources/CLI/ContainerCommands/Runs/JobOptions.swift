@@ -12,7 +12,7 @@ struct JobOptions: ParsableArguments {
     var retries: Int = 0
     @Option(
         help: ArgumentHelp(
-            "Delay before the first retry (default 10s); it doubles with each retry, up to an hour.",
+            "Delay before the first retry (default: 10s); it doubles with each retry, up to an hour.",
             valueName: "duration"))
     var retryPause: String?
     @Option(help: ArgumentHelp("Fail the job if it runs longer than this.", valueName: "duration"))

@@ -12,7 +12,7 @@ struct MailOptions: ParsableArguments {
     var to: [String] = []
     @Option(help: ArgumentHelp("Sender's email address.", valueName: "address"))
     var from: String?
-    @Option(help: ArgumentHelp("SMTP server (default port 587).", valueName: "host:port"))
+    @Option(help: ArgumentHelp("SMTP server (default port: 587).", valueName: "host:port"))
     var smtp: String?
     @Option(help: ArgumentHelp("User name for the SMTP server.", valueName: "name"))
     var user: String?
@@ -22,7 +22,7 @@ struct MailOptions: ParsableArguments {
     var passwordFile: String?
     @Option(
         help: ArgumentHelp(
-            "SMTP encryption: starttls, tls or none, which sends mail unencrypted (default tls on port 465, "
+            "SMTP encryption: starttls, tls or none, which sends mail unencrypted (default: tls on port 465, "
                 + "otherwise starttls).",
             valueName: "kind"))
     var tls: MailTarget.Encryption?

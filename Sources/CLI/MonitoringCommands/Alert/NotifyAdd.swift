@@ -36,7 +36,7 @@ struct NotifyAdd: AsyncParsableCommand {
     var name: String?
     @Option(
         help: ArgumentHelp(
-            "Events to send: alerts, jobs or alerts,jobs (default alerts).", valueName: "event,…"))
+            "Events to send: alerts, jobs or alerts,jobs (default: alerts).", valueName: "event,…"))
     var events: [String] = []
     @OptionGroup(title: "Mail") var mail: MailOptions
     @OptionGroup(title: "Common") var global: GlobalOptions

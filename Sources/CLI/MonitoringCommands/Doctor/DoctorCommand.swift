@@ -8,8 +8,8 @@ package struct DoctorCommand: AsyncParsableCommand {
         commandName: "doctor", abstract: "Check the cluster for problems.",
         discussion: """
             Checks nodes, the network between them, disks, certificates and apps. Prints
-            one line for each problem, with the command that fixes it. Exits with code 1 if
-            there is a problem.
+            each problem with the command that fixes it. Exits with code 1 if there is a
+            problem.
 
             Example:
               hivemind doctor
@@ -27,7 +27,16 @@ package struct DoctorCommand: AsyncParsableCommand {
             ["WHERE", "WHAT IS WRONG", "WHAT HELPS"],
             findings.map { [Cell($0.about), Cell($0.problem.printable, .bad), Cell($0.remedy?.printable)] })
         try output.show(json: Array(try JSON.encode(report)), names: findings.map(\.about)) {
-            findings.isEmpty ? "no problems found\n" : table.rendered($0)
+            if findings.isEmpty { return "no problems found\n" }
+            guard $0.width != nil, !$0.isWide else { return table.rendered($0) }
+            let style: Style = $0
+            // Two columns of sentences do not fit a terminal.
+            return findings.map { finding in
+                var block = Block()
+                block.add("problem", "\(finding.about): \(finding.problem)", .bad)
+                block.add("fix", finding.remedy)
+                return block.rendered(style)
+            }.joined(separator: "\n")
         }
         for limit in report.limits { output.note("limitation of this machine: \(limit.printable)") }
         if !findings.isEmpty { throw ExitCode(1) }
