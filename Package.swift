@@ -447,6 +447,10 @@ let targets: [Target] = [
     module(
         "HopsGroupCommands", "Sources/Hops/GroupCommands",
         uses: ["HopsGroups", "HopsInput", "HopsInputFlags", "HopsModel", "HopsTerminal", "ArgumentParser"]),
+    module("HopsInsights", "Sources/Hops/Insights", uses: ["HopsFiles", "HopsInput", "HopsModel", "HopsStorage"]),
+    module(
+        "HopsInsightCommands", "Sources/Hops/InsightCommands",
+        uses: ["HopsInsights", "HopsModel", "HopsTerminal", "ArgumentParser"]),
     module(
         "HopsRegistryCommands", "Sources/Hops/RegistryCommands",
         uses: ["ByteText", "HopsFiles", "HopsModel", "HopsRegistry", "HopsTerminal", "ArgumentParser"]),
@@ -483,6 +487,9 @@ let targets: [Target] = [
         "HopsSparkCommands", "Sources/Hops/SparkCommands",
         uses: ["HopsCluster", "HopsFiles", "HopsModel", "HopsSpark", "HopsTerminal", "ArgumentParser"]),
     module(
+        "HopsTool", "Sources/Hops/Tool",
+        uses: ["ByteText", "HopsFiles", "HopsModel", "HopsTerminal", "ArgumentParser"]),
+    module(
         "HopsTransformationCommands", "Sources/Hops/TransformationCommands",
         uses: ["ByteText", "HopsFiles", "HopsModel", "HopsTerminal", "HopsTransformations", "ArgumentParser"]),
     module(
@@ -498,10 +505,10 @@ let targets: [Target] = [
         uses: [
             "CCrashReports", "CICUData", "HopsConnectorCommands", "HopsConnectors", "HopsDatasets",
             "HopsDeploymentCommands", "HopsDeployments", "HopsFiles", "HopsGroupCommands", "HopsGroups",
-            "HopsMaterialization", "HopsModel", "HopsRegistry", "HopsRegistryCommands", "HopsRemote",
-            "HopsServerCommands", "HopsSetup", "HopsSpark", "HopsSparkCommands", "HopsStorage", "HopsTerminal",
-            "HopsTransformationCommands", "HopsTransformations", "HopsValkey", "HopsViewCommands", "HopsViews",
-            "ArgumentParser",
+            "HopsInsightCommands", "HopsInsights", "HopsMaterialization", "HopsModel", "HopsRegistry",
+            "HopsRegistryCommands", "HopsRemote", "HopsServerCommands", "HopsSetup", "HopsSpark", "HopsSparkCommands",
+            "HopsStorage", "HopsTerminal", "HopsTool", "HopsTransformationCommands", "HopsTransformations",
+            "HopsValkey", "HopsViewCommands", "HopsViews", "ArgumentParser",
         ]),
 
     // Tests.

@@ -31,6 +31,8 @@ class HopsTest(unittest.TestCase):
 
     # With HOPS_TEST_SERVER=1, every test reaches its store through `hops serve`.
     through_server = bool(os.environ.get("HOPS_TEST_SERVER"))
+    # A command that runs `hops`, such as nsenter.
+    launcher = ()
 
     def setUp(self):
         self.directory = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="hops-test-")))
@@ -59,7 +61,7 @@ class HopsTest(unittest.TestCase):
     def start(self, *arguments, env=None, **options):
         """Starts `hops`. The process is killed at the end of the test."""
         pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
-        command = [HOPS, *map(str, arguments)]
+        command = [*self.launcher, HOPS, *map(str, arguments)]
         environment = self.env | (env or {})
         process = subprocess.Popen(command, env=environment, cwd=self.directory, text=True, **(pipes | options))
         self.enterContext(process)

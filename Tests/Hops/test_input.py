@@ -140,7 +140,9 @@ class Input(HopsTest):
         self.assertIn("0.10000000000000000001", self.hops("fg", "preview", group))
         bad = ['"id":1.5', '"id":true', '"id":1,"id":2', '"s":[1]', '"p":{"c":1}', '"p":{"a":0.5}', '"t":5', '"s":x']
         for members in bad:
-            self.rejects(group, f'[{{"id":3}},{{{members}}}]', f"row 2, column `{members.split(chr(34))[1]}`", name="in.json")
+            self.rejects(
+                group, f'[{{"id":3}},{{{members}}}]', f"row 2, column `{members.split(chr(34))[1]}`", name="in.json"
+            )
         for content in ['[{"id":3}', '{"id":3}{"id"', '[{"id":3} {"id":4}]', "[[1]]", '{"id":3} x']:
             self.rejects(group, content, "invalid JSON", name="in.json")
         self.assertEqual(self.insert(group, [])["rows"], 0)
@@ -194,7 +196,9 @@ class Input(HopsTest):
         source = self.create(features)
         self.insert(source, rows)
         expected = self.hops("fg", "preview", source, "--n", 9999, "--json")
-        self.assertEqual([(row["s"], row["a"]) for row in json.loads(expected)], [(row["s"], row.get("a")) for row in rows])
+        self.assertEqual(
+            [(row["s"], row["a"]) for row in json.loads(expected)], [(row["s"], row.get("a")) for row in rows]
+        )
         self.assertIn('"x":0.1000000000000000000000001,"y":"\\\\xFF"', expected)
         for name in ["out.csv", "out.json", "out.parquet"]:
             self.hops("fg", "preview", source, "--n", 9999, "--output", name)

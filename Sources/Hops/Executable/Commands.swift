@@ -3,11 +3,13 @@ internal import ArgumentParser
 internal import HopsConnectorCommands
 internal import HopsDeploymentCommands
 internal import HopsGroupCommands
+internal import HopsInsightCommands
 internal import HopsRegistryCommands
 internal import HopsServerCommands
 internal import HopsSetup
 internal import HopsSparkCommands
 internal import HopsTerminal
+internal import HopsTool
 internal import HopsTransformationCommands
 internal import HopsViewCommands
 
@@ -29,6 +31,8 @@ struct RootCommand: ParsableCommand {
             ServeCommand<AllFeatures>.self,
             UICommand<AllFeatures>.self,
             BackupCommand.self,
+            InitCommand<RootCommand>.self,
+            UpdateCommand.self,
         ])
     @OptionGroup var global: GlobalOptions
 }
@@ -37,6 +41,7 @@ struct GroupCommand: ParsableCommand {
     private static let verbs: [[any ParsableCommand.Type]] = [
         groupVerbs,
         externalGroupVerbs,
+        insightVerbs,
         deriveVerbs,
     ]
     static let configuration = CommandConfiguration(

@@ -4,6 +4,7 @@ internal import HopsDatasets
 internal import HopsDeployments
 internal import HopsFiles
 internal import HopsGroups
+internal import HopsInsights
 internal import HopsMaterialization
 internal import HopsModel
 internal import HopsRegistry
@@ -24,6 +25,7 @@ let allHandlers: [Handler] = [
     datasetHandlers(spark: spark),
     connectorHandlers,
     materializeHandlers,
+    insightHandlers,
     transformationHandlers,
     modelHandlers,
     deploymentHandlers,

@@ -84,7 +84,13 @@ private func preview(_ request: PreviewRequest, _ context: StoreContext) throws 
     let group = try context.store.get(FeatureGroup.self, Reference(request.name, version: request.version))
     let limit = request.limit ?? 10
     guard limit >= 0 else { throw HopsError(.invalid, "the number of rows must not be negative") }
-    let rows = try context.relation(of: group, limit: group.type == .external ? limit : nil)
+    if let commit = request.commit, try !context.store.commits(of: group).contains(where: { $0.id == commit }) {
+        throw HopsError(
+            .notFound, "feature group `\(group.name)` has no commit \(commit)",
+            hint: "`hops fg commits \(group.name)` lists them")
+    }
+    let rows = try context.relation(
+        of: group, asOf: request.commit, limit: group.type == .external && request.commit == nil ? limit : nil)
     let order = (group.primaryKey + group.identity).sqlNames
     return try context.result(
         of: "SELECT * FROM (\(rows)) ORDER BY \(order) LIMIT \(min(limit, 1 << 60))", format: request.format)

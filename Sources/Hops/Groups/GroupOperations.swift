@@ -46,6 +46,8 @@ public struct PreviewRequest: Codable, Sendable {
     public var version: Int?
     public var limit: Int?
     public var format: ResultFormat?
+    /// Reads the rows as they were after this commit.
+    public var commit: Int64?
 
     public init(_ group: Reference, limit: Int?, format: ResultFormat?) {
         (name, version, self.limit, self.format) = (group.name, group.version, limit, format)

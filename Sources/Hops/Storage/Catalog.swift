@@ -73,6 +73,13 @@ extension FeatureStore {
     /// Deletes records with their files and the records that they own: all of them, or none.
     /// - Throws: a conflict if another record depends on one of them.
     public func delete<T: StoredRecord>(_ records: [T]) throws {
+        do { try remove(records) } catch let error as HopsError where error.code == .diskFull {
+            Files.remove(reservePath)
+            try remove(records)
+        }
+    }
+
+    private func remove<T: StoredRecord>(_ records: [T]) throws {
         let ids = records.map { String($0.id) }.joined(separator: ",")
         let doomed = """
             WITH RECURSIVE doomed(id) AS (SELECT id FROM records WHERE id IN (\(ids))

@@ -147,7 +147,15 @@ public final class FeatureStore: Sendable {
                 }
             }
         }
+        if !Files.exists(reservePath) {
+            // Zeros would take no space on a file system that compresses.
+            let noise = (0..<(1 << 15)).map { (index: UInt64) in index.hashValue }
+            try Files.write(reservePath) { try $0.write(noise.withUnsafeBytes(Array.init)) }
+        }
     }
+
+    /// A delete must write to the catalog before it frees any space. On a full disk it takes the space of this file.
+    var reservePath: String { directory + "/reserve" }
 
     func commitPath(_ group: Int64, _ commit: Int64) -> String { "\(directory)/groups/\(group)/\(commit).parquet" }
     func snapshotPath(_ group: Int64, _ commit: Int64) -> String {

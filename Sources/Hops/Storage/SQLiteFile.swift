@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import GRDB
+internal import GRDBSQLite
 internal import HopsModel
 
 /// A SQLite database in WAL mode that several threads and processes share. Reads never wait for a write.
@@ -13,6 +14,12 @@ final class SQLiteFile: Sendable {
     init(_ path: String) throws {
         var configuration = Configuration()
         configuration.busyMode = .timeout(600)
+        // Readers need the `-shm` file, and could not create it on a full disk. So it stays, and the log is emptied.
+        configuration.prepareDatabase { db in
+            var persists: Int32 = 1
+            sqlite3_file_control(db.sqliteConnection, nil, SQLITE_FCNTL_PERSIST_WAL, &persists)
+            try db.execute(sql: "PRAGMA journal_size_limit = \(16 << 20)")
+        }
         self.path = path
         reader = try Self.translatingErrors(path) { try DatabaseQueue(path: path, configuration: configuration) }
         configuration.prepareDatabase { try $0.execute(sql: "PRAGMA synchronous = FULL; PRAGMA cache_size = -32000") }
