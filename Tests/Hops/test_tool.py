@@ -56,7 +56,7 @@ class Tool(HopsTest):
 
     def test_options_override_the_environment_and_that_the_config_file(self):
         (self.directory / ".hops").mkdir()
-        self.write(".hops/config", '\ufeff# mine\r\nStore: "~/a #1" # here\r\nproject = one\r\n')
+        self.write(".hops/config", '\ufeff# mine\r\nStore: "~/a #1" # here\r\nproject =\u00a0one\r\n')
         unset = {"HOPS_STORE": ""}
         self.hops("fg", "list", env=unset)
         self.hops("fg", "list", env={"HOPS_PROJECT": "two"})

@@ -107,7 +107,8 @@ public struct Settings: Sendable {
 
     /// The text without its quotes and without a comment after it. Nil if a quote is not closed.
     private static func unquoted(_ text: String) -> String? {
-        let bytes = Array(text.trimmed.utf8)
+        // Text that was copied from a web page may have no-break spaces.
+        let bytes = Array(String(text.drop(while: \.isWhitespace)).trimmed.utf8)
         guard let quote = bytes.first, quote == 34 || quote == 39 else {
             let comment = bytes.indices.first { bytes[$0] == 35 && ($0 == 0 || bytes[$0 - 1] <= 32) }
             return String(decoding: bytes.prefix(comment ?? .max), as: UTF8.self).trimmed
