@@ -47,6 +47,8 @@ class Files(HopsTest):
         self.assertEqual(
             [(r["zip"], r["amount"]) for r in self.rows("sales")], [("007", 1.5), ("0150", 2.25), ("9", 4)]
         )
+        statistics = self.json("fg", "stats", "sales", "--features=amount")["featureDescriptiveStatistics"]
+        self.assertEqual(statistics[0]["max"], 4)
         self.hops("fg", "create", "visits", "--primary-key=id", "--event-time=t", "--features=id:bigint,t:timestamp")
         self.insert("visits", [{"id": 1, "t": "2024-01-02"}, {"id": 2, "t": "2024-01-02"}])
         self.hops("fv", "create", "view", "--feature-group=visits", "--join=sales LEFT id")

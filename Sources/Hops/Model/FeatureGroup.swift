@@ -13,7 +13,11 @@ public struct Feature: Codable, Hashable, Sendable {
 }
 
 public struct Embedding: Codable, Hashable, Sendable {
-    public enum Metric: String, Codable, CaseIterable, Sendable { case l2 = "l2_norm", cosine, dotProduct = "dot_product" }
+    public enum Metric: String, Codable, CaseIterable, Sendable {
+        case l2 = "l2_norm"
+        case cosine
+        case dotProduct = "dot_product"
+    }
 
     public var name: String
     public var dimension: Int

@@ -25,7 +25,12 @@ public struct Reference: Codable, Hashable, Sendable, CustomStringConvertible {
 
 /// `FG[:VERSION] INNER|LEFT|RIGHT|FULL COLUMN[=RIGHT_COLUMN] [PREFIX]`
 public struct JoinSpec: Codable, Hashable, Sendable {
-    public enum Kind: String, Codable, CaseIterable, Sendable { case inner = "INNER", left = "LEFT", right = "RIGHT", full = "FULL" }
+    public enum Kind: String, Codable, CaseIterable, Sendable {
+        case inner = "INNER"
+        case left = "LEFT"
+        case right = "RIGHT"
+        case full = "FULL"
+    }
 
     public var group: Reference
     public var kind: Kind

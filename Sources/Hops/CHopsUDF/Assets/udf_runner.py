@@ -11,7 +11,7 @@ Each line on descriptor 4 is a JSON request with a `verb`:
 The reply on descriptor 5 has `result` or `error`. An empty line before it reports progress and renews the deadline.
 """
 
-from __future__ import annotations
+from __future__ import annotations  # noqa: I001 (the module itself is imported, too)
 
 import __future__
 
