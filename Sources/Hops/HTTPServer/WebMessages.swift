@@ -94,7 +94,7 @@ public protocol BodyReceiver {
     func finish() throws -> WebResponse
 }
 
-/// What to do with a request whose head has arrived.
+/// The server's decision after it has read a request's headers.
 public enum Reception {
     /// Responds without reading the body.
     case respond(WebResponse)

@@ -49,7 +49,7 @@ public struct JoinStep: Codable, Hashable, Sendable {
     public var prefix: String?
 }
 
-/// What to join and which columns to return, for any engine. A row that is exactly as old as the TTL is still valid.
+/// The tables, joins and output columns, for any engine. A row that is exactly as old as the TTL is still valid.
 public struct JoinPlan: Hashable, Sendable {
     /// The first table is the left side. A group appears more than once in a self-join.
     public var tables: [FeatureGroup]

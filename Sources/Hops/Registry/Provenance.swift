@@ -5,7 +5,7 @@ internal import HopsStorage
 internal import HopsTransformations
 internal import HopsViews
 
-/// What a deployment needs to look up the features of a model.
+/// The settings that a deployment uses to look up a model's features.
 public struct ModelFeatures: Codable, Sendable {
     /// The columns that an entry of the feature view can have.
     public var keys: [String]

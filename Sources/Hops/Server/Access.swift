@@ -15,7 +15,7 @@ public struct APIKeys: Sendable {
 
     public var isEmpty: Bool { read.isEmpty && write.isEmpty }
 
-    /// What the sender of a request may do.
+    /// The permissions of a request's sender.
     func access(of request: RequestHead) throws -> OperationInfo.Access {
         guard !isEmpty else {
             try Self.requireSameSite(request)

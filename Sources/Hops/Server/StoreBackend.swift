@@ -70,7 +70,7 @@ public final class DirectoryBackend: StoreBackend {
         [FeatureStore.defaultProject] + Files.list(root + "/projects").filter(exists).sorted()
     }
 
-    /// Removes unused uploads and results, also on a server that nobody writes to.
+    /// Removes unused uploads and results, even if the server receives no writes.
     public func maintain() {
         let isDue = lastSweep.withLock { last in
             guard last + .seconds(3600) < .now else { return false }

@@ -148,7 +148,7 @@ struct ClusterApp: Runtime {
         return try cluster.logs(app: app, tail: tail).map { $0.notice ?? $0.text }
     }
 
-    /// An app of the same name without our labels belongs to somebody else.
+    /// An app of the same name without our labels was not created by hops.
     private func find() throws -> (view: AppView, service: ServiceSpec)? {
         guard let view = try cluster.find(AppAPI.get, app) else { return nil }
         let service = view.services.map(\.spec).first {

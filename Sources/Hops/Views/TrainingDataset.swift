@@ -58,7 +58,7 @@ public struct TrainingDataset: StoredRecord {
     public var engine: EngineName?
     /// After the transformations. Empty until the dataset is computed.
     public var columns: [Field] = []
-    /// Of the training split, or of all rows if there are no splits.
+    /// The statistics of the training split, or of all rows if there are no splits.
     public var statistics: TransformationStatistics?
     /// It is set in replies only.
     public var warnings: [String]?
