@@ -14,10 +14,12 @@ extension Cluster {
     /// Forwards local connections to a port of an app, through sessions that Hivemind authorises and records.
     /// - Parameter localPort: listens on this TCP port of 127.0.0.1 (0 picks one), which every local user can reach.
     ///   By default it listens on a socket that only this process can open.
+    /// - Parameter task: the ID of one task. By default each connection goes to any ready task.
     public func forward(
-        app: String, service: String? = nil, port: UInt16, localPort: UInt16? = nil
+        app: String, service: String? = nil, task: String? = nil, port: UInt16, localPort: UInt16? = nil
     ) throws -> PortForward {
-        try PortForward(Tunnel(address: address, app: app, service: service, port: port), localPort: localPort)
+        try PortForward(
+            Tunnel(address: address, app: app, service: service, task: task, port: port), localPort: localPort)
     }
 
     /// Sends one HTTP request to a ready task of an app.
@@ -121,10 +123,11 @@ private final class Tunnel: Sendable {
     private let address: ClusterAddress
     private let app: String
     private let service: String?
+    private let task: String?
     private let port: UInt16
 
-    init(address: ClusterAddress, app: String, service: String?, port: UInt16) {
-        (self.address, self.app, self.service, self.port) = (address, app, service, port)
+    init(address: ClusterAddress, app: String, service: String?, task: String?, port: UInt16) {
+        (self.address, self.app, self.service, self.task, self.port) = (address, app, service, task, port)
     }
 
     func carry(_ connection: Int32) {
@@ -132,11 +135,11 @@ private final class Tunnel: Sendable {
         do {
             // A client runs only a few transfers concurrently, so each connection has its own.
             let cluster = try Cluster(address)
-            guard let task = try cluster.readyTasks(app: app, service: service).randomElement() else {
+            guard let task = try task ?? cluster.readyTasks(app: app, service: service).randomElement()?.id.raw else {
                 _ = try cluster.call(AppAPI.get, app)
                 throw HopsError(.unreachable, "app `\(app)` has no ready task", hint: "run `hivemind why \(app)`")
             }
-            let request = SessionRequest(task: "\(task.id)", purpose: .port(port))
+            let request = SessionRequest(task: task, purpose: .port(port))
             let session = try cluster.call(SessionAPI.create, body: request).id
             let output = Task { await receive(session, from: cluster.client, into: connection) }
             defer {
