@@ -452,6 +452,12 @@ let targets: [Target] = [
         "HopsInsightCommands", "Sources/Hops/InsightCommands",
         uses: ["HopsInsights", "HopsModel", "HopsTerminal", "ArgumentParser"]),
     module(
+        "HopsPlatform", "Sources/Hops/Platform",
+        uses: [
+            "APIClient", "APIModel", "ByteText", "HTTPClient", "HopsCluster", "HopsFiles", "HopsModel", "HopsTerminal",
+            "HopsURLs", "Model", "Threads", "ArgumentParser",
+        ]),
+    module(
         "HopsRegistryCommands", "Sources/Hops/RegistryCommands",
         uses: ["ByteText", "HopsFiles", "HopsModel", "HopsRegistry", "HopsTerminal", "ArgumentParser"]),
     module(
@@ -505,7 +511,7 @@ let targets: [Target] = [
         uses: [
             "CCrashReports", "CICUData", "HopsConnectorCommands", "HopsConnectors", "HopsDatasets",
             "HopsDeploymentCommands", "HopsDeployments", "HopsFiles", "HopsGroupCommands", "HopsGroups",
-            "HopsInsightCommands", "HopsInsights", "HopsMaterialization", "HopsModel", "HopsRegistry",
+            "HopsInsightCommands", "HopsInsights", "HopsMaterialization", "HopsModel", "HopsPlatform", "HopsRegistry",
             "HopsRegistryCommands", "HopsRemote", "HopsServerCommands", "HopsSetup", "HopsSpark", "HopsSparkCommands",
             "HopsStorage", "HopsTerminal", "HopsTool", "HopsTransformationCommands", "HopsTransformations",
             "HopsValkey", "HopsViewCommands", "HopsViews", "ArgumentParser",

@@ -7,6 +7,7 @@ internal import HopsGroups
 internal import HopsInsights
 internal import HopsMaterialization
 internal import HopsModel
+internal import HopsPlatform
 internal import HopsRegistry
 internal import HopsRemote
 internal import HopsServerCommands
@@ -46,6 +47,9 @@ func storeExtensions() -> StoreExtensions {
     }
     return extensions
 }
+
+/// Health checks in a service's own protocol, for `hops status`. Other kinds get `standardProbe`.
+let serviceProbes: [ServiceKind: ServiceProbe] = [:]
 
 /// Chooses the client for a command.
 func makeClient(_ settings: Settings) throws -> any StoreClient {

@@ -41,7 +41,8 @@ public struct GlobalOptions: ParsableArguments, Sendable {
         ]
         let chosen = levels.lazy.compactMap { $0.map(Settings.Location.directory) ?? $1.map(Settings.Location.host) }
             .first
-        var location = try chosen ?? .directory(Settings.directory() + "/store")
+        let nearby = chosen == nil ? try Container.store() : nil
+        var location = try chosen ?? nearby.map { .host($0.host) } ?? .directory(Settings.directory() + "/store")
         if case .directory(let path) = location, path.hasBytePrefix("~/"), let home = environmentValue("HOME") {
             location = .directory(home + path.dropFirst())
         }
@@ -51,7 +52,7 @@ public struct GlobalOptions: ParsableArguments, Sendable {
         return Settings(
             location: location, isDefaultLocation: chosen == nil,
             project: project ?? environmentValue("HOPS_PROJECT") ?? config["project"],
-            apiKey: apiKey ?? environmentValue("HOPS_API_KEY") ?? savedKey, config: config)
+            apiKey: apiKey ?? environmentValue("HOPS_API_KEY") ?? nearby?.apiKey ?? savedKey, config: config)
     }
 }
 

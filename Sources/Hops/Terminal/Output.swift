@@ -62,6 +62,8 @@ public struct Output: Sendable {
     /// Prints on standard error, also with `--json`.
     public static func warn(_ text: String) { writeError("warning: \(text.printable)\n") }
 
+    public static func note(_ text: String) { writeError("note: \(text.printable)\n") }
+
     public static func report(_ error: HopsError) {
         writeError("error: \(error.message.printable)\n" + (error.hint.map { "hint: \($0.printable)\n" } ?? ""))
     }

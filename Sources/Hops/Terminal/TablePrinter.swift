@@ -1,23 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import HopsFiles
+public import HopsFiles
 
 /// Prints a table as its rows arrive. The first rows decide the widths of the columns.
-struct TablePrinter {
+public struct TablePrinter {
     private let writer: FileWriter
     private let sampleSize: Int
     private var pending: [[String]]
     private var widths: [Int]?
 
-    init(head: [String], writer: FileWriter, sampleSize: Int) {
+    public init(head: [String], writer: FileWriter, sampleSize: Int) {
         (self.writer, self.sampleSize, pending) = (writer, sampleSize, [head.map(\.printable)])
     }
 
-    mutating func add(_ row: [String]) throws {
+    public mutating func add(_ row: [String]) throws {
         pending.append(row.map(\.printable))
         if widths != nil || pending.count > sampleSize { try flush() }
     }
 
-    mutating func finish() throws {
+    public mutating func finish() throws {
         if widths == nil, pending.count == 1 { try writer.write("(none)\n") } else { try flush() }
     }
 
