@@ -421,14 +421,32 @@ let targets: [Target] = [
             "HopsTerminal", "HopsURLs", "ArgumentParser",
         ]),
     module(
-        "HopsDatasets", "Sources/Hops/Datasets",
-        uses: ["ByteText", "HopsFiles", "HopsJoins", "HopsModel", "HopsStorage", "HopsTransformations", "HopsViews"]),
+        "HopsPlatform", "Sources/Hops/Platform",
+        uses: [
+            "APIClient", "APIModel", "ByteText", "HTTPClient", "HopsCluster", "HopsFiles", "HopsModel", "HopsTerminal",
+            "HopsURLs", "Model", "Threads", "ArgumentParser",
+        ]),
+    module(
+        "HopsDataServices", "Sources/Hops/DataServices",
+        uses: ["APIModel", "ByteText", "HTTPClient", "HopsCluster", "HopsModel", "HopsPlatform", "HopsURLs", "Model"]),
     module(
         "HopsRegistry", "Sources/Hops/Registry",
         uses: [
             "ByteText", "HopsFiles", "HopsJoins", "HopsModel", "HopsStorage", "HopsTransformations", "HopsViews",
             "Crypto",
         ]),
+    module(
+        "HopsFileSystems", "Sources/Hops/FileSystems",
+        uses: [
+            "ByteText", "HTTPClient", "HopsFiles", "HopsModel", "HopsPlatform", "HopsRegistry", "HopsStorage",
+            "HopsViews",
+        ]),
+    module(
+        "HopsDataServiceCommands", "Sources/Hops/DataServiceCommands",
+        uses: ["HopsDataServices", "HopsFileSystems", "HopsModel", "HopsPlatform", "HopsTerminal", "ArgumentParser"]),
+    module(
+        "HopsDatasets", "Sources/Hops/Datasets",
+        uses: ["ByteText", "HopsFiles", "HopsJoins", "HopsModel", "HopsStorage", "HopsTransformations", "HopsViews"]),
     module("HopsDeployments", "Sources/Hops/Deployments", uses: ["HopsModel", "HopsRegistry", "HopsStorage"]),
     module(
         "HopsServing", "Sources/Hops/Serving",
@@ -451,12 +469,6 @@ let targets: [Target] = [
     module(
         "HopsInsightCommands", "Sources/Hops/InsightCommands",
         uses: ["HopsInsights", "HopsModel", "HopsTerminal", "ArgumentParser"]),
-    module(
-        "HopsPlatform", "Sources/Hops/Platform",
-        uses: [
-            "APIClient", "APIModel", "ByteText", "HTTPClient", "HopsCluster", "HopsFiles", "HopsModel", "HopsTerminal",
-            "HopsURLs", "Model", "Threads", "ArgumentParser",
-        ]),
     module(
         "HopsRegistryCommands", "Sources/Hops/RegistryCommands",
         uses: ["ByteText", "HopsFiles", "HopsModel", "HopsRegistry", "HopsTerminal", "ArgumentParser"]),
@@ -509,12 +521,13 @@ let targets: [Target] = [
     program(
         "HopsExecutable", "Sources/Hops/Executable",
         uses: [
-            "CCrashReports", "CICUData", "HopsConnectorCommands", "HopsConnectors", "HopsDatasets",
-            "HopsDeploymentCommands", "HopsDeployments", "HopsFiles", "HopsGroupCommands", "HopsGroups",
-            "HopsInsightCommands", "HopsInsights", "HopsMaterialization", "HopsModel", "HopsPlatform", "HopsRegistry",
-            "HopsRegistryCommands", "HopsRemote", "HopsServerCommands", "HopsSetup", "HopsSpark", "HopsSparkCommands",
-            "HopsStorage", "HopsTerminal", "HopsTool", "HopsTransformationCommands", "HopsTransformations",
-            "HopsValkey", "HopsViewCommands", "HopsViews", "ArgumentParser",
+            "CCrashReports", "CICUData", "HopsConnectorCommands", "HopsConnectors", "HopsDataServiceCommands",
+            "HopsDataServices", "HopsDatasets", "HopsDeploymentCommands", "HopsDeployments", "HopsFileSystems",
+            "HopsFiles", "HopsGroupCommands", "HopsGroups", "HopsInsightCommands", "HopsInsights",
+            "HopsMaterialization", "HopsModel", "HopsPlatform", "HopsRegistry", "HopsRegistryCommands", "HopsRemote",
+            "HopsServerCommands", "HopsSetup", "HopsSpark", "HopsSparkCommands", "HopsStorage", "HopsTerminal",
+            "HopsTool", "HopsTransformationCommands", "HopsTransformations", "HopsValkey", "HopsViewCommands",
+            "HopsViews", "ArgumentParser",
         ]),
 
     // Tests.

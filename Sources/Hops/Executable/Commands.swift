@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
 internal import HopsConnectorCommands
+internal import HopsDataServiceCommands
 internal import HopsDeploymentCommands
 internal import HopsGroupCommands
 internal import HopsInsightCommands
@@ -27,6 +28,11 @@ struct RootCommand: ParsableCommand {
             DeploymentCommand.self,
             JobCommand.self,
             SparkCommand.self,
+            HDFSCommand.self,
+            SearchCommand.self,
+            AirflowCommand.self,
+            ConsulCommand.self,
+            ImageRegistryCommand.self,
             SetupCommand.self,
             ServeCommand<AllFeatures>.self,
             UICommand<AllFeatures>.self,

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import HopsConnectors
+internal import HopsDataServices
 internal import HopsDatasets
 internal import HopsDeployments
+internal import HopsFileSystems
 internal import HopsFiles
 internal import HopsGroups
 internal import HopsInsights
@@ -30,6 +32,7 @@ let allHandlers: [Handler] = [
     transformationHandlers,
     modelHandlers,
     deploymentHandlers,
+    storageHandlers,
 ].flatMap { $0 }
 
 private let spark: JoinEngine = { task, context in
@@ -49,7 +52,12 @@ func storeExtensions() -> StoreExtensions {
 }
 
 /// Health checks in a service's own protocol, for `hops status`. Other kinds get `standardProbe`.
-let serviceProbes: [ServiceKind: ServiceProbe] = [:]
+let serviceProbes: [ServiceKind: ServiceProbe] = [
+    .airflow: probeAirflow,
+    .consul: probeConsul,
+    .hdfs: probeHDFS,
+    .registry: probeRegistry,
+]
 
 /// Chooses the client for a command.
 func makeClient(_ settings: Settings) throws -> any StoreClient {

@@ -8,15 +8,25 @@ extension Output {
     ///
     /// If `produce` throws, the rows so far are printed and the JSON list stays open, so it cannot pass for complete.
     public func stream(_ columns: [String], _ produce: (_ row: ([Value]) throws -> Void) throws -> Void) throws {
+        try stream(
+            columns, cells: { $0.map(\.cellText) }, json: { .object(zip(columns, $0).map { Value.Member($0, $1) }) },
+            produce)
+    }
+
+    /// The same for items whose JSON differs from their row in the table.
+    public func stream<Item>(
+        _ head: [String], cells: @escaping (Item) -> [String], json: @escaping (Item) throws -> Value,
+        _ produce: (_ item: (Item) throws -> Void) throws -> Void
+    ) throws {
         let writer = FileWriter(1, name: "standard output")
-        var table = TablePrinter(head: columns, writer: writer, sampleSize: 1000)
+        var table = TablePrinter(head: head, writer: writer, sampleSize: 1000)
         var isEmpty = true
         let outcome = Result {
-            try produce { row in
+            try produce { item in
                 defer { isEmpty = false }
-                guard isJSON else { return try table.add(row.map(\.cellText)) }
+                guard isJSON else { return try table.add(cells(item)) }
                 try writer.write(isEmpty ? "[\n  " : ",\n  ")
-                try writer.write(Value.object(zip(columns, row).map { Value.Member($0, $1) }).jsonBytes)
+                try writer.write(json(item).jsonBytes)
             }
         }
         if case .success = outcome, isJSON { try writer.write(isEmpty ? "[]\n" : "\n]\n") }

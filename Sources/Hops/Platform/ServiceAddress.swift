@@ -87,7 +87,6 @@ public struct ServiceAddress: Sendable, CustomStringConvertible {
     public init(kind: ServiceKind, parsing text: String, foundBy: String) throws {
         let noun = "address of \(kind.title) in \(foundBy)"
         var rest = text.trimmed.hasBytePrefix("jdbc:") ? String(text.trimmed.dropFirst(5)) : text.trimmed
-        let hasScheme = rest.containsBytes("://")
         var others: [String] = []
         if kind == .kafka || kind == .hdfs {
             let start = rest.lastIndex(of: "@") ?? rest.startIndex
@@ -97,6 +96,7 @@ public struct ServiceAddress: Sendable, CustomStringConvertible {
                 rest.removeSubrange(comma..<end)
             }
         }
+        let hasScheme = rest.containsBytes("://")
         let url = try ServiceURL(parsing: hasScheme ? rest : "any://" + rest, of: noun)
         // These addresses are for the service's RPC protocol. Its HTTP API is on the same host.
         func isRPC(_ url: ServiceURL) -> Bool {

@@ -69,13 +69,25 @@ public struct ServiceHTTP: Sendable {
         let deadline = ContinuousClock.now + address.timeout
         while let next = try page(cursor) {
             guard seen.insert(next).inserted else { throw unexpected("the same page twice") }
-            guard .now < deadline, seen.count <= 100_000 else {
-                throw HopsError(
-                    .timedOut, "\(address.subject) was still sending pages after \(seconds)",
-                    hint: "request less, or raise --timeout")
-            }
+            guard .now < deadline, seen.count <= 100_000 else { throw endlessPages }
             cursor = next
         }
+    }
+
+    /// Reads a list that may take longer than the timeout. The timeout starts again whenever the end comes closer.
+    /// - Parameter page: reads the next page, and returns how many items remain, or nil at the end.
+    public func pagingToAnnouncedEnd(_ page: () throws -> Int64?) throws {
+        var (fewest, deadline) = (Int64.max, ContinuousClock.now + address.timeout)
+        while let remaining = try page() {
+            if remaining < fewest { (fewest, deadline) = (remaining, .now + address.timeout) }
+            guard .now < deadline else { throw endlessPages }
+        }
+    }
+
+    private var endlessPages: HopsError {
+        HopsError(
+            .timedOut, "\(address.subject) was still sending pages after \(seconds)",
+            hint: "request less, or raise --timeout")
     }
 
     public func request(_ method: String, _ path: String, query: Query = [], body: Value? = nil) throws -> HTTPRequest {
