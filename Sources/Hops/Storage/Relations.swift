@@ -137,8 +137,9 @@ extension StoreContext {
         }
         guard let next = later.first else { return base }
         let all = Engine.parquet(later.map(\.path), options: "filename = '_hops_file'")
+        // The window must not refer to an alias. On the right side of a join, DuckDB would take the left side's column.
         let several = """
-            SELECT * EXCLUDE (_hops_file), parse_filename(_hops_file, true)::BIGINT AS \(commitColumn) FROM \(all)
+            FROM (SELECT * EXCLUDE (_hops_file), parse_filename(_hops_file, true)::BIGINT AS \(commitColumn) FROM \(all))
             QUALIFY row_number() OVER (PARTITION BY \(group.identity.sqlNames) ORDER BY \(commitColumn) DESC) = 1
             """
         let same = group.identity.map { "_hops_old.\($0.sqlName) IS NOT DISTINCT FROM _hops_new.\($0.sqlName)" }
