@@ -3,44 +3,39 @@ internal import ByteText
 internal import HopsFiles
 public import HopsModel
 
-/// Runs SQL in DuckDB. Each call starts a child process, which takes about 0.1 s.
+/// Runs SQL in DuckDB. Calls may share a child process, so SQL must drop the temporary tables that it creates.
 public struct Engine: Sendable {
     /// The SQL can read and write only these directories and files.
     public var directories: [String]
     public var files: [String] = []
     /// Statements that run before each call, such as `ATTACH ...;`. They must print no rows.
+    /// With a setup, each call has its own process.
     public var setup = ""
+    let session: EngineSession
     let spillDirectory: String
 
     /// Runs statements and passes on each row as the engine prints it: a JSON object.
     public func lines(_ sql: String, each receive: ([UInt8]) throws -> Void) throws {
         let memoryBytes = try EngineSettings.memoryBytes()
-        let script = """
+        let settings = """
             SET autoinstall_known_extensions = false; SET autoload_known_extensions = false; SET TimeZone = 'UTC';
             SET memory_limit = '\(memoryBytes)B'; SET temp_directory = \(spillDirectory.sqlText);
             SET threads = least(current_setting('threads'), \(max(1, memoryBytes >> 27)));
             SET allowed_directories = \(directories.map { $0 + "/" }.sqlList); SET allowed_paths = \(files.sqlList);
             SET enable_external_access = false; SET lock_configuration = true;
             \(setup)
-            \(sql)
-            ;
-
             """
-        var splitter = LineSplitter()
-        var environment: [String: String] = [:]
-        for name in ["PATH", "HOME", "LD_LIBRARY_PATH"] { environment[name] = environmentValue(name) }
         let (program, seconds) = try (EngineSettings.program(), EngineSettings.timeoutSeconds())
-        let outcome: (status: Int32, errors: String)
+        let outcome: ChildProcess.Outcome?
         do {
-            outcome = try ChildProcess.run(
-                program, ["-init", "/dev/null", "-batch", "-bail", "-jsonlines"], environment: environment,
-                input: Array(script.utf8), timeout: .seconds(seconds)
-            ) { chunk in try splitter.feed(chunk) { if !$0.isEmpty { try receive($0) } } }
+            outcome = try session.run(
+                sql, settings: settings, isIsolated: !setup.isEmpty, program: program, timeout: .seconds(seconds),
+                each: receive)
         } catch let error as HopsError where error.code == .timedOut && error.message.containsBytes(program) {
             throw HopsError(
                 .timedOut, "the query did not finish within \(seconds)s", hint: "set a longer HOPS_QUERY_TIMEOUT")
         }
-        guard outcome.status == 0 else { throw Self.error(status: outcome.status, output: outcome.errors) }
+        if let outcome, outcome.status != 0 { throw Self.error(status: outcome.status, output: outcome.errors) }
     }
 
     /// Runs statements and returns the rows of all of them as objects. Decimals are text here.

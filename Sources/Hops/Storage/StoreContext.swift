@@ -10,6 +10,7 @@ public final class StoreContext {
     public internal(set) var warnings: [String] = []
     public private(set) var job: JobRun?
     private lazy var scratchName = Files.randomName()
+    private let session = EngineSession()
     private var scratchLock: FileLock?
     private var readerLock: FileLock?
     private var allowedFiles: [String] = []
@@ -26,7 +27,8 @@ public final class StoreContext {
         // On a full disk there is no scratch directory, but a query that does not spill still works.
         try? ensureScratch()
         let folders = RecordFolder.allCases.map { "\(store.directory)/\($0.rawValue)" }
-        return Engine(directories: folders + [scratch], files: allowedFiles, spillDirectory: scratch + "/spill")
+        return Engine(
+            directories: folders + [scratch], files: allowedFiles, session: session, spillDirectory: scratch + "/spill")
     }
 
     /// A new path for a temporary file or directory, on the file system of the store.
@@ -78,6 +80,7 @@ public final class StoreContext {
     }
 
     func release() {
+        session.close()
         if scratchLock != nil { Files.remove(scratch) }
         usedUploads.forEach(Files.remove)
         (scratchLock, readerLock, usedUploads) = (nil, nil, [])

@@ -46,11 +46,7 @@ final class PythonProcess {
                 hint: "install Python 3, or set HOPS_PYTHON to its path; on a cluster, run `hops setup --python PATH`")
         }
         pid = child
-        // As in ChildProcess: the kernel kills the child's process group when our end of the lifeline closes.
-        let setSignal: Int32 = 10  // F_SETSIG
-        _ = fcntl(lifeline.reader, F_SETOWN, -child)
-        _ = fcntl(lifeline.reader, setSignal, SIGKILL)
-        _ = fcntl(lifeline.reader, F_SETFL, O_ASYNC)
+        ChildProcess.tie(child, toLifeline: lifeline.reader)
         _ = fcntl(requests.writer, F_SETFL, O_NONBLOCK)
         for pipe in [source, requests] { pipe.closeReader() }
         for pipe in [printed, replies] { pipe.closeWriter() }

@@ -44,7 +44,8 @@ extension ColumnStatistics {
         throws -> [ColumnStatistics]
     {
         let table = "CREATE TEMP TABLE _hops_train AS SELECT \(columns.map(\.field.name).sqlNames) FROM (\(query)\n)"
-        let rows = try engine.run(([table] + columns.map(sql)).joined(separator: ";\n")).suffix(columns.count)
+        let statements = [table] + columns.map(sql) + ["DROP TABLE _hops_train"]
+        let rows = try engine.run(statements.joined(separator: ";\n")).suffix(columns.count)
         return try zip(columns, rows).map { column, row in
             var statistics: ColumnStatistics = try row.decode()
             guard statistics.categories?.count ?? 0 <= categoriesMax else {
