@@ -84,6 +84,23 @@ class Views(TableTest):
         self.hops("fv", "delete", "v")
         self.assertEqual(self.hops("fv", "list"), "(none)\n")
 
+    def test_a_key_that_is_another_groups_event_time(self):
+        now = pd.Timestamp.now("UTC").tz_localize(None).floor("s")
+        days = [str((now - pd.Timedelta(days=age)).date()) for age in (1, 9)]
+        self.create("visits", "city,day:date,n:int", "city,day", "--online")
+        self.create("weather", "city,day:date,rain:int", "city,day", "--online", "--event-time=day", "--ttl=4d")
+        for group, name in [("visits", "n"), ("weather", "rain")]:
+            self.insert(group, [{"city": "Oslo", "day": day, name: number} for number, day in enumerate(days)])
+        self.hops("fv", "create", "v", "--feature-group=visits", "--join=weather LEFT city,day")
+        stored = [{"city": "Oslo", "day": day, "n": number, "rain": number} for number, day in enumerate(days)]
+        keys = pd.DataFrame({"city": "Oslo", "day": days})
+        self.assertEqual(self.json("fv", "read", "v", "--entities", self.save(keys)), stored)
+
+        online = self.json("fv", "get", "v", *(f"--entry=city=Oslo, day = {day}" for day in days))
+        self.assertEqual(online, [stored[0], stored[1] | {"rain": None}])
+        offline = self.json("fv", "read", "v", "--entities", self.save(keys.assign(event_timestamp=now)))
+        self.assertEqual(offline, [{"event_timestamp": str(now)} | row for row in online])
+
     def test_bad_entity_tables_are_rejected(self):
         self.create("users", "id:int,ts:timestamp,score:double", "id", "--event-time", "ts")
         self.hops("fv", "create", "v", "--feature-group", "users")

@@ -28,7 +28,7 @@ extension JoinPlan {
         var given: [ColumnSource: String] = [:]
         for key in servingKeys where fields.contains(where: { $0.name == key.name }) {
             // The time selects the row that was valid then. It does not have to equal that row's event time.
-            if key.name != time { given[key.source] = key.name }
+            if key.name != time || !isEventTime(key.source) { given[key.source] = key.name }
         }
         func moved(_ source: ColumnSource) -> ColumnSource {
             given[source].map { ColumnSource(0, $0) } ?? ColumnSource(source.table + 1, source.feature)
@@ -44,6 +44,9 @@ extension JoinPlan {
                 step.match = .newest
             } else if step.match != .all {
                 step.match = time == nil ? .newest : .asOf
+            } else if time != nil, group.ttlSeconds != nil {
+                // The keys name one row, but that row expires as it does in the online store.
+                step.match = .asOf
             }
             plan.steps.append(step)
         }
@@ -62,6 +65,8 @@ extension JoinPlan {
         }
         return plan
     }
+
+    public func isEventTime(_ source: ColumnSource) -> Bool { tables[source.table].eventTime == source.feature }
 
     /// The features of a table's primary key that its join does not match.
     public func openKeys(_ table: Int) -> [ColumnSource] {

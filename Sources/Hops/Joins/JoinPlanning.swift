@@ -117,7 +117,7 @@ extension JoinPlan {
                 .invalid, "there is no feature `\(name)` in \(groups)",
                 hint: HopsError.hint(for: name, among: columns.map(\.name)))
         }
-        guard found.count < 2 || found.allSatisfy({ tables[$0.source.table].eventTime == $0.source.feature }) else {
+        guard found.count < 2 || found.allSatisfy({ isEventTime($0.source) }) else {
             throw clash(first, found[1])
         }
         return first

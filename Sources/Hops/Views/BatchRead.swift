@@ -36,12 +36,16 @@ private func readEntities(
     throws -> (plan: JoinPlan, rows: TableRows)
 {
     let eventTimes = plan.tables.compactMap { group in group.features.first { $0.name == group.eventTime } }
-    let timeNames =
+    // A key can have the name of another group's event time. It then keeps its type, and can also serve as the time.
+    let plainKeys = plan.servingKeys.filter { !plan.isEventTime($0.source) }.map(\.field)
+    let candidates =
         request.timeColumn.map { [Name.folded($0)] }
         ?? ([plan.tables[0].eventTime, "event_timestamp"].compactMap { $0 } + eventTimes.map(\.name)).withoutDuplicates
-    let times = timeNames.map { name in
-        Field(name, eventTimes.first { $0.name == name }?.type.isInteger == true ? .bigint : .timestamp)
-    }
+    let times = candidates.map { name in
+        plainKeys.first { $0.name == name }
+            ?? Field(name, eventTimes.first { $0.name == name }?.type.isInteger == true ? .bigint : .timestamp)
+    }.filter { $0.type.isInteger || $0.type == .date || $0.type == .timestamp }
+    let timeNames = times.map(\.name)
     let keys = plan.servingKeys.map(\.field).filter { !timeNames.contains($0.name) }
     let table = try readTable(
         file, fields: keys + times, required: plan.tables[0].entityKey, options: request.inputOptions, in: context)
@@ -49,8 +53,10 @@ private func readEntities(
     guard time != nil || (eventTimes.isEmpty && request.timeColumn == nil) else {
         throw HopsError(
             .invalid, "`\(file.name)` has no time column",
-            hint: "add a column named " + timeNames.map { "`\($0)`" }.joined(separator: " or ")
-                + ", or choose a column with --time-column")
+            hint: timeNames.isEmpty
+                ? "choose a column of dates, timestamps or integers"
+                : "add a column named " + timeNames.map { "`\($0)`" }.joined(separator: " or ")
+                    + ", or choose a column with --time-column")
     }
     let numbered = "SELECT row_number() OVER () AS \(JoinPlan.rowColumn), * FROM \(Engine.parquet([table.path]))"
     return (try plan.lookingUp(table.fields, time: time), .query(numbered, rows: table.rows))

@@ -162,7 +162,10 @@ private struct OnlineLookup: Sendable {
 
     /// A key in the form in which the offline store returns it.
     private static func keyValue(_ key: Field, _ given: Value) throws -> Value {
-        guard given.list == nil, given.members == nil, let text = key.type.keyText(given) else {
+        let isText = key.type == .string || key.type == .binary
+        guard given.list == nil, given.members == nil, !given.isNull,
+            let text = key.type.keyText(isText ? given : .text(given.plainText.trimmed))
+        else {
             throw HopsError(
                 .invalid, "`\(given.plainText.prefix(200))` is not a valid \(key.type) for the key `\(key.name)`")
         }
