@@ -403,6 +403,7 @@ let targets: [Target] = [
             "ByteText", "HopsDatabases", "HopsFiles", "HopsInput", "HopsModel", "HopsMySQL", "HopsPostgres", "HopsS3",
             "HopsStorage", "HopsURLs",
         ]),
+    module("HopsInputFlags", "Sources/Hops/InputFlags", uses: ["HopsInput", "ArgumentParser"]),
     module("HopsJoins", "Sources/Hops/Joins", uses: ["ByteText", "HopsModel"]),
     module(
         "HopsTransformations", "Sources/Hops/Transformations",
@@ -417,8 +418,8 @@ let targets: [Target] = [
     module(
         "HopsConnectorCommands", "Sources/Hops/ConnectorCommands",
         uses: [
-            "ByteText", "HopsConnectors", "HopsDatabases", "HopsFiles", "HopsMaterialization", "HopsModel",
-            "HopsTerminal", "HopsURLs", "ArgumentParser",
+            "ByteText", "HopsConnectors", "HopsDatabases", "HopsFiles", "HopsInput", "HopsInputFlags",
+            "HopsMaterialization", "HopsModel", "HopsTerminal", "HopsURLs", "ArgumentParser",
         ]),
     module(
         "HopsPlatform", "Sources/Hops/Platform",
@@ -432,8 +433,8 @@ let targets: [Target] = [
     module(
         "HopsRegistry", "Sources/Hops/Registry",
         uses: [
-            "ByteText", "HopsFiles", "HopsJoins", "HopsModel", "HopsStorage", "HopsTransformations", "HopsViews",
-            "Crypto",
+            "ByteText", "HopsFiles", "HopsInput", "HopsJoins", "HopsModel", "HopsStorage", "HopsTransformations",
+            "HopsViews", "Crypto",
         ]),
     module(
         "HopsFileSystems", "Sources/Hops/FileSystems",
@@ -461,7 +462,6 @@ let targets: [Target] = [
             "ArgumentParser",
         ]),
     module("HopsGroups", "Sources/Hops/Groups", uses: ["HopsFiles", "HopsInput", "HopsModel", "HopsStorage"]),
-    module("HopsInputFlags", "Sources/Hops/InputFlags", uses: ["HopsInput", "ArgumentParser"]),
     module(
         "HopsGroupCommands", "Sources/Hops/GroupCommands",
         uses: ["HopsGroups", "HopsInput", "HopsInputFlags", "HopsModel", "HopsTerminal", "ArgumentParser"]),

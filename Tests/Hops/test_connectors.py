@@ -59,6 +59,21 @@ class Files(HopsTest):
         self.assertEqual(len(self.json("fg", "commits", "sales")), 1)
         self.assertIn("sales", self.fails("connector", "delete", "my-data", code=7))
 
+    def test_a_training_dataset_keeps_its_copy_of_the_source(self):
+        self.external("sales", "--table=sales", "--event-time=at")
+        self.hops("fv", "create", "v", "--feature-group=sales", "--transform=min_max_scaler:amount")
+        self.hops("td", "create", "v", 1, "--split=train:..2024-01-03,test:2024-01-03..")
+        self.write("data/sales.csv", SALES + "4,2024-01-01,9,100\n")
+        self.hops("td", "compute", "v", 1, "--td-version=1")
+        self.assertEqual([row["min_max_scaler_amount_"] for row in self.json("td", "read", "v", 1)], [0, 1, 2])
+
+    def test_a_query_keeps_text_and_options_settle_ambiguous_files(self):
+        self.write("data/codes.csv", "id;code;day;price\n1;1,10;01/02/2024;1.234\n")
+        options = ("--features=id:int,code:string,day:date,price:double", "--decimal=,", "--date-format=%d/%m/%Y")
+        for name, source in {"a": "--table=codes", "b": "--query=SELECT * FROM codes"}.items():
+            self.external(name, source, *options)
+            self.assertEqual(self.rows(name), [{"id": 1, "code": "1,10", "day": "2024-02-01", "price": 1234}])
+
     def test_a_wrong_definition_creates_nothing(self):
         create = ["fg", "create-external", "g", "--connector=my-data", "--primary-key=id"]
         self.assertIn("amount", self.fails(*create, "--table=sales", "--features=id:int,amout:double", code=2))

@@ -35,6 +35,8 @@ class Groups(HopsTest):
         self.assertIn("more than once", self.fails("fg", "info", "g", "--version", 1, "--version=2", code=2))
         self.assertIn("more than once", self.fails("--project", "a", "fg", "list", "--project", "b", code=2))
         self.fails("fg", "info", "g", "--version", 2, code=6)
+        self.assertIn("g --version 1", self.fails("fg", "info", "g:1", code=6))
+        self.assertIn("did you mean `preview`", self.fails("fg", "preveiw", "g", code=2))
         self.hops("fg", "delete", "g")
         self.assertEqual(list(self.store.glob("groups/*")), [])
 

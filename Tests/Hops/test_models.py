@@ -21,7 +21,7 @@ class ModelTest(HopsTest):
         self.write("model/a b/ü*%&#.txt", "text")
         self.write("model/empty", "")
         self.write("train.py", "print('train')")
-        self.write("example.json", '{"a": 1, "b": [0.5]}')
+        self.write("example.json", '\ufeff{"a": 1, "b": [0.5]}')
         model = self.json(
             *("model", "register", "Fraud-v_1", "model", "--framework", "sklearn", "--description", "it's first"),
             *("--metrics", "auc=0.91, rows=12", "--metrics", "f1=1e-3", "--input-example", "example.json"),
@@ -42,6 +42,11 @@ class ModelTest(HopsTest):
         self.assertEqual(tree(self.directory / "Fraud-v_1_1"), files)
         self.hops("model", "download", "Fraud-v_1", "--output", "x/y", "--with-program")
         self.assertEqual(tree(self.directory / "x/y"), files | {"train.py": b"print('train')"})
+
+    def test_the_first_row_of_a_csv_file_is_an_input_example(self):
+        example = self.write("example.csv", "zip;price\r\n007;1,5\r\n8;2\r\n")
+        model = self.json("model", "register", "m", self.write("m.pkl", "x"), "--input-example", example)
+        self.assertEqual(model["inputExample"], {"zip": "007", "price": 1.5})
 
     def test_a_version_never_changes(self):
         path = self.write("m.pkl", "one")

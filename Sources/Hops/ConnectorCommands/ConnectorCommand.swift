@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 public import ArgumentParser
 internal import HopsConnectors
+internal import HopsInput
+internal import HopsInputFlags
 internal import HopsModel
 internal import HopsTerminal
 
@@ -28,9 +30,12 @@ struct SelectionOptions: ParsableArguments {
     @OptionGroup var namespace: NamespaceOptions
     @Option(help: .init("Table, or a file, folder or file name pattern.", valueName: "name")) var table: String?
     @Option(help: .init("SELECT statement to run instead of reading --table.", valueName: "sql")) var query: String?
+    @OptionGroup var input: InputFlags
 
     var selection: Selection {
-        Selection(database: namespace.database, schema: namespace.schema, table: table, query: query)
+        var selection = Selection(database: namespace.database, schema: namespace.schema, table: table, query: query)
+        if input.options != InputOptions() { selection.input = input.options }
+        return selection
     }
 }
 

@@ -51,7 +51,7 @@ struct CertificateOption: ParsableArguments {
 
     func read() throws -> String? {
         guard let caFile else { return nil }
-        let text = try Files.text(caFile)
+        let text = try Files.userText(caFile)
         guard text.containsBytes("BEGIN CERTIFICATE") else {
             throw HopsError(.invalid, "`\(caFile)` has no PEM certificate")
         }
@@ -91,11 +91,7 @@ private func secret(_ option: String, text: String?, file: String?, variable: St
         return value
     }
     guard let file else { return text }
-    var bytes: [UInt8] = []
-    try Files.read(file == "-" ? nil : file) { chunk in
-        bytes += chunk
-        guard bytes.count <= 1 << 16 else { throw HopsError(.invalid, "`\(file)` is too large for \(option)-file") }
-    }
+    var bytes = Array(try Files.userText(file == "-" ? nil : file, bytesMax: 1 << 16).utf8)
     while bytes.last == 10 || bytes.last == 13 { bytes.removeLast() }
     guard !bytes.isEmpty else { throw HopsError(.invalid, "the file of \(option)-file is empty") }
     return String(decoding: bytes, as: UTF8.self)

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import HopsInput
 public import HopsModel
 
 public enum ConnectorOperations {
@@ -91,6 +92,8 @@ public struct Selection: Codable, Sendable {
     public var schema: String?
     public var table: String?
     public var query: String?
+    /// How CSV and JSON files are read. The date format also applies to the text columns of other sources.
+    public var input: InputOptions?
 
     public init(database: String? = nil, schema: String? = nil, table: String? = nil, query: String? = nil) {
         (self.database, self.schema, self.table, self.query) = (database, schema, table, query)

@@ -14,7 +14,11 @@ public func externalRows(of group: FeatureGroup, limit: Int?, in context: StoreC
 /// Reads the source of an external group, and checks its rows like those of an insert.
 public func externalBatch(of group: FeatureGroup, limit: Int? = nil, in context: StoreContext) throws -> Batch {
     let connector = try context.store.get(Connector.self, Reference(group.source?["connector"]?.plainText ?? ""))
-    let source = try connector.open((group.source ?? .null).decode(Selection.self), in: context)
+    let selection = try (group.source ?? .null).decode(Selection.self)
+    let source = try connector.open(selection, in: context)
+    // The rows are Parquet by now, but a query can still return dates as text.
+    var options = InputOptions()
+    options.dateFormat = selection.input?.dateFormat
     do {
         let (path, columns) = try source.read(limit: limit.map { min($0, 1 << 60) }, fields: group.fields)
         let cells = try group.features.map { "\(try column($0.name, in: columns).sqlName) AS \($0.name.sqlName)" }
@@ -24,7 +28,8 @@ public func externalBatch(of group: FeatureGroup, limit: Int? = nil, in context:
         let transfer = context.store.newTransfer(name: connector.name + ".parquet")
         try Files.move(projected, to: transfer.path)
         defer { Files.remove(transfer.path) }
-        return try context.prepare(parquet: readInput(transfer.file, for: group, in: context), for: group)
+        return try context.prepare(
+            parquet: readInput(transfer.file, for: group, options: options, in: context), for: group)
     } catch var error as HopsError {
         error.message = "cannot read `\(group.name)` from connector `\(connector.name)`: \(error.message)"
         throw error

@@ -111,8 +111,10 @@ struct FileSource: Source {
         try Files.ensureDirectory(area)
         var engine = context.engine
         (engine.directories, engine.files) = ([area], [])
-        // A user's query sees inferred types. Only decimals are read as declared, because a double would lose digits.
-        let declared = fields.filter { if case .decimal = $0.type { true } else { selection.query == nil } }
+        // A user's query sees inferred types, except where a double would change the value: 1.10 as a string or decimal.
+        let declared = fields.filter {
+            if case .decimal = $0.type { true } else { $0.type == .string || selection.query == nil }
+        }
         for (name, files) in tables {
             context.progress(0.2, "reading \(name)")
             let staged = try files.map { try stage($0, in: area, fields: declared) }
@@ -154,7 +156,8 @@ struct FileSource: Source {
         context.allow(try folder.stage(file, at: transfer.path))
         let nested = file.format?.containsBytes("json") == true ? try nestedFields(inJSON: transfer.file) : []
         let others = nested.filter { field in !fields.contains { $0.name == field.name } }
-        let table = try HopsInput.readTable(transfer.file, fields: fields + others, in: context)
+        let table = try HopsInput.readTable(
+            transfer.file, fields: fields + others, options: selection.input, in: context)
         guard link(table.path, path) == 0 else { throw Files.error("read `\(file.name)`") }
         return (path, path)
     }

@@ -15,10 +15,8 @@ public func datasetHandlers(spark: JoinEngine?) -> [Handler] {
         Handler(DatasetOperations.create) { try create($0, computingWith: nil, in: $1) },
         Handler(
             DatasetOperations.compute,
-            jobName: { request, store in
-                let view = try store.view(request.name, request.version)
-                return "\(view.name)_\(view.version)_create_fv_td"
-            }, perform: { try compute($0, with: runner, in: $1) }),
+            jobName: { try $1.jobName("create_fv_td", for: FeatureView.self, Reference($0.name, version: $0.version)) },
+            perform: { try compute($0, with: runner, in: $1) }),
         Handler(DatasetOperations.read) { try read($0, with: runner, in: $1) },
         Handler(DatasetOperations.delete) { request, context in
             let dataset = try context.store.dataset(request)

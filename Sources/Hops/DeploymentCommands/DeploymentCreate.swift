@@ -133,7 +133,7 @@ struct DeploymentOptions: ParsableArguments {
 
     private func read(_ path: String) throws -> DeploymentSpec.Script {
         guard Files.exists(path) else { return .init(name: path, text: nil) }
-        let text = try Files.text(path, bytesMax: DeploymentSpec.Script.bytesMax)
+        let text = try Files.userText(path, bytesMax: DeploymentSpec.Script.bytesMax)
         return .init(name: path.splitBytes(at: "/").last ?? path, text: text)
     }
 }

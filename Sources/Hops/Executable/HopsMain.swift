@@ -30,11 +30,27 @@ enum HopsMain {
             let failure =
                 isUsage
                 ? HopsError(
-                    .invalid, message.prefix(1).lowercased() + message.dropFirst(), hint: "add --help to see the usage")
+                    .invalid, message.prefix(1).lowercased() + message.dropFirst(), hint: usageHint(for: arguments))
                 : HopsError(wrapping: error)
             Output.report(failure)
             exit(failure.exitCode)
         }
+    }
+
+    /// Suggests a command if the leading words name none.
+    private static func usageHint(for arguments: [String]) -> String {
+        var children = RootCommand.configuration.subcommands
+        for word in arguments.prefix(while: { !$0.hasPrefix("-") }) where !children.isEmpty {
+            guard
+                let child = children.first(where: { $0._commandName == word || $0.configuration.aliases.contains(word) }
+                )
+            else {
+                let names = children.filter { $0.configuration.shouldDisplay }.map { $0._commandName }
+                return HopsError.hint(for: word, among: names) ?? "add --help to see the usage"
+            }
+            children = child.configuration.subcommands
+        }
+        return "add --help to see the usage"
     }
 
     /// ArgumentParser would keep the last value of an option that takes only one.

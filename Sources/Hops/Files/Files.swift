@@ -84,7 +84,7 @@ public enum Files {
     ///   - path: nil for standard input.
     ///   - removing: removes the file as soon as it is open.
     public static func read(_ path: String?, removing: Bool = false, each receive: ([UInt8]) throws -> Void) throws {
-        let name = path.map { "`\($0)`" } ?? "standard input"
+        let name = displayName(path)
         let descriptor = path.map { open($0, O_RDONLY | O_CLOEXEC) } ?? dup(0)
         guard descriptor >= 0 else { throw error("read \(name)") }
         defer { close(descriptor) }
@@ -95,15 +95,22 @@ public enum Files {
         }
     }
 
+    /// Reads a file that a program wrote. `userText` reads the files that people write.
     public static func text(_ path: String, bytesMax: Int = 1 << 20) throws -> String {
+        String(decoding: try bytes(path, max: bytesMax), as: UTF8.self)
+    }
+
+    static func displayName(_ path: String?) -> String { path.map { "`\($0)`" } ?? "standard input" }
+
+    static func bytes(_ path: String?, max bytesMax: Int) throws -> [UInt8] {
         var bytes: [UInt8] = []
         try read(path) { chunk in
             bytes += chunk
             guard bytes.count <= bytesMax else {
-                throw HopsError(.invalid, "`\(path)` is larger than \(bytesMax) bytes")
+                throw HopsError(.invalid, "\(displayName(path)) is larger than \(bytesMax) bytes")
             }
         }
-        return String(decoding: bytes, as: UTF8.self)
+        return bytes
     }
 
     /// Writes a file completely or not at all. A device or a pipe is written directly.

@@ -12,16 +12,20 @@ public let groupHandlers: [Handler] = [
     },
     Handler(GroupOperations.create) { request, context in counted(try context.store.create(makeGroup(request)), context)
     },
-    Handler(GroupOperations.delete, perform: delete),
+    Handler(GroupOperations.delete) { try $1.store.deleteVersion(FeatureGroup.self, $0) },
     Handler(GroupOperations.preview, perform: preview),
     Handler(
         GroupOperations.insert,
-        jobName: { try jobName(Reference($0.name, version: $0.version), "offline_fg_materialization", $1) },
+        jobName: {
+            try $1.jobName(
+                "offline_fg_materialization", for: FeatureGroup.self, Reference($0.name, version: $0.version))
+        },
         perform: insert),
     Handler(GroupOperations.commits) { request, context in
         try context.store.commits(of: context.store.get(FeatureGroup.self, request))
     },
-    Handler(GroupOperations.compact, jobName: { try jobName($0, "compaction", $1) }) { request, context in
+    Handler(GroupOperations.compact, jobName: { try $1.jobName("compaction", for: FeatureGroup.self, $0) }) {
+        request, context in
         let group = try context.store.get(FeatureGroup.self, request)
         try context.compact(group)
         return group.reference
@@ -38,11 +42,6 @@ public let jobHandlers: [Handler] = [
             .notFound, "job `\(request.name)` not found", hint: HopsError.hint(for: request.name, among: names))
     },
 ]
-
-private func jobName(_ reference: Reference, _ work: String, _ store: FeatureStore) throws -> String {
-    let group = try store.get(FeatureGroup.self, reference)
-    return "\(group.name)_\(group.version)_\(work)"
-}
 
 /// The count is left out if the data cannot be read, so that users can still list and inspect the group.
 private func counted(_ group: FeatureGroup, _ context: StoreContext) -> FeatureGroup {
@@ -68,16 +67,6 @@ private func makeGroup(_ request: CreateGroupRequest) throws -> FeatureGroup {
         throw HopsError(.invalid, "invalid format `\(group.timeTravelFormat)`", hint: "use DELTA or NONE")
     }
     return group
-}
-
-private func delete(_ request: Reference, _ context: StoreContext) throws -> Reference {
-    let group = try context.store.get(FeatureGroup.self, request)
-    guard try request.version != nil || context.store.list(FeatureGroup.self, name: group.name).count == 1 else {
-        throw HopsError(
-            .invalid, "feature group `\(group.name)` has several versions", hint: "choose one with --version")
-    }
-    try context.store.delete([group])
-    return group.reference
 }
 
 private func preview(_ request: PreviewRequest, _ context: StoreContext) throws -> RowResult {

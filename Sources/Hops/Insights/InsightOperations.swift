@@ -16,10 +16,8 @@ public let insightHandlers: [Handler] = [
     Handler(InsightOperations.statistics) { try statistics($0, reusing: true, in: $1) },
     Handler(
         InsightOperations.computeStatistics,
-        jobName: { request, store in
-            let group = try store.get(FeatureGroup.self, Reference(request.name, version: request.version))
-            return "\(group.name)_\(group.version)_compute_stats"
-        }, perform: { try statistics($0, reusing: false, in: $1) }),
+        jobName: { try $1.jobName("compute_stats", for: FeatureGroup.self, Reference($0.name, version: $0.version)) },
+        perform: { try statistics($0, reusing: false, in: $1) }),
     Handler(InsightOperations.search, perform: search),
     Handler(InsightOperations.lineage) { try lineage($0, in: $1.store) },
 ]

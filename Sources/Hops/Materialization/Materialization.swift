@@ -51,8 +51,7 @@ public let materializeHandlers: [Handler] = [
 ]
 
 private func jobName(_ reference: Reference, _ target: String, _ store: FeatureStore) throws -> String {
-    let group = try store.get(FeatureGroup.self, reference)
-    return "\(group.name)_\(group.version)_\(target)_fg_materialization"
+    try store.jobName("\(target)_fg_materialization", for: FeatureGroup.self, reference)
 }
 
 private func reply(_ group: FeatureGroup, rows: Int64, commit: Int64?, _ context: StoreContext) -> MaterializeReply {

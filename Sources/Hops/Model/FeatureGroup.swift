@@ -128,7 +128,11 @@ public struct FeatureGroup: StoredRecord, Hashable {
     }
 
     private func keyIndex(_ name: String) throws(HopsError) -> Int {
-        let index = try index(of: name)
+        guard let index = try? index(of: name) else {
+            throw HopsError(
+                .invalid, "the key `\(name)` is not a feature of `\(self.name)`",
+                hint: "add it to --features, which has: " + features.prefix(20).map(\.name).joined(separator: ", "))
+        }
         guard !features[index].type.isNested else {
             throw HopsError(.invalid, "feature `\(name)` of type \(features[index].type) cannot be a key")
         }

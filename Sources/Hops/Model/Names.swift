@@ -16,6 +16,9 @@ public enum Name {
     /// - Parameter noun: what the name is for, such as "feature group".
     public static func normalized(_ text: String, of noun: String) throws(HopsError) -> String {
         let name = folded(text)
+        guard !name.isEmpty else {
+            throw HopsError(.invalid, "a \(noun) name is empty", hint: "check for an extra comma")
+        }
         let isValid = name.utf8.allSatisfy { $0 == 95 || (97...122).contains($0) || $0.isDigit }
         guard isValid, name.utf8.first?.isDigit == false, name.utf8.count <= 63 else {
             throw HopsError(

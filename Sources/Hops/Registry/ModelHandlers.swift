@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import HopsFiles
+internal import HopsInput
 internal import HopsModel
 public import HopsStorage
 
@@ -11,13 +12,15 @@ public let modelHandlers: [Handler] = [
     Handler(ModelOperations.features) { request, context in
         try context.store.get(RegisteredModel.self, request).features(in: context.store)
     },
-    Handler(ModelOperations.delete, perform: delete),
+    Handler(ModelOperations.delete) { try $1.store.deleteVersion(RegisteredModel.self, $0) },
 ]
 
 private func register(_ request: RegisterModelRequest, _ context: StoreContext) throws -> RegisteredModel {
     // Claiming the uploads first removes them even if the request is invalid.
     let sources = try request.files.map { try context.path(of: $0.upload) }
     let programSource = try request.programFile.map { try context.path(of: $0.upload) }
+    var request = request
+    if let table = request.inputExampleTable { request.inputExample = try firstRow(of: table, in: context) }
     var model = try request.model()
     guard !sources.isEmpty else { throw HopsError(.invalid, "the model has no files") }
     try ModelFile.check(paths: request.files.map(\.path))
@@ -38,6 +41,14 @@ private func register(_ request: RegisterModelRequest, _ context: StoreContext) 
     return try context.store.create(model, parents: parents ?? [], files: directory)
 }
 
+private func firstRow(of file: FileReference, in context: StoreContext) throws -> Value {
+    let table = try readTable(file, fields: [], in: context)
+    guard let row = try context.engine.query("FROM \(Engine.parquet([table.path])) LIMIT 1").objects.first else {
+        throw HopsError(.invalid, "the input example `\(file.name)` has no rows", hint: "add a row below the header")
+    }
+    return row
+}
+
 private func exportFile(_ request: ModelFileRequest, _ context: StoreContext) throws -> FileReference {
     let model = try context.store.get(RegisteredModel.self, Reference(request.name, version: request.version))
     let directory = context.store.directory(of: model)
@@ -53,16 +64,4 @@ private func exportFile(_ request: ModelFileRequest, _ context: StoreContext) th
             hint: HopsError.hint(for: path, among: model.files.map(\.path)))
     }
     return try context.export("\(directory)/files/\(path)", name: path)
-}
-
-private func delete(_ request: Reference, _ context: StoreContext) throws -> Reference {
-    let model = try context.store.get(RegisteredModel.self, request)
-    let versions = try context.store.list(RegisteredModel.self, name: model.name).map { String($0.version) }
-    guard request.version != nil || versions.count == 1 else {
-        throw HopsError(
-            .invalid, "model `\(model.name)` has several versions",
-            hint: "choose one with --version: " + versions.joined(separator: ", "))
-    }
-    try context.store.delete([model])
-    return model.reference
 }

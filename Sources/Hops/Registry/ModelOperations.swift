@@ -31,6 +31,8 @@ public struct RegisterModelRequest: Codable, Sendable {
     public var metrics: Value?
     public var modelSchema: ModelSchema?
     public var inputExample: Value?
+    /// A CSV file whose first row replaces `inputExample`.
+    public var inputExampleTable: FileReference?
     public var program: String?
     public var programFile: File?
     public var featureView: Reference?

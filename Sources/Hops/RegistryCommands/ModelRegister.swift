@@ -24,7 +24,8 @@ struct ModelRegister: ParsableCommand {
         help: .init("Feature view of the training data (default version: the oldest).", valueName: "name[:version]"))
     var featureView: String?
     @Option(help: .init("Version of the training dataset of that view.", valueName: "n")) var tdVersion: Int?
-    @Option(help: .init("Example input: a JSON file, or JSON.", valueName: "file")) var inputExample: String?
+    @Option(help: .init("Example input: a JSON or CSV file, or JSON text.", valueName: "file")) var inputExample:
+        String?
     @Option(help: .init("Inputs and outputs, as \"in:a:int,b:float out:y:float\".", valueName: "schema"))
     var schema: String?
     @Option(help: .init("Training program, stored with the model.", valueName: "file")) var program: String?
@@ -38,12 +39,14 @@ struct ModelRegister: ParsableCommand {
         request.metrics = try parseMetrics(metrics)
         request.modelSchema = try schema.map { try ModelSchema(parsing: $0) }
         request.featureView = try featureView.map { try Reference(parsing: $0) }
-        request.inputExample = try inputExample.map(readExample)
+        let exampleTable = inputExample?.lowercased().hasByteSuffix(".csv") == true ? inputExample : nil
+        if exampleTable == nil { request.inputExample = try inputExample.map(readExample) }
         _ = try request.model()
         let files = try listFiles(path)
         try ModelFile.check(paths: files.map(\.path))
 
         let client = try global.client()
+        request.inputExampleTable = try exampleTable.map(client.upload)
         request.files = try files.map { .init(path: $0.path, upload: try client.upload($0.source)) }
         if let program, Files.isRegular(program) {
             request.programFile = .init(path: baseName(program), upload: try client.upload(program))
@@ -61,9 +64,11 @@ struct ModelRegister: ParsableCommand {
 
     private func readExample(_ text: String) throws -> Value {
         let isInline = !Files.exists(text) && text.trimmed.utf8.first.map("[{".utf8.contains) == true
-        let json = isInline ? text : try Files.text(text)
+        let json = isInline ? text : try Files.userText(text)
         do { return try Value(json: json) } catch {
-            throw HopsError(.invalid, "the input example is not valid JSON: \(HopsError(wrapping: error).message)")
+            throw HopsError(
+                .invalid, "cannot read the input example: \(HopsError(wrapping: error).message)",
+                hint: "give JSON, or a file whose name ends in .csv")
         }
     }
 

@@ -65,9 +65,31 @@ extension FeatureStore {
                 .notFound, "\(T.kind) `\(reference.name)` version \(version) not found",
                 hint: "its versions are: " + versions.joined(separator: ", "))
         }
-        throw HopsError(
-            .notFound, "\(T.kind) `\(reference.name)` not found",
-            hint: HopsError.hint(for: name, among: Set(all.map(\.name)).sorted()))
+        var hint = HopsError.hint(for: name, among: Set(all.map(\.name)).sorted())
+        // Messages print NAME:VERSION, so users copy that form.
+        if let parsed = try? Reference(parsing: name), let version = parsed.version {
+            hint = "give the name and the version separately: \(parsed.name) --version \(version)"
+        }
+        throw HopsError(.notFound, "\(T.kind) `\(reference.name)` not found", hint: hint)
+    }
+
+    /// Deletes one version. The reference may omit the version only if the record has no other.
+    public func deleteVersion<T: StoredRecord>(_ type: T.Type, _ reference: Reference) throws -> Reference {
+        let record = try get(type, reference)
+        let versions = try list(type, name: record.name).map { String($0.version) }
+        guard reference.version != nil || versions.count == 1 else {
+            throw HopsError(
+                .invalid, "\(T.kind) `\(record.name)` has several versions",
+                hint: "choose one with --version: " + versions.joined(separator: ", "))
+        }
+        try delete([record])
+        return record.reference
+    }
+
+    /// The name of a job that works on a record: `NAME_VERSION_WORK`.
+    public func jobName<T: StoredRecord>(_ work: String, for type: T.Type, _ reference: Reference) throws -> String {
+        let record = try get(type, reference)
+        return "\(record.name)_\(record.version)_\(work)"
     }
 
     /// Deletes records with their files and the records that they own: all of them, or none.

@@ -8,7 +8,7 @@ extension Settings {
     public static func updateConfig(_ changes: [String: String?]) throws {
         try Files.ensureDirectory(directory())
         let path = try directory() + "/config"
-        let old = Files.exists(path) ? try Files.text(path).trimmed : ""
+        let old = Files.exists(path) ? try Files.userText(path).trimmed : ""
         var lines = (old.isEmpty ? [] : old.splitBytes(at: "\n", omittingEmpty: false)).filter { line in
             changes[String(line.prefix { $0 != ":" && $0 != "=" }).trimmed.replacingBytes("-", with: "_")] == nil
         }

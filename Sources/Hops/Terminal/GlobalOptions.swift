@@ -81,10 +81,7 @@ public struct Settings: Sendable {
     /// Reads lines of the form `key: value`. A `#` at the start of a line or after a space starts a comment.
     public static func readConfig() throws -> [String: String] {
         guard let path = try? directory() + "/config", Files.exists(path) else { return [:] }
-        let text = try Files.text(path)
-        guard !text.utf8.contains(0) else {
-            throw HopsError(.invalid, "`\(path)` is not UTF-8", hint: "save it as UTF-8")
-        }
+        let text = try Files.userText(path)
         var config: [String: String] = [:]
         var keys: Set<String> = []
         let lines = text.replacingBytes("\u{FEFF}", with: "").replacingBytes("\r\n", with: "\n")
@@ -100,7 +97,6 @@ public struct Settings: Sendable {
                 let value = unquoted(String(line[separator...].dropFirst()))
             else { throw failure("write each setting as `key: value`") }
             guard keys.insert(key).inserted else { throw failure("set `\(key)` only once") }
-            guard !value.containsBytes("\u{FFFD}") else { throw failure("save the file as UTF-8") }
             config[key] = value.isEmpty ? nil : value
         }
         return config

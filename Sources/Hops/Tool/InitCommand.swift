@@ -65,9 +65,7 @@ public struct InitCommand<Root: ParsableCommand>: ParsableCommand {
             if let index { members[index].value = changed } else { members.append(Value.Member(key, changed)) }
             return .object(members)
         }
-        var text = Files.exists(settingsPath) ? try Files.text(settingsPath) : ""
-        if text.unicodeScalars.first == "\u{FEFF}" { text.unicodeScalars.removeFirst() }
-        guard !text.unicodeScalars.contains("\u{FFFD}") else { throw invalid("it is not UTF-8") }
+        let text = Files.exists(settingsPath) ? try Files.userText(settingsPath) : ""
         let document: Value?
         do { document = text.trimmed.isEmpty ? nil : try Value(json: text) } catch { throw invalid(error.message) }
         return try adding(to: document, at: ["permissions", "allow"], named: "its content")

@@ -62,17 +62,38 @@ struct FunctionCreate: ParsableCommand {
                   return amount * 100
             """)
     @Option(help: .init("Python file.", valueName: "path")) var file: String?
-    @Option(help: .init("Python source code.", valueName: "text")) var code: String?
+    @Option(help: .init("Python source code. In code on one line, \\n starts a new line.", valueName: "text")) var code:
+        String?
     @Option(help: .init("Version.", valueName: "n")) var version = 1
     @OptionGroup var global: GlobalOptions
 
     func run() throws {
         guard (file == nil) != (code == nil) else { throw HopsError(.invalid, "give either --file or --code") }
-        let source = try file.map { try Files.text($0, bytesMax: CreateFunctionsRequest.sourceBytesMax) } ?? code ?? ""
+        let source =
+            try file.map { try Files.userText($0, bytesMax: CreateFunctionsRequest.sourceBytesMax) }
+            ?? Self.withLineBreaks(code ?? "")
         let functions = try global.client().call(
             TransformationOperations.create, CreateFunctionsRequest(sourceCode: source, version: version))
         if global.json { try functions.count == 1 ? global.output.json(functions[0]) : global.output.json(functions) }
-        for function in functions { try global.output.remark("Created transformation function \(function.reference)") }
+        for function in functions {
+            try global.output.remark("Created transformation function \(function.reference)")
+            do { try saveCopy(of: source, as: function.name) } catch {
+                Output.warn(
+                    "the function is registered, but no local copy was saved: \(HopsError(wrapping: error).message)")
+            }
+        }
+    }
+
+    /// A decorator needs a line of its own, so code on one line can only mean line breaks by `\n`.
+    private static func withLineBreaks(_ code: String) -> String {
+        code.utf8.contains(10) || !code.containsBytes("@") ? code : code.replacingBytes("\\n", with: "\n")
+    }
+
+    /// Keeps inline code, and the code of a remote store, where the user can edit it for the next version.
+    private func saveCopy(of source: String, as name: String) throws {
+        let directory = try Settings.directory() + "/transformations"
+        try Files.ensureDirectory(directory)
+        try Files.write("\(directory)/\(name).py") { try $0.write(source) }
     }
 }
 

@@ -85,12 +85,5 @@ private func delete(_ request: Reference, _ context: StoreContext) throws -> Ref
     guard function.mode != .builtIn else {
         throw HopsError(.invalid, "cannot delete the built-in function `\(function.name)`")
     }
-    guard try request.version != nil || context.store.list(TransformationFunction.self, name: function.name).count == 1
-    else {
-        throw HopsError(
-            .invalid, "transformation function `\(function.name)` has several versions",
-            hint: "choose one with --version")
-    }
-    try context.store.delete([function])
-    return function.reference
+    return try context.store.deleteVersion(TransformationFunction.self, request)
 }

@@ -40,7 +40,7 @@ public final class ValkeyOnlineStore: OnlineStore {
                 .invalid, "invalid address of the online store",
                 hint: "write `sqlite` or valkey://[USER@]HOST[:PORT][/DATABASE]; TLS is not supported")
         }
-        let stored = try environmentValue("HOPS_ONLINE_PASSWORD_FILE").map { try Files.text($0).trimmed }
+        let stored = try environmentValue("HOPS_ONLINE_PASSWORD_FILE").map { try Files.userText($0).trimmed }
         url.password = url.password ?? environmentValue("HOPS_ONLINE_PASSWORD") ?? stored
         seconds = Int(max(1, try parseSeconds(environmentValue("HOPS_ONLINE_TIMEOUT") ?? "10s")))
         (self.url, self.project, pendingDrops) = (url, project, directory.map { $0 + "/online-drops" })
