@@ -470,11 +470,23 @@ let targets: [Target] = [
         "HopsInsightCommands", "Sources/Hops/InsightCommands",
         uses: ["HopsInsights", "HopsModel", "HopsTerminal", "ArgumentParser"]),
     module(
-        "HopsRegistryCommands", "Sources/Hops/RegistryCommands",
-        uses: ["ByteText", "HopsFiles", "HopsModel", "HopsRegistry", "HopsTerminal", "ArgumentParser"]),
-    module(
         "HopsRemote", "Sources/Hops/Remote",
         uses: ["ByteText", "HTTPClient", "HopsCluster", "HopsFiles", "HopsModel", "Model"]),
+    module(
+        "HopsPlatformCommands", "Sources/Hops/PlatformCommands",
+        uses: [
+            "APIClient", "APIModel", "ByteText", "HopsCluster", "HopsFiles", "HopsModel", "HopsPlatform", "HopsRemote",
+            "HopsTerminal", "Model", "ArgumentParser",
+        ]),
+    module(
+        "HopsMetricsCommands", "Sources/Hops/MetricsCommands",
+        uses: [
+            "APIModel", "ByteText", "HopsCluster", "HopsFiles", "HopsGroups", "HopsModel", "HopsPlatform",
+            "HopsPlatformCommands", "HopsTerminal", "Model", "ArgumentParser",
+        ]),
+    module(
+        "HopsRegistryCommands", "Sources/Hops/RegistryCommands",
+        uses: ["ByteText", "HopsFiles", "HopsModel", "HopsRegistry", "HopsTerminal", "ArgumentParser"]),
     module("HopsHTTPServer", "Sources/Hops/HTTPServer", optimized: true, uses: ["HopsModel", "Threads"]),
     module("HopsOpenAPI", "Sources/Hops/OpenAPI", uses: ["ByteText", "HopsModel", "HopsRemote"]),
     module(
@@ -494,6 +506,12 @@ let targets: [Target] = [
         uses: [
             "APIModel", "ByteText", "HopsCluster", "HopsFiles", "HopsModel", "HopsRemote", "HopsStorage",
             "HopsTerminal", "Model", "ArgumentParser",
+        ]),
+    module(
+        "HopsShell", "Sources/Hops/Shell",
+        uses: [
+            "APIClient", "APIModel", "ByteText", "HopsCluster", "HopsFiles", "HopsModel", "HopsPlatform",
+            "HopsPlatformCommands", "HopsTerminal", "Model", "Threads", "ArgumentParser",
         ]),
     module(
         "HopsSpark", "Sources/Hops/Spark",
@@ -524,10 +542,11 @@ let targets: [Target] = [
             "CCrashReports", "CICUData", "HopsConnectorCommands", "HopsConnectors", "HopsDataServiceCommands",
             "HopsDataServices", "HopsDatasets", "HopsDeploymentCommands", "HopsDeployments", "HopsFileSystems",
             "HopsFiles", "HopsGroupCommands", "HopsGroups", "HopsInsightCommands", "HopsInsights",
-            "HopsMaterialization", "HopsModel", "HopsPlatform", "HopsRegistry", "HopsRegistryCommands", "HopsRemote",
-            "HopsServerCommands", "HopsSetup", "HopsSpark", "HopsSparkCommands", "HopsStorage", "HopsTerminal",
-            "HopsTool", "HopsTransformationCommands", "HopsTransformations", "HopsValkey", "HopsViewCommands",
-            "HopsViews", "ArgumentParser",
+            "HopsMaterialization", "HopsMetricsCommands", "HopsModel", "HopsPlatform", "HopsPlatformCommands",
+            "HopsRegistry", "HopsRegistryCommands", "HopsRemote", "HopsServer", "HopsServerCommands", "HopsSetup",
+            "HopsShell", "HopsSpark", "HopsSparkCommands", "HopsStorage", "HopsTerminal", "HopsTool",
+            "HopsTransformationCommands", "HopsTransformations", "HopsValkey", "HopsViewCommands", "HopsViews",
+            "ArgumentParser",
         ]),
 
     // Tests.

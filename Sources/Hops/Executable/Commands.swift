@@ -5,9 +5,12 @@ internal import HopsDataServiceCommands
 internal import HopsDeploymentCommands
 internal import HopsGroupCommands
 internal import HopsInsightCommands
+internal import HopsMetricsCommands
+internal import HopsPlatformCommands
 internal import HopsRegistryCommands
 internal import HopsServerCommands
 internal import HopsSetup
+internal import HopsShell
 internal import HopsSparkCommands
 internal import HopsTerminal
 internal import HopsTool
@@ -38,7 +41,13 @@ struct RootCommand: ParsableCommand {
             UICommand<AllFeatures>.self,
             BackupCommand.self,
             InitCommand<RootCommand>.self,
-            UpdateCommand.self,
+            UpdateCommand<AllFeatures>.self,
+            StatusCommand<AllFeatures>.self,
+            TerminalCommand.self,
+            ClusterCommand.self,
+            MetricsCommand.self,
+            CertsCommand.self,
+            ConfigCommand.self,
         ])
     @OptionGroup var global: GlobalOptions
 }

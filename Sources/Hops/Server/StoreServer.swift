@@ -3,7 +3,7 @@ internal import ByteText
 internal import Glibc
 internal import HopsFiles
 internal import HopsHTTPServer
-internal import HopsModel
+public import HopsModel
 internal import HopsOpenAPI
 internal import HopsRemote
 public import HopsStorage
@@ -30,7 +30,7 @@ public final class StoreServer: Sendable {
     }
 
     private static let requestBytesMax: Int64 = 16 << 20
-    private static let ownOperations = [
+    public static let ownOperations = [
         ServerOperations.health.info, ServerOperations.projects.info, ServerOperations.run.info,
         ServerOperations.upload.info, ServerOperations.download.info, ServerOperations.beginBackup.info,
         ServerOperations.endBackup.info,

@@ -176,6 +176,18 @@ struct ClusterApp: Runtime {
 
     /// A pickle needs the package versions that wrote it, so the image is a copy of the user's Python.
     private func buildImage(_ spec: DeploymentSpec) throws -> String {
+        // A container such as that of `hops terminal` has no Python to copy.
+        if Container.hasIdentity, Host.program("ldd") == nil || Host.program(spec.python ?? "python3") == nil,
+            let store = try cluster.find(AppAPI.get, ClusterStore.app)
+        {
+            guard spec.python == nil, spec.packages ?? [] == [] else {
+                throw HopsError(
+                    .invalid, "this container has no Python to copy into an image",
+                    hint: "give --image, or add the packages to the store's image with `hops setup --package NAME`")
+            }
+            Output.note("the model runs in the store's image; `hops setup --package NAME` adds packages to it")
+            return store.image
+        }
         var image = try Image("model")
         try image.addPython(findPython(spec.python), packages: spec.packages ?? [], optional: Self.packages)
         return try cluster.ensure(image)

@@ -3,17 +3,26 @@ public import ArgumentParser
 internal import ByteText
 internal import HopsFiles
 internal import HopsModel
-internal import HopsTerminal
+public import HopsTerminal
 
-public struct UpdateCommand: ParsableCommand {
-    public static let configuration = CommandConfiguration(
-        commandName: "update", abstract: "Show how to update this installation of hops.",
-        discussion: "It downloads nothing and replaces no program.")
+/// Performs `hops update --check`. The executable supplies it, because only it knows all verbs.
+public protocol GapCheck: SendableMetatype {
+    static func checkGaps(_ global: GlobalOptions) throws
+}
+
+public struct UpdateCommand<Features: GapCheck>: ParsableCommand {
+    public static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "update", abstract: "Show how to update this installation of hops.",
+            discussion: "It downloads nothing and replaces no program.")
+    }
+    @Flag(help: "[internal] Compare the verbs with what the cluster offers, and list the gaps.") var check = false
     @OptionGroup var global: GlobalOptions
 
     public init() {}
 
     public func run() throws {
+        guard !check else { return try Features.checkGaps(global) }
         let installation = Installation(program: try Files.resolve("/proc/self/exe"))
         guard !global.json else { return try global.output.json(installation) }
         try global.output.details([

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+internal import HopsCluster
+internal import HopsPlatform
+internal import HopsTerminal
+
+extension Platform {
+    /// Queries the metrics that Hivemind records.
+    func history(_ expression: String, target: String? = nil, over window: Window) throws -> [Series] {
+        let reply = try requireCluster().call(
+            MetricsAPI.range,
+            query: [("name", expression), ("target", target), ("from", "\(window.start)"), ("step", "\(window.step)")],
+            timeout: timeout)
+        for node in reply.silent ?? [] { Output.warn("the metrics of node \(node.node) are missing: \(node.why)") }
+        return reply.series.map { series in
+            Series(labels: series.labels, points: series.points.filter { $0.count == 2 }.map { ($0[0], $0[1]) })
+        }
+    }
+
+    /// Announces that Hivemind answers in the place of a service, or fails if there is no cluster either.
+    func fallBack(from kind: ServiceKind, to replacement: String) throws {
+        guard cluster != nil else { throw Platform.notFound(kind) }
+        Platform.fallback(from: kind, to: replacement)
+    }
+}

@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+internal import ArgumentParser
+internal import HopsCluster
+internal import HopsModel
+internal import HopsPlatform
+internal import HopsPlatformCommands
+internal import HopsTerminal
+internal import Model
+
+struct CPUUsage: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "cpu", abstract: "[internal] Show the CPU usage of pods; 100% is one core.")
+    @OptionGroup var usage: Usage
+
+    func run() throws { try usage.print(.cpu) }
+}
+
+struct MemoryUsage: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "memory", abstract: "[internal] Show the memory usage of pods.")
+    @OptionGroup var usage: Usage
+
+    func run() throws { try usage.print(.memory) }
+}
+
+enum Resource {
+    case cpu, memory
+
+    var metric: String { self == .cpu ? "hivemind_task_cpu_percent" : "hivemind_task_memory_bytes" }
+    var unit: String { self == .cpu ? "percent" : "bytes" }
+
+    func format(_ value: Double) -> String { self == .cpu ? "\((value * 10).rounded() / 10)%" : byteSize(value) }
+
+    /// The same measure from the metrics of cAdvisor, which Kubernetes has.
+    func cadvisorQuery(_ matchers: String) -> String {
+        self == .cpu
+            ? "100 * sum by (namespace, pod) (rate(container_cpu_usage_seconds_total{\(matchers)}[2m]))"
+            : "sum by (namespace, pod) (container_memory_working_set_bytes{\(matchers)})"
+    }
+}
+
+struct Usage: ParsableArguments {
+    @Argument(help: "A pod, an app or a model deployment (default: all of the namespace).") var name: String?
+    @Option(help: .init("How much history to show.", valueName: "duration")) var since = "15m"
+    @Option(help: "Address of Prometheus (default: find it).") var url: String?
+    @OptionGroup var charts: ChartOption
+    @OptionGroup var options: ClusterOptions
+
+    private struct Row: Encodable {
+        var pod: String
+        var namespace, task: String?
+        var unit: String
+        /// Nil for a pod that has ended.
+        var current: Double?
+        var average, max: Double
+        var points: Value
+    }
+
+    func print(_ resource: Resource) throws {
+        guard name != "" else { throw HopsError(.invalid, "the name must not be empty") }
+        let (platform, window, output) = (try options.platform(url: url), try window(since: since), options.output)
+        let (all, source) = try series(of: resource, on: platform, over: window)
+        let series = all.filter { !$0.finiteValues.isEmpty }.sorted { pod($0) < pod($1) }
+        let rows = series.map { series in
+            let values = series.finiteValues
+            let last = series.points.last.flatMap { $0.time >= Double(window.end - 2 * window.step) ? $0.value : nil }
+            return Row(
+                pod: pod(series), namespace: series.labels["namespace"], task: series.labels["task"],
+                unit: resource.unit, current: last, average: values.reduce(0, +) / Double(values.count),
+                max: values.max() ?? 0, points: series.pointsJSON)
+        }
+        guard !output.isJSON else { return try output.list(rows, source: source, []) { _ in [] } }
+        let isDrawn = charts.isDrawn(on: output)
+        try output.table(
+            ["POD", "NOW", "AVERAGE", "MAX"] + (isDrawn ? ["LAST \(since)"] : []),
+            zip(rows, series).map { row, series in
+                [row.pod] + [row.current, row.average, row.max].map { $0.map(resource.format) ?? "-" }
+                    + (isDrawn ? [Chart(series, in: window, width: 30).sparkline] : [])
+            })
+        guard isDrawn, series.count == 1 else { return }
+        try output.line("\n" + Chart(series[0], in: window, width: Chart.fullWidth).drawing(format: resource.format))
+    }
+
+    private func series(
+        of resource: Resource, on platform: Platform, over window: Window
+    ) throws -> ([Series], source: String) {
+        let address = try platform.find(.prometheus)
+        let hasCluster = platform.cluster != nil
+        let namespace = hasCluster ? try platform.namespace() : options.namespace
+        let workload = hasCluster ? try name.map(platform.workload) : nil
+        if let address {
+            let bare = name.map(Workload.bareName)
+            let labels = [
+                "namespace": namespace, "app": workload?.app ?? bare, "service": workload?.service,
+                "task": workload?.task,
+            ]
+            func matchers(_ labels: [String: String?]) -> [String] {
+                labels.compactMap { name, value in value.map { "\(name)=\(quoted($0))" } }.sorted()
+            }
+            // The pods of a Kubernetes deployment have its name and a suffix.
+            let pattern = bare.map {
+                $0.map { $0.isASCII && !$0.isLetter && !$0.isNumber ? "\\\($0)" : "\($0)" }.joined()
+            }
+            let pods =
+                matchers(["namespace": namespace]) + [
+                    "container!=\"\"", "pod=~" + quoted(pattern.map { $0 + "(-.+)?" } ?? ".+"),
+                ]
+            var found: [Series] = []
+            for query in [
+                "\(resource.metric){\(matchers(labels).joined(separator: ","))}",
+                resource.cadvisorQuery(pods.joined(separator: ",")),
+            ] where found.isEmpty {
+                try Prometheus(address).query(query, over: window) {
+                    found.append($0)
+                    guard found.count <= 10_000 else {
+                        throw HopsError(.invalid, "there are more than 10000 pods", hint: "name an app or a namespace")
+                    }
+                }
+            }
+            if found.isEmpty {
+                Output.note(
+                    "\(address.subject) has no such container metrics" + (hasCluster ? "; showing Hivemind's" : ""))
+            }
+            guard found.isEmpty, hasCluster else { return (found, "prometheus") }
+        } else {
+            try platform.fallBack(from: .prometheus, to: "Hivemind's metrics")
+        }
+        var series = try platform.history(resource.metric, target: workload?.target, over: window)
+        // A pod that has just started has no history yet.
+        let live = try platform.requireCluster().call(
+            TaskAPI.stats, query: [("app", workload?.app)], timeout: platform.timeout)
+        for task in live.items
+        where workload?.task ?? task.task.raw == task.task.raw && workload?.service ?? task.service == task.service {
+            let point = (Double(window.end), resource == .cpu ? task.cpuPercent : Double(task.memoryBytes))
+            if let index = series.firstIndex(where: { $0.labels["task"] == task.task.raw }) {
+                series[index].points.append(point)
+            } else {
+                var labels = [
+                    "namespace": task.namespace, "app": task.app, "service": task.service, "task": task.task.raw,
+                ]
+                labels["replica"] = task.replica.map(String.init)
+                series.append(Series(labels: labels, points: [point]))
+            }
+        }
+        return (series.filter { $0.labels["namespace"] == namespace }, "hivemind")
+    }
+
+    private func pod(_ series: Series) -> String {
+        let labels = series.labels
+        guard let task = labels["task"], let service = labels["service"] else {
+            return labels["pod"] ?? series.notation
+        }
+        return AppLogLine.name(
+            app: labels["app"], service: service, replica: labels["replica"].flatMap { Int($0) }, task: TaskID(task))
+    }
+}

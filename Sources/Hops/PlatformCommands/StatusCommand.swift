@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+public import ArgumentParser
+internal import Glibc
+internal import HopsCluster
+internal import HopsFiles
+public import HopsModel
+public import HopsPlatform
+internal import HopsRemote
+internal import HopsTerminal
+
+/// What the program consists of. The executable supplies it, because only it imports all modules.
+public protocol PlatformFeatures: SendableMetatype {
+    static var probes: [ServiceKind: ServiceProbe] { get }
+    static var root: any ParsableCommand.Type { get }
+    /// All operations that `hops serve` of this version has.
+    static var operations: [OperationInfo] { get }
+}
+
+public struct StatusCommand<Features: PlatformFeatures>: ParsableCommand {
+    public static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "status", abstract: "[internal] Show the mode, and the health of each service that is found.",
+            discussion: "It probes all services concurrently and ends within 3 s, unless you give --timeout.")
+    }
+    @Flag(help: "Exit with code 1 if a service is not healthy.") var check = false
+    @OptionGroup var options: ClusterOptions
+
+    public init() {}
+
+    public func run() throws {
+        // The rest of the 3 s is for starting and printing.
+        let limit = options.limit.timeout == nil ? .milliseconds(2200) : try options.limit.duration()
+        let survey = Survey(
+            platform: try Platform(options.global, timeout: limit, namespace: options.namespace),
+            deadline: .now + limit, probes: Features.probes)
+        let report = survey.run()
+        if options.global.json { try options.output.json(report) } else { try report.print(on: options.output) }
+        // `exit` would unload libraries that the unfinished probes still use.
+        _exit(check && !report.healthy ? 1 : 0)
+    }
+}
+
+private struct Health: Encodable, Sendable {
+    var service: String
+    var address, foundBy: String?
+    var status = "healthy"
+    var latencyMilliseconds: Int?
+    var detail: String?
+
+    mutating func fail(_ error: any Error) {
+        let error = HopsError(wrapping: error)
+        let words: [HopsError.Code: String] = [
+            .unreachable: "unreachable", .timedOut: "timeout", .unauthenticated: "unauthorized", .denied: "denied",
+        ]
+        (status, detail) = (words[error.code] ?? "unhealthy", Secrets.masked(error.message))
+    }
+}
+
+private struct Report: Encodable {
+    var internalMode: Bool
+    /// Why the mode is on or off.
+    var reason: String
+    var identity, role, namespace: String?
+    var project: String
+    var healthy: Bool
+    var services: [Health]
+
+    func print(on output: Output) throws {
+        try output.details([
+            ("Internal mode", internalMode ? "active" : "inactive"), (internalMode ? "Detected by" : "Reason", reason),
+            ("Identity", identity.map { "\($0) (\(role ?? ""))" }), ("Namespace", namespace), ("Project", project),
+        ])
+        try output.line("")
+        try output.table(
+            ["SERVICE", "STATUS", "LATENCY", "ADDRESS", "FOUND BY", "DETAIL"],
+            services.map {
+                [
+                    $0.service, $0.status, $0.latencyMilliseconds.map { "\($0) ms" } ?? "-", $0.address ?? "-",
+                    $0.foundBy ?? "-", $0.detail ?? "",
+                ]
+            })
+    }
+}
+
+private struct Survey: Sendable {
+    let platform: Platform
+    let deadline: ContinuousClock.Instant
+    let probes: [ServiceKind: ServiceProbe]
+
+    private var remaining: Duration { max(deadline - .now, .milliseconds(1)) }
+
+    func run() -> Report {
+        var checks: [@Sendable () -> Health?] = [hivemind, store]
+        for kind in ServiceKind.allCases { checks.append { check(kind) } }
+        let rows = concurrently(checks, within: remaining + .milliseconds(100)) { $0() }.compactMap { try? $0?.get() }
+        let identity = try? concurrently([0], within: .milliseconds(100)) { _ in try platform.identity() }[0]?.get()
+        let (isActive, reason) =
+            if Container.hasIdentity, identity != nil {
+                (true, "the task's identity")
+            } else if Container.restEndpoint != nil {
+                (true, "REST_ENDPOINT and SECRETS_DIR")
+            } else if Container.hasIdentity {
+                (false, "Hivemind has not confirmed the task's identity")
+            } else if platform.cluster == nil {
+                (false, "not in a container of the platform, and no Hivemind cluster was found")
+            } else {
+                (false, "not in a container of the platform; `hops terminal` starts one")
+            }
+        return Report(
+            internalMode: isActive, reason: reason, identity: identity?.name, role: identity?.role,
+            namespace: identity.flatMap { _ in try? platform.namespace() },
+            project: platform.settings.project ?? "default", healthy: rows.allSatisfy { $0.status == "healthy" },
+            services: rows)
+    }
+
+    @Sendable private func hivemind() -> Health? {
+        guard let cluster = platform.cluster else { return nil }
+        let address = cluster.address.socket ?? cluster.address.context.map { "context \($0)" }
+        return measure(Health(service: "hivemind", address: address)) {
+            let status = try cluster.call(SystemAPI.status, timeout: remaining)
+            // If this fails, the services in the cluster are missing from the report.
+            _ = (try platform.services(), try platform.externalServices())
+            guard status.leader != nil else { throw HopsError(.failed, "node \(status.node) has no leader") }
+            return (["version \(status.version) on node \(status.node)"] + status.conditions).joined(separator: "; ")
+        }
+    }
+
+    @Sendable private func store() -> Health? {
+        let settings = platform.settings
+        switch settings.location {
+        case .directory(let path):
+            return measure(Health(service: "store", address: path)) {
+                guard Files.exists(path) else { return "local; the first command creates it" }
+                guard Files.isDirectory(path) else { throw HopsError(.failed, "it is not a directory") }
+                guard access(path, R_OK | W_OK | X_OK) == 0 else { throw Files.error("use `\(path)`") }
+                return "local"
+            }
+        case .host(let host):
+            return measure(Health(service: "store", address: Secrets.masked(host))) {
+                let client = try RemoteClient(host: host, apiKey: settings.apiKey, project: settings.project)
+                let health = try client.call(ServerOperations.health, Empty())
+                // Unlike the health check, this needs a valid key.
+                _ = try client.call(ServerOperations.projects, Empty())
+                return "version \(health.version)" + (health.readOnly ? ", read-only" : "")
+            }
+        }
+    }
+
+    private func check(_ kind: ServiceKind) -> Health? {
+        var health = Health(service: kind.rawValue)
+        do {
+            guard var address = try platform.find(kind) else { return nil }
+            (health.address, health.foundBy, address.timeout) = (address.description, address.foundBy, platform.timeout)
+            return measure(health) { [address] in try (probes[kind] ?? standardProbe)(address) }
+        } catch {
+            // Hivemind's own row reports a failure of the cluster once.
+            let isConfigured = kind.variables.contains { environmentValue($0) != nil }
+            guard isConfigured || platform.settings.config[kind.configKey] != nil || isClusterListed else { return nil }
+            health.fail(error)
+            return health
+        }
+    }
+
+    private var isClusterListed: Bool {
+        platform.cluster == nil || (try? (platform.services(), platform.externalServices())) != nil
+    }
+
+    private func measure(_ health: Health, _ probe: @escaping @Sendable () throws -> String?) -> Health {
+        var health = health
+        let start = ContinuousClock.now
+        switch concurrently([probe], within: remaining, { try $0() })[0] {
+        case .success(let detail):
+            health.detail = detail.map { String($0.prefix(300)) }
+            health.latencyMilliseconds = Int(((.now - start) / .milliseconds(1)).rounded(.up))
+        case .failure(let error): health.fail(error)
+        case nil: health.fail(HopsError(.timedOut, "no reply in time"))
+        }
+        return health
+    }
+}
