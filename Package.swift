@@ -18,6 +18,7 @@ let libraries = [
     "HummingbirdCore": "hummingbird",
     "Logging": "swift-log",
     "NIOCore": "swift-nio",
+    "NIOEmbedded": "swift-nio",
     "NIOHTTP1": "swift-nio",
     "NIOPosix": "swift-nio",
     "NIOSSL": "swift-nio-ssl",
