@@ -2,10 +2,12 @@
 """`hops serve`, its HTTP API and the client for --host."""
 
 import http.client
+import http.server
 import json
 import signal
 import socket
 import subprocess
+import threading
 from urllib.parse import urlsplit
 
 import jsonschema
@@ -208,6 +210,80 @@ class APITests(ServerTest):
         received = self.enterContext(connection.makefile("rb")).read()
         self.assertEqual(received.count(b"HTTP/1.1 200"), 42)
         self.assertTrue(received.endswith(b'["default"]'))
+
+    def test_clients_with_other_habits_are_understood(self):
+        self.use()
+        connection = self.raw(b"POST /v1/files HTTP/1.1\r\nContent-Length: 300000\r\nExpect: 100-continue\r\n\r\n")
+        replies = self.enterContext(connection.makefile("rb"))
+        self.assertEqual([replies.readline(), replies.readline()], [b"HTTP/1.1 100 Continue\r\n", b"\r\n"])
+        content = bytes(range(250)) * 1200
+        connection.sendall(content)
+        connection.shutdown(socket.SHUT_WR)
+        file = json.loads(replies.read().partition(b"\r\n\r\n")[2])
+        # nginx speaks HTTP/1.0 to its upstream servers, and Java's client offers HTTP/2.
+        connection = self.raw(f"GET /v1/files/{file['id']} HTTP/1.0\r\n\r\n".encode())
+        self.assertTrue(self.enterContext(connection.makefile("rb")).read().partition(b"\r\n\r\n")[2] == content)
+        client, offer = self.connect(), {"Connection": "Upgrade, HTTP2-Settings", "Upgrade": "h2c"}
+        for name in "ab":
+            client.request("POST", "/v1/groups", json.dumps(GROUP | {"name": name}), offer)
+            self.assertEqual(json.load(client.getresponse())["name"], name)
+
+    def test_an_incomplete_request_does_nothing(self):
+        self.use()
+        self.request("POST", "/v1/groups", GROUP)
+        for rest in [b"Content-Length: 3\r\n\r\n{}", b"Transfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n"]:
+            connection = self.raw(b"DELETE /v1/groups/g HTTP/1.1\r\n" + rest)
+            connection.shutdown(socket.SHUT_WR)
+            self.assertNotIn(b" 200 ", connection.recv(100))
+        self.assertEqual(len(self.request("GET", "/v1/groups")[1]), 1)
+
+    def test_a_client_that_leaves_a_download_does_not_delay_the_stop(self):
+        self.use()
+        file = self.request("POST", "/v1/files", bytes(2**25))[1]
+        connection = self.raw(f"GET /v1/files/{file['id']} HTTP/1.1\r\n\r\n".encode())
+        self.assertIn(b" 200 ", connection.recv(100))
+        self.assertEqual(self.request("GET", "/v1/groups")[0], 200)
+        self.server.terminate()
+        connection.close()
+        self.assertEqual(self.server.wait(60), 0)
+
+    def test_a_read_key_cannot_fill_the_disk_with_uploads(self):
+        self.use_keys()
+        replies = [self.request("POST", "/v1/files", "[]", key=READ) for _ in range(17)]
+        self.assertEqual([status for status, _ in replies], [200] * 16 + [503])
+        self.assertEqual(self.request("POST", "/v1/files", "[]", key=WRITE)[0], 200)
+        self.request("GET", "/v1/files/" + replies[0][1]["id"], key=READ)
+        self.assertEqual(self.request("POST", "/v1/files", "[]", key=READ)[0], 200)
+
+    def test_waiting_clients_can_poll_a_busy_server(self):
+        self.use()
+        self.hops("backup", "begin")
+        for _ in range(160):
+            self.request("GET", "/v1/groups", headers={"Prefer": "respond-async"})
+        location = self.headers["Location"]
+        self.assertEqual(self.request("GET", "/v1/groups")[0], 503)
+        self.assertEqual(self.request("GET", location)[0], 202)
+        self.hops("backup", "end")
+        self.assertEqual(self.request("GET", location + "?wait=60"), (200, []))
+
+    def test_the_error_of_a_long_operation_is_reported_as_it_is(self):
+        paths = []
+
+        class Server(http.server.BaseHTTPRequestHandler):
+            def do_GET(self):
+                paths.append(self.path)
+                self.send_response(503 if "runs" in self.path else 202)
+                self.end_headers()
+                self.wfile.write(b'{"id": "1", "code": "unreachable", "message": "the database is down"}')
+
+            def log_message(self, *_):
+                pass
+
+        server = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), Server))
+        threading.Thread(target=server.serve_forever).start()
+        self.addCleanup(server.shutdown)
+        self.assertIn("database is down", self.fails("fg", "list", "--host", f"127.0.0.1:{server.server_port}", code=3))
+        self.assertEqual(len(paths), 2)
 
     def test_uploads_are_limited_and_leave_nothing_behind(self):
         self.use("--upload-limit", 1)

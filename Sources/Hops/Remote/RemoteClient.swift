@@ -84,7 +84,14 @@ public struct RemoteClient: StoreClient {
             ServerOperations.run.info, try Value(encoding: RunRequest(id: run.id, wait: Self.waitSeconds)))
         var attemptsLeft = 10
         while true {
-            do { return try send(request) } catch var error as HopsError where error.code == .unreachable {
+            var response: HTTPResponse?
+            do {
+                let received = try explained { try await http.send(request) }
+                response = received
+                return try reply(in: received)
+            } catch var error as HopsError where error.code == .unreachable {
+                // An error from the server is the outcome of the operation, so another attempt would not change it.
+                if let response, (try? Value(json: response.body).decode(HopsError.self)) != nil { throw error }
                 attemptsLeft -= 1
                 error.hint = run.job.map { "run `hops job status \($0.name)` to see how the job ended" } ?? error.hint
                 guard attemptsLeft > 0 else { throw error }
@@ -121,7 +128,10 @@ public struct RemoteClient: StoreClient {
     }
 
     private func send(_ request: HTTPRequest) throws -> (status: Int, reply: Value) {
-        let response = try explained { try await http.send(request) }
+        try reply(in: explained { try await http.send(request) })
+    }
+
+    private func reply(in response: HTTPResponse) throws -> (status: Int, reply: Value) {
         guard response.isSuccess, let reply = try? Value(json: response.body) else {
             throw failure(response.status, response.body)
         }
@@ -151,7 +161,7 @@ public struct RemoteClient: StoreClient {
     }
 
     /// Without a scheme, names with a domain use TLS, so that a key does not cross the internet in clear text.
-    private static func baseURL(_ host: String) throws -> String {
+    public static func baseURL(_ host: String) throws -> String {
         let name = host.prefix { $0 != ":" && $0 != "/" }
         let isPlain = !name.contains(".") || name.allSatisfy { $0.isNumber || $0 == "." }
         var url = host.containsBytes("://") ? host : (isPlain ? "http://" : "https://") + host

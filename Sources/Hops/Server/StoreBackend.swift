@@ -27,10 +27,13 @@ public protocol StoreBackend: Sendable {
 /// The projects of a store directory.
 public final class DirectoryBackend: StoreBackend {
     private static let openMax = 64
+    private static let readersUploadsMax = 16
 
     private let root: String
     private let extensions: StoreExtensions
     private let stores = Mutex<[String: FeatureStore]>([:])
+    /// The paths and start times of the uploads with read keys.
+    private let readersUploads = Mutex<[(path: String, time: ContinuousClock.Instant)]>([])
     private let lastSweep = Mutex(ContinuousClock.now)
 
     /// Opens the default project, so that a damaged store is reported at the start.
@@ -59,7 +62,24 @@ public final class DirectoryBackend: StoreBackend {
         path: String, finish: () throws -> FileReference
     ) {
         let transfer = try store(caller.project, creating: caller.access == .write).newTransfer(name: name)
+        if caller.access == .read { try countReadersUpload(transfer.path) }
         return (transfer.path, { transfer.file })
+    }
+
+    /// Read keys must not be able to fill the disk, so they have only a few unused uploads, each for an hour.
+    private func countReadersUpload(_ path: String) throws {
+        try readersUploads.withLock { uploads in
+            for upload in uploads where upload.time + .seconds(3600) < .now { Files.remove(upload.path) }
+            uploads.removeAll { !Files.exists($0.path) }
+            guard uploads.count < Self.readersUploadsMax else {
+                throw HopsError(
+                    .unreachable, "the server holds \(uploads.count) uploads for read keys, which is its limit",
+                    hint: "try again later, or use a write key")
+            }
+            // It counts only while it exists.
+            try Files.writeScratch(path) { _ in }
+            uploads.append((path, .now))
+        }
     }
 
     public func download(_ file: FileReference, for caller: Caller, to receive: ([UInt8]) throws -> Void) throws {

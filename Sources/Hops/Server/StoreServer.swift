@@ -145,13 +145,14 @@ public final class StoreServer: Sendable {
             }
             return WebResponse(json: .object([]))
         }
+        // So must this, because the clients of those operations wait here.
+        if operation.id == ServerOperations.run.info.id { return try runs.response(for: arguments.decode()) }
         let ticket = try admission.ticket()
         defer { withExtendedLifetime(ticket) {} }
         switch operation.id {
         case ServerOperations.projects.info.id:
             let names = try [settings.project] + backend.projects().filter { $0 != settings.project }
             return WebResponse(json: .list(names.map(Value.text)))
-        case ServerOperations.run.info.id: return try runs.response(for: arguments.decode())
         case ServerOperations.download.info.id:
             let id = try arguments.decode(DownloadRequest.self).id
             return WebResponse(type: "application/octet-stream") { [backend] write in

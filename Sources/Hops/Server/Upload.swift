@@ -43,7 +43,7 @@ final class Upload: BodyReceiver {
     private func opened() throws -> (path: String, descriptor: Int32, finish: () throws -> FileReference) {
         if let file { return file }
         let (path, finish) = try begin()
-        let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
+        let descriptor = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw Files.error("store the upload") }
         file = (path, descriptor, finish)
         return (path, descriptor, finish)
