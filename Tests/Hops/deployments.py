@@ -33,32 +33,34 @@ def register_factor(test, factor):
     test.hops("model", "register", "sum_up", "sum", "--input-example", "[1, 2]")
 
 
-def post(endpoint, body):
+def post(endpoint, body, headers=None):
     url = urllib.parse.urlsplit(endpoint)
     with contextlib.closing(http.client.HTTPConnection(url.netloc, timeout=120)) as connection:
-        connection.request("POST", url.path, body)
+        connection.request("POST", url.path, body, headers or {})
         reply = connection.getresponse()
         return reply.status, json.load(reply)
 
 
 @contextlib.contextmanager
-def traffic(endpoint):
+def traffic(endpoint, clients=1, body="[1, 2]", headers=None):
     """Sends requests until the block ends. Yields the count of each prediction or failure."""
     outcomes, done = collections.Counter(), threading.Event()
 
     def send():
         while not done.wait(0.01):
             try:
-                status, reply = post(endpoint, "[1, 2]")
+                status, reply = post(endpoint, body, headers)
                 outcomes[reply["predictions"][0] if status == 200 else str(reply)] += 1
             except (OSError, ValueError, http.client.HTTPException) as error:
                 outcomes[repr(error)] += 1
 
-    thread = threading.Thread(target=send)
-    thread.start()
+    threads = [threading.Thread(target=send) for _ in range(clients)]
+    for thread in threads:
+        thread.start()
     try:
         wait_until(lambda: outcomes, "the first request has ended")
         yield outcomes
     finally:
         done.set()
-        thread.join()
+        for thread in threads:
+            thread.join()

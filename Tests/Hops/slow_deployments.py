@@ -2,7 +2,7 @@
 """Deployments as apps of a cluster."""
 
 from cluster import ClusterTest
-from deployments import register_factor, traffic
+from deployments import post, register_factor, traffic
 from support import wait_until
 
 
@@ -53,3 +53,29 @@ class AppTest(ClusterTest):
             self.hops("deployment", "delete", name)
         self.assertEqual([app["name"] for app in self.hivemind_json("app", "ls")["items"]], ["hops"])
         self.assertEqual(self.hivemind_json("config", "ls")["items"], [])
+
+    def test_load_adds_instances_and_an_update_under_load_fails_no_request(self):
+        self.setup_store("--no-python")
+        for factor in [100, 10]:
+            register_factor(self, factor)
+        key = {"Authorization": "Bearer " + self.write("key", "key-0123456789abcdef").read_text()}
+        flags = ["--version", 1, "--port", 8501, "--resources", "cpu=0.2", "--key-file", "key"]
+        self.hops("deployment", "create", "sum_up", *flags, timeout=900)
+        self.hivemind("app", "autoscale", "sumup", "--min", 1, "--max", 3, "--cpu", 20)
+        endpoint = f"http://{self.cluster.nodes[0]['address']}:8501/v1/models/sumup:predict"
+        self.assertEqual(post(endpoint, "[1]")[0], 401)
+
+        def instances():
+            return self.json("deployment", "status", "sumup")["availableInstances"]
+
+        with traffic(endpoint, clients=8, headers=key) as outcomes:
+            wait_until(lambda: instances() == 3, "the load has added instances", seconds=300, pause=1)
+            self.hops("deployment", "update", "sumup", "--version", 2, timeout=900)
+            wait_until(lambda: outcomes[30], "the new version answers")
+            self.assertEqual(instances(), 3)
+        self.assertEqual(set(outcomes), {3, 30}, outcomes)
+
+        self.hivemind("app", "autoscale", "sumup", "--off")
+        self.hops("deployment", "update", "sumup", "--port", 0, "--instances", 1)
+        self.assertFalse(self.hivemind_json("app", "info", "sumup")["services"][0]["spec"].get("ports"))
+        self.assertEqual(self.json("deployment", "predict", "sumup", "[1]", "--key-file=key"), {"predictions": [10]})

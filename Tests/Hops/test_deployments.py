@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Deployments as local processes."""
 
+import concurrent.futures
+import http.client
 import json
 import pickle
 import shutil
@@ -126,6 +128,46 @@ class DeploymentTest(HopsTest):
                 return client.connect_ex((endpoint.hostname, endpoint.port)) != 0
 
         wait_until(is_closed, "the deployment has stopped without its directory")
+
+    def test_a_deployment_can_require_a_key(self):
+        old, new = "old-key-0123456789", "new-key-0123456789"
+        register_factor(self, 100)
+        self.assertIn("16", self.fails("deployment", "create", "sum_up", "--key-file", self.write("k", "short"), code=2))
+        deployment = self.deploy("sum_up", "--key-file", self.write("k", f"{old}\r\n{new}\n"))
+        self.assertTrue(deployment["requiresKey"])
+
+        def statuses():
+            headers = [{}, *({"Authorization": f"Bearer {key}"} for key in ("é", old, new))]
+            return [post(deployment["endpoint"], "[1]", header)[0] for header in headers]
+
+        self.assertEqual(statuses(), [401, 401, 200, 200])
+        self.assertIn("--key-file", self.fails("deployment", "predict", "sumup", "[1]", code=4))
+        self.assertEqual(self.json("deployment", "predict", "sumup", "[1]", "--key-file", "k"), {"predictions": [1]})
+        self.hops("deployment", "update", "sumup", "--key-file", self.write("k", new))
+        self.hops("deployment", "update", "sumup", "--env", "A=b", "--port", 0)
+        self.assertEqual(statuses(), [401, 401, 401, 200])
+        files = [path for path in self.store.rglob("*") if path.is_file()]
+        self.assertEqual([path for path in files if new.encode() in path.read_bytes()], [])
+        self.assertFalse(self.json("deployment", "update", "sumup", "--no-key")["requiresKey"])
+        self.assertEqual(statuses(), [200] * 4)
+
+    def test_an_overloaded_instance_rejects_requests_and_stays_healthy(self):
+        hold = self.write("hold", "")
+        wait = f"    while os.path.exists({str(hold)!r}): time.sleep(0.05)"
+        self.write("predictor.py", f"import os, time\nclass Predict:\n  def predict(self, inputs):\n{wait}\n")
+        self.hops("model", "register", "m", "predictor.py")
+        endpoint = self.deploy("m")["endpoint"]
+        with concurrent.futures.ThreadPoolExecutor(140) as pool:
+            try:
+                replies = [pool.submit(post, endpoint, "[1]") for _ in range(140)]
+                wait_until(lambda: sum(reply.done() for reply in replies) >= 44, "the surplus is rejected", seconds=50)
+                health = http.client.HTTPConnection(urllib.parse.urlsplit(endpoint).netloc, timeout=50)
+                self.addCleanup(health.close)
+                health.request("GET", "/health")
+                self.assertEqual(health.getresponse().status, 200)
+            finally:
+                hold.unlink()
+        self.assertEqual({reply.result()[0] for reply in replies}, {200, 503})
 
     def test_bad_settings_create_nothing_and_a_failed_start_says_why(self):
         self.write("model.pkl", pickle.dumps({"no": "model"}))

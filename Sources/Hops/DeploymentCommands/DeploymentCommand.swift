@@ -105,6 +105,7 @@ struct DeploymentPredict: ParsableCommand {
     @Argument(help: "Name.") var name: String
     @Argument(help: "The request, instead of --data.") var request: String?
     @Option(help: .init("The request: JSON, @FILE, or - for standard input.", valueName: "json")) var data: String?
+    @Option(help: .init("File whose first line is a key of the deployment.", valueName: "file")) var keyFile: String?
     @OptionGroup var global: GlobalOptions
 
     func run() throws {
@@ -120,7 +121,7 @@ struct DeploymentPredict: ParsableCommand {
             }
         }
         _ = try Value(json: body)
-        try global.output.json(Deployments(global).predict(name, request: body))
+        try global.output.json(Deployments(global).predict(name, request: body, key: keyFile.map(readKeys)?.first))
     }
 }
 
@@ -147,7 +148,8 @@ extension DeploymentView {
     fileprivate var statusLines: [(String, String?)] {
         [
             ("Name", name), ("Model", "\(modelName):\(modelVersion)"), ("Status", status.rawValue),
-            ("Instances", instancesText + " ready"), ("Endpoint", endpoint), ("Message", message),
+            ("Instances", instancesText + " ready"), ("Endpoint", endpoint), ("Key", requiresKey ? "required" : nil),
+            ("Message", message),
         ]
     }
 }

@@ -96,7 +96,11 @@ struct DeploymentOptions: ParsableArguments {
     var package: [String] = []
     @Option(help: .init("Environment variable of the instances; repeatable.", valueName: "name=value"))
     var env: [String] = []
-    @Option(help: .init("Port to publish on every node, or to listen on locally.", valueName: "n")) var port: UInt16?
+    @Option(help: .init("Port to publish on every node, or to listen on locally; 0 for none.", valueName: "n"))
+    var port: UInt16?
+    @Option(help: .init("Require one of this file's keys, one per line, for predictions.", valueName: "file"))
+    var keyFile: String?
+    @Flag(help: "Stop requiring a key for predictions.") var noKey = false
 
     func applied(to base: DeploymentSpec, model: RegisteredModel) throws -> DeploymentSpec {
         guard instances == nil || replicas == nil else {
@@ -107,7 +111,12 @@ struct DeploymentOptions: ParsableArguments {
         spec.instances = instances ?? replicas ?? base.instances
         spec.script = try script.map(read) ?? base.script
         spec.transformer = try transformer.map(read) ?? base.transformer
-        (spec.image, spec.port) = (image ?? base.image, port ?? base.port)
+        (spec.image, spec.port) = (image ?? base.image, port == 0 ? nil : port ?? base.port)
+        guard keyFile == nil || !noKey else {
+            throw HopsError(.invalid, "give either --key-file or --no-key, not both")
+        }
+        // Every reader of the store can see the record, so it has only digests.
+        spec.keyDigests = try keyFile.map { try readKeys($0).map(digest) } ?? (noKey ? nil : base.keyDigests)
         if !resources.isEmpty { spec.resources = try InstanceResources(parsing: resources) }
         if spec.image != nil {
             guard package.isEmpty else { throw HopsError(.invalid, "--package cannot add to the image of --image") }
@@ -131,11 +140,26 @@ struct DeploymentOptions: ParsableArguments {
         return spec
     }
 
+    private func digest(_ key: String) throws -> String {
+        try ModelFile(path: "", savingTo: nil) { try $0(Array(key.utf8)) }.sha256
+    }
+
     private func read(_ path: String) throws -> DeploymentSpec.Script {
         guard Files.exists(path) else { return .init(name: path, text: nil) }
         let text = try Files.userText(path, bytesMax: DeploymentSpec.Script.bytesMax)
         return .init(name: path.splitBytes(at: "/").last ?? path, text: text)
     }
+}
+
+/// Never empty.
+func readKeys(_ path: String) throws -> [String] {
+    let keys = try Files.text(path).splitBytes(at: "\n").map(\.trimmed).filter { !$0.isEmpty }
+    guard !keys.isEmpty, keys.allSatisfy({ $0.utf8.count >= 16 && $0.utf8.allSatisfy { $0 > 32 && $0 < 127 } }) else {
+        throw HopsError(
+            .invalid, "each line of `\(path)` must be a key of at least 16 visible ASCII characters",
+            hint: "create one with `openssl rand -hex 24`")
+    }
+    return keys
 }
 
 struct Waiting: ParsableArguments {

@@ -57,6 +57,8 @@ public struct DeploymentSpec: Codable, Hashable, Sendable {
     public var environment: [String: String]?
     public var resources: InstanceResources?
     public var port: UInt16?
+    /// The SHA-256 digests of the keys that may request predictions. Nil allows everyone.
+    public var keyDigests: [String]?
 
     public init(model: Reference, runtime: Runtime) {
         (modelName, modelVersion, self.runtime) = (model.name, model.version ?? 1, runtime)
@@ -70,6 +72,9 @@ public struct DeploymentSpec: Codable, Hashable, Sendable {
             throw HopsError(.invalid, "invalid number of instances \(instances)", hint: "use 1 to \(instancesMax)")
         }
         guard port != 0 else { throw HopsError(.invalid, "invalid port 0", hint: "use 1 to 65535") }
+        guard (1...100).contains(keyDigests?.count ?? 1) else {
+            throw HopsError(.invalid, "a deployment can have 1 to 100 keys")
+        }
         guard image == nil || runtime == .cluster else {
             throw HopsError(
                 .invalid, "--image needs a store on a Hivemind cluster",

@@ -39,7 +39,8 @@ struct ClusterApp: Runtime {
             model: labels["hops.model"].map {
                 Reference($0, version: labels["hops.model-version"].flatMap { Int($0) })
             },
-            requested: service.replicas, ready: view.replicas.ready, address: "http://\(app):\(Self.port)", app: app,
+            requested: service.replicas, requiresKey: labels["hops.requires-key"] == "true", ready: view.replicas.ready,
+            address: "http://\(app):\(Self.port)", app: app,
             message: view.reason?.message)
     }
 
@@ -77,6 +78,7 @@ struct ClusterApp: Runtime {
         let labels = [
             "hops.deployment": name, "hops.project": project, "hops.revision": "\(deployment.version)",
             "hops.model": spec.modelName, "hops.model-version": "\(spec.modelVersion)",
+            "hops.requires-key": "\(spec.keyDigests != nil)",
         ]
         service.labels.merge(labels) { $1 }
         if let resources = spec.resources {
@@ -85,7 +87,13 @@ struct ClusterApp: Runtime {
                 [DeviceReservation(kind: DeviceReservation.gpuKind, count: $0)]
             }
         }
-        if let port = spec.port { service.ports = [PortSpec(hostPort: port, containerPort: Self.port)] }
+        if spec.port != nil || previous?.port != nil {
+            service.ports = spec.port.map { [PortSpec(hostPort: $0, containerPort: Self.port)] } ?? []
+        }
+        if let port = spec.port, spec.keyDigests == nil {
+            Output.warn(
+                "anyone who can reach port \(port) of a node can request predictions; --key-file requires a key")
+        }
         service.health = HealthCheck(
             .http(path: "/health", port: Self.port), intervalMilliseconds: 5000, timeoutMilliseconds: 10_000,
             startPeriodMilliseconds: min(timeoutSeconds, 3600) * 1000)

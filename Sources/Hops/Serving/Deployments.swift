@@ -19,6 +19,7 @@ public struct DeploymentView: Encodable, Sendable {
     public var runtime: DeploymentSpec.Runtime
     public var created: Timestamp
     public var endpoint: String?
+    public var requiresKey: Bool
     public var app: String?
     public var script: String?
     public var transformer: String?
@@ -101,18 +102,23 @@ public struct Deployments {
         _ = try client.call(DeploymentOperations.forget, Reference(record.name))
     }
 
-    public func predict(_ name: String, request: [UInt8]) throws -> Value {
+    public func predict(_ name: String, request: [UInt8], key: String?) throws -> Value {
+        var headers: HTTPHeaders = ["Content-Type": "application/json"]
+        headers["Authorization"] = key.map { "Bearer \($0)" }
         let limits = HTTPLimits(total: .seconds(360), stall: nil, bodyBytesMax: 256 << 20)
         let reply = try runtime(named: name).send(
             HTTPRequest(
-                method: "POST", url: predictPath(name), headers: ["Content-Type": "application/json"],
+                method: "POST", url: predictPath(name), headers: headers,
                 body: .bytes(request), limits: limits))
         guard !reply.isSuccess else { return try Value(json: reply.body) }
-        let codes: [Int: HopsError.Code] = [400: .invalid, 404: .notFound, 413: .invalid, 503: .unreachable]
+        let codes: [Int: HopsError.Code] = [
+            400: .invalid, 401: .unauthenticated, 404: .notFound, 413: .invalid, 503: .unreachable,
+        ]
         let reason = (try? Value(json: reply.body))?["error"]?.plainText ?? "status \(reply.status)"
         throw HopsError(
             codes[reply.status] ?? .failed, "deployment `\(name)` cannot predict: \(reason)",
-            hint: reply.status == 500 ? "see `hops deployment logs \(name)`" : nil)
+            hint: [401: "give the deployment's key with --key-file", 500: "see `hops deployment logs \(name)`"][
+                reply.status])
     }
 
     /// - Parameter ofTransformer: nil for the lines of both components.
@@ -171,7 +177,8 @@ public struct Deployments {
             id: current.deploymentId, name: current.name, modelName: spec.modelName, modelVersion: spec.modelVersion,
             status: state.status, requestedInstances: spec.instances, availableInstances: state.ready,
             runtime: spec.runtime, created: current.deploymentCreated,
-            endpoint: state.address.map { $0 + predictPath(current.name) }, app: state.app, script: spec.script?.name,
+            endpoint: state.address.map { $0 + predictPath(current.name) },
+            requiresKey: state.requiresKey ?? (spec.keyDigests != nil), app: state.app, script: spec.script?.name,
             transformer: spec.transformer?.name, image: spec.image, resources: spec.resources, message: state.message)
     }
 }

@@ -7,6 +7,7 @@ internal import HopsCluster
 internal import HopsDeployments
 internal import HopsFiles
 internal import HopsModel
+internal import HopsRemote
 internal import HopsTerminal
 internal import Programs
 
@@ -72,7 +73,7 @@ struct LocalProcesses: Runtime {
         case .directory(let root):
             desired.storeCommand = [try Files.resolve("/proc/self/exe"), "serve", "--store", try Files.resolve(root)]
         case .host(let host):
-            desired.environment["HOPS_HOST"] = host.containsBytes("://") ? host : "http://" + host
+            desired.environment["HOPS_HOST"] = try RemoteClient.baseURL(host)
             desired.environment["HOPS_API_KEY"] = settings.apiKey
             if settings.project == nil { desired.release.project = nil }
         }

@@ -27,6 +27,8 @@ struct LiveState {
     /// These two differ from the record after `hivemind rollback` and after scaling.
     var model: Reference?
     var requested: Int?
+    /// So can this, after a rollback.
+    var requiresKey: Bool?
     var ready = 0
     /// The URL without a path.
     var address: String?
@@ -43,12 +45,13 @@ struct Release: Encodable {
     var modelVersion: Int
     var script: DeploymentSpec.Script?
     var transformer: DeploymentSpec.Script?
+    var keyDigests: [String]?
     var mustPassExample: Bool
 
     init(_ deployment: Deployment, project: String?, replacing previous: DeploymentSpec?) {
         let spec = deployment.spec
         (name, self.project, modelName, modelVersion) = (deployment.name, project, spec.modelName, spec.modelVersion)
-        (script, transformer) = (spec.script, spec.transformer)
+        (script, transformer, keyDigests) = (spec.script, spec.transformer, spec.keyDigests)
         mustPassExample = previous.map { $0.model != spec.model || $0.script != spec.script } ?? false
     }
 }

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import hashlib
+import hmac
 import http.client
 import http.server
 import importlib
@@ -35,6 +36,8 @@ from typing import Any
 PORT = 8080
 BODY_BYTES_MAX = 16 << 20
 CONNECTIONS_MAX = 128
+# Fewer than the connections, so that an overloaded instance still passes its health check.
+PREDICTIONS_MAX = 96
 PREDICTION_SECONDS_MAX = 300
 STORE_WAIT_SECONDS = 120
 
@@ -266,6 +269,8 @@ def plain(value: Any) -> Any:
 class Service:
     def __init__(self, release: dict[str, Any], work: Path) -> None:
         self.name, self.version = release["name"], release["modelVersion"]
+        self.key_digests: list[str] = release.get("keyDigests") or []
+        self.places = threading.Semaphore(PREDICTIONS_MAX)
         # Users' code need not be thread-safe, so an instance runs one prediction at a time.
         self.lock, self.busy_since = threading.Lock(), math.inf
         store, directory = Store(release.get("project")), work / "model"
@@ -297,6 +302,16 @@ class Service:
             script = release.get("transformer")
             self.transformer = load_script(script, ["Transformer"], directory, offered) if script else None
 
+    def check_key(self, authorization: str) -> None:
+        if not self.key_digests:
+            return
+        scheme, _, key = authorization.partition(" ")
+        if scheme.lower() not in ("bearer", "apikey"):
+            raise Failure(401, "the request has no key; send `Authorization: Bearer KEY`")
+        digest = hashlib.sha256(key.strip().encode(errors="replace")).hexdigest()
+        if not any(hmac.compare_digest(digest, known) for known in self.key_digests):
+            raise Failure(401, "the key is not valid")
+
     def run(self, method: Any, argument: Any) -> Any:
         if not self.lock.acquire(timeout=60):
             raise Failure(503, "the instance is busy; add instances")
@@ -314,12 +329,17 @@ class Service:
             return self.run(method, document) if method else document
 
     def predict(self, request: Any) -> Any:
-        instances = instances_of(self.transform("preprocess", {"instances": instances_of(request)}))
-        if isinstance(self.predictor, PickledModel):
-            instances = self.predictor.prepare(instances)
-        result = plain(self.run(self.predictor.predict, instances))
-        reply = result if isinstance(result, dict) and "predictions" in result else {"predictions": result}
-        return plain(self.transform("postprocess", reply))
+        if not self.places.acquire(blocking=False):
+            raise Failure(503, "the instance is busy; add instances")
+        try:
+            instances = instances_of(self.transform("preprocess", {"instances": instances_of(request)}))
+            if isinstance(self.predictor, PickledModel):
+                instances = self.predictor.prepare(instances)
+            result = plain(self.run(self.predictor.predict, instances))
+            reply = result if isinstance(result, dict) and "predictions" in result else {"predictions": result}
+            return plain(self.transform("postprocess", reply))
+        finally:
+            self.places.release()
 
     def check_example(self, must_pass: bool) -> None:
         """A version that loads but cannot predict must not replace one that works."""
@@ -375,6 +395,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if int(length) > BODY_BYTES_MAX:
             raise Failure(413, f"the request is larger than {BODY_BYTES_MAX >> 20} MiB")
         body = self.rfile.read(int(length))
+        self.service.check_key(self.headers.get("Authorization", ""))
         if self.path not in [f"/v1/models/{name}:predict" for name in (self.service.name, self.service.model["name"])]:
             raise Failure(404, f"send POST /v1/models/{self.service.name}:predict")
         try:
@@ -388,6 +409,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.send_header("Content-Type", "application/json")
         self.send_header("Content-Length", str(len(body)))
         self.send_header("Hops-Model-Version", str(self.service.version))
+        if status == 401:
+            self.send_header("WWW-Authenticate", "Bearer")
         self.send_header("Connection", "close")
         self.end_headers()
         self.wfile.write(body)
