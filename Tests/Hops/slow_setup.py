@@ -1,12 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """`hops setup` on three nodes: Python, Valkey, replicas, upgrades, and backups under load."""
 
+import contextlib
 import json
 import shutil
+import socket
+import socketserver
 import subprocess
 import threading
 import urllib.request
 
+import servers
 from cluster import ClusterTest
 from support import CACHE, HOPS, wait_until
 
@@ -52,6 +56,24 @@ class SetupOnThreeNodes(ClusterTest):
         self.setup_store("--online", "sqlite")
         self.assertEqual([app["name"] for app in self.hivemind_json("app", "ls")["items"]], ["hops"])
         self.assertIn("doubled_x_: 3", self.hops("fv", "get", "v", "--entry", "id=1"))
+
+    def test_valkey_can_come_from_an_image(self):
+        self.env["XDG_CACHE_HOME"] = str(CACHE.parent)
+
+        def image():
+            return self.hivemind_json("app", "info", "hops-valkey")["services"][0]["spec"]["image"]
+
+        self.setup_store("--no-python", "--online", "valkey")
+        self.create_group()
+        self.hops("fv", "create", "v", "--feature-group", "g")
+        self.insert("g", [{"id": 1, "x": 1.5}], "--online-only")
+        built = image()
+        self.hivemind("image", "tag", built, "own.invalid/valkey:9")
+        self.setup_store("--valkey-image", "own.invalid/valkey:9")
+        self.assertEqual((self.json("setup")["status"], image()), ("unchanged", "own.invalid/valkey:9"))
+        self.assertIn("x: 1.5", self.hops("fv", "get", "v", "--entry", "id=1"))
+        self.setup_store("--valkey-image", "")
+        self.assertEqual(image(), built)
 
     def test_an_upgrade_keeps_data_keys_and_settings(self):
         first = self.setup_store("--no-python", "--env", "HOPS_MEMORY_LIMIT=300MB")
@@ -142,3 +164,69 @@ class SetupOnThreeNodes(ClusterTest):
         self.assertEqual(len(rows), 2000)
         self.assertLess(value, len(results) - 1)
         self.assertIn(f"x: {value}", self.hops("fv", "get", "v", "--entry", "id=1999"))
+
+
+class Relay(socketserver.BaseRequestHandler):
+    def handle(self):
+        def copy(source, target):
+            with contextlib.suppress(OSError):
+                while data := source.recv(1 << 16):
+                    target.sendall(data)
+                target.shutdown(socket.SHUT_WR)
+
+        with socket.create_connection(("127.0.0.1", self.server.target)) as upstream:
+            threading.Thread(target=copy, args=(self.request, upstream), daemon=True).start()
+            copy(upstream, self.request)
+
+
+class ConnectorsOnACluster(ClusterTest):
+    def expose(self, server):
+        """Returns an address of the dev cluster's own network at which containers reach a server on loopback."""
+        with socket.socket(type=socket.SOCK_DGRAM) as probe:
+            probe.connect((self.cluster.nodes[0]["address"].split(":")[0], 1))
+            relay = self.enterContext(socketserver.ThreadingTCPServer((probe.getsockname()[0], 0), Relay))
+        relay.target, relay.daemon_threads = server.port, True
+        threading.Thread(target=relay.serve_forever).start()
+        self.addCleanup(relay.shutdown)
+        return "{}:{}".format(*relay.server_address)
+
+    def check(self, connector):
+        options = ["--connector", connector, "--table=t", "--primary-key=id", "--online"]
+        self.hops("fg", "create-external", connector, *options)
+        self.hops("fv", "create", connector, "--feature-group", connector)
+        self.assertEqual(self.json("fv", "get", connector, "--entry=id=1"), {"id": 1, "word": "é"})
+
+    def test_databases_and_s3(self):
+        self.setup_store("--no-python")
+        table = "CREATE TABLE t (id int, word text); INSERT INTO t VALUES (1, 'é')"
+        for scheme, kind, system, user in [
+            ("postgresql", servers.Postgres, "postgres", "CREATE USER app SUPERUSER PASSWORD 'pw'"),
+            ("mysql", servers.MariaDB, "mysql", "GRANT ALL ON *.* TO app IDENTIFIED BY 'pw'"),
+        ]:
+            with self.subTest(scheme), kind() as server:
+                server.sql(f"CREATE DATABASE shop; {user}", system)
+                server.sql(table)
+                url = f"{scheme}://app:pw@{self.expose(server)}/shop?sslmode=require"
+                self.hops("connector", "create", "jdbc", scheme, "--url", url)
+                self.check(scheme)
+        with servers.S3() as server:
+            server.put("t.csv", "id,word\n1,é\n".encode())
+            keys = {"AWS_ACCESS_KEY_ID": server.access_key, "AWS_SECRET_ACCESS_KEY": server.secret_key}
+            endpoint = f"--endpoint=http://{self.expose(server)}"
+            self.hops("connector", "create", "s3", "lake", "--bucket=lake", endpoint, env=keys)
+            self.check("lake")
+
+    def test_files_in_a_volume_or_on_the_node(self):
+        (self.directory / "offered/default").mkdir(parents=True)
+        self.write("offered/default/t.csv", "id,word\n1,é\n")
+        self.setup_store("--no-python", "--file-root", "hops-files")
+        self.hivemind("cp", "offered/default", "hops:/files/default")
+        self.hops("connector", "create", "file", "exports", "--path=.")
+        self.check("exports")
+        self.assertEqual(self.json("setup")["status"], "unchanged")
+
+        self.write("offered/default/t.csv", "id,word\n2,node\n")
+        self.setup_store("--file-root", self.directory / "offered")
+        self.assertEqual(self.rows("exports"), [{"id": 2, "word": "node"}])
+        self.setup_store("--file-root", "")
+        self.assertIn("hops setup --file-root", self.fails("connector", "test", "exports", code=5))

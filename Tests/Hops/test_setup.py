@@ -10,6 +10,8 @@ class SetupTests(ClusterTest):
     def test_the_store_runs_on_a_cluster_and_survives_a_restore(self):
         self.assertIn("run `hops setup`", self.fails("fg", "list", "--host", "hivemind://", code=3))
         self.assertIn("need --online valkey", self.fails("setup", "--read-replicas", 1, code=2))
+        for flags in [("--env", "A=1", "--env", "A=2"), ("--env", "=1"), ("--file-root", "./relative")]:
+            self.assertIn(flags[0], self.fails("setup", *flags, code=2))
         first = self.setup_store("--no-python")
         self.assertEqual(first["status"], "created")
         self.assertEqual(self.json("setup"), first | {"status": "unchanged"})

@@ -13,7 +13,7 @@ public enum Host {
     }
 
     /// The paths of those libraries that are installed, such as `libpq.so.5`.
-    static func libraries(named names: [String]) throws -> [String] {
+    public static func libraries(named names: [String]) throws -> [String] {
         let paths = try lines(of: "ldconfig", ["-p"]).compactMap { $0.splitBytes(at: ">", maxSplits: 1).last?.trimmed }
         return names.compactMap { name in paths.first { $0.hasByteSuffix("/" + name) } }
     }

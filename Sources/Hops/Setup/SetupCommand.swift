@@ -36,6 +36,8 @@ public struct SetupCommand: ParsableCommand {
     @Option(help: .init("Publish the API and web UI on this port of every node.", valueName: "port")) var port: UInt16?
     @Option(help: .init("Set an environment variable of the server; repeatable.", valueName: "name=value"))
     var env: [String] = []
+    @Option(help: .init("Volume, or path on the store's node, for file connectors.", valueName: "volume|/path"))
+    var fileRoot: String?
     @Flag(help: "Use a store that already runs, and change nothing on the cluster.") var connect = false
     @Option(help: .init("Hivemind context (HIVEMIND_CONTEXT).", valueName: "name")) var context: String?
     @Option(help: .init("Socket of a Hivemind node (HIVEMIND_SOCKET).", valueName: "path")) var socket: String?
@@ -46,7 +48,7 @@ public struct SetupCommand: ParsableCommand {
 
     public func run() throws {
         let project = try global.project.map(FeatureStore.projectName)
-        let changes: [Any?] = [online, readReplicas, valkeyImage, python, package.first, port, env.first]
+        let changes: [Any?] = [online, readReplicas, valkeyImage, python, package.first, port, env.first, fileRoot]
         guard !connect || (changes.allSatisfy { $0 == nil } && !noPython) else {
             throw HopsError(.invalid, "--connect changes nothing, so it takes no options for the store")
         }
@@ -117,7 +119,18 @@ public struct SetupCommand: ParsableCommand {
         }
         options.online = online ?? options.online
         options.readReplicas = readReplicas ?? (options.online == .valkey ? options.readReplicas : 0)
-        options.valkeyImage = valkeyImage ?? options.valkeyImage
+        if let valkeyImage { options.valkeyImage = valkeyImage.isEmpty ? nil : valkeyImage }
+        if let fileRoot {
+            let isVolume = !fileRoot.containsBytes("/") && !fileRoot.hasBytePrefix(".")
+            guard fileRoot.hasBytePrefix("/") || isVolume,
+                ![ClusterStore.volume, StoreServices.valkey].contains(fileRoot)
+            else {
+                throw HopsError(
+                    .invalid, "invalid --file-root `\(fileRoot)`",
+                    hint: "name a volume of its own, such as hops-files, or an absolute path on the store's node")
+            }
+            options.fileRoot = fileRoot.isEmpty ? nil : fileRoot
+        }
         guard (0...100).contains(options.readReplicas) else {
             throw HopsError(.invalid, "--read-replicas must be between 0 and 100")
         }
@@ -143,12 +156,12 @@ public struct SetupCommand: ParsableCommand {
     private func deploy(on cluster: Cluster, replacing before: AppView?) throws -> AppView {
         let current = before?.services.first?.spec
         let options = try options(after: current)
-        let variables = try env.map { text in
+        var variables: [String: String] = [:]
+        for text in env {
             let parts = text.splitBytes(at: "=", maxSplits: 1, omittingEmpty: false)
-            guard parts.count == 2 else {
-                throw HopsError(.invalid, "invalid --env `\(text)`", hint: "write NAME=VALUE")
+            guard parts.count == 2, !parts[0].isEmpty, variables.updateValue(parts[1], forKey: parts[0]) == nil else {
+                throw HopsError(.invalid, "invalid or repeated --env `\(text)`", hint: "write NAME=VALUE")
             }
-            return (parts[0], parts[1])
         }
         let (valkey, replicas) = try (
             ownApp(StoreServices.valkey, on: cluster), ownApp(StoreServices.replicas, on: cluster)

@@ -18,6 +18,8 @@ struct StoreOptions: Codable {
     var hasPython = true
     var python: String?
     var packages: [String] = []
+    /// The name of a volume, or an absolute path on the node.
+    var fileRoot: String?
 
     /// The store's image: this program, DuckDB, and Python for transformation functions.
     func makeImage() throws -> Image {
@@ -32,6 +34,12 @@ struct StoreOptions: Codable {
             }
         } else if hasPython {
             Output.warn("this machine has no python3, so the store cannot run Python functions")
+        }
+        for (library, package, product) in [
+            ("libpq.so.5", "libpq5", "PostgreSQL"), ("libmariadb.so.3", "libmariadb3", "MySQL"),
+        ]
+        where try Host.libraries(named: [library]).isEmpty {
+            Output.warn("this machine has no \(package), so the store cannot use \(product) connectors")
         }
         try image.addHops()
         image.command = ["hops", "--help"]

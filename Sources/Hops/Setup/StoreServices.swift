@@ -11,6 +11,8 @@ enum StoreServices {
     static let valkey = "hops-valkey"
     static let replicas = "hops-online"
     static let label = "hops.service"
+    /// Where the files of file connectors are mounted.
+    private static let fileRoot = "/files"
 
     static func store(_ current: ServiceSpec?, image: String, options: StoreOptions) throws -> ServiceSpec {
         var spec = server(current, name: ClusterStore.app, kind: "store", image: image, options: options)
@@ -19,6 +21,17 @@ enum StoreServices {
         // For `hops` commands in the container, such as the hooks of a backup.
         spec.environment["HOPS_HOST"] = "http://127.0.0.1:\(ClusterStore.sessionPort)"
         mount(ClusterStore.volume, in: &spec)
+        let earlier = try current?.labels[StoreOptions.label].map { try Value(json: $0).decode(StoreOptions.self) }
+        if options.fileRoot != earlier?.fileRoot {
+            spec.mounts.removeAll { $0.target == fileRoot }
+            spec.environment["HOPS_FILE_ROOT"] = options.fileRoot == nil ? nil : fileRoot
+            if let source = options.fileRoot {
+                // A volume is writable, so that `hivemind cp` can fill it.
+                let isPath = source.hasPrefix("/")
+                spec.mounts.append(
+                    MountSpec(source: isPath ? .bind(source) : .volume(source), target: fileRoot, readOnly: isPath))
+            }
+        }
         // The server gives running jobs five minutes.
         if current == nil { spec.stopTimeoutMilliseconds = 310_000 }
         return spec
