@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the test files that match the given patterns, and reports in the format that scripts/test summarises."""
 
+import os
 import sys
 import time
 import unittest
@@ -35,10 +36,20 @@ class Report(unittest.TestResult):
         return len(self.errors) + len(self.unexpectedSuccesses)
 
 
+def through_server(suite):
+    """The tests that apply to a store behind a server. The stand-in for a file that fails to load is one, too."""
+    for test in suite:
+        if isinstance(test, unittest.TestSuite):
+            yield from through_server(test)
+        elif all(getattr(owner, "through_server", True) for owner in (test, getattr(test, test._testMethodName))):
+            yield test
+
+
 def main():
     started, report, folder = time.monotonic(), Report(), str(Path(__file__).parent)
     patterns = sys.argv[1:] or ["test_*.py"]
-    unittest.TestSuite(unittest.TestLoader().discover(folder, pattern) for pattern in patterns).run(report)
+    suite = unittest.TestSuite(unittest.TestLoader().discover(folder, pattern) for pattern in patterns)
+    (unittest.TestSuite(through_server(suite)) if os.environ.get("HOPS_TEST_SERVER") else suite).run(report)
     passed = report.testsRun > 0 and report.issues() == 0
     mark, outcome = ("✔", "passed") if passed else ("✘", "failed")
     print(f"{mark} Test run with {report.testsRun} tests {outcome} after {time.monotonic() - started:.3f} seconds.")

@@ -16,20 +16,26 @@ CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "hive
 TOOLS = CACHE / "hops-tools" / "bin"
 
 
-def wait_until(condition, what, seconds=60):
+def wait_until(condition, what, seconds=60, pause=0.05):
     """Returns the first true result of `condition`."""
     deadline = time.monotonic() + seconds
     while not (result := condition()):
         if time.monotonic() > deadline:
             raise AssertionError(f"timed out waiting until {what}")
-        time.sleep(0.05)
+        time.sleep(pause)
     return result
+
+
+def local_only(test):
+    """Marks a test that limits, kills or configures the process that has the store, or edits its open files."""
+    test.through_server = False
+    return test
 
 
 class HopsTest(unittest.TestCase):
     """Each test has its own `directory`, which is also HOME and the working directory, and its own `store`."""
 
-    # With HOPS_TEST_SERVER=1, every test reaches its store through `hops serve`.
+    # With HOPS_TEST_SERVER=1, tests reach their store through `hops serve`, and those that set this to False do not run.
     through_server = bool(os.environ.get("HOPS_TEST_SERVER"))
     # A command that runs `hops`, such as nsenter.
     launcher = ()
@@ -43,7 +49,7 @@ class HopsTest(unittest.TestCase):
             "HOPS_STORE": str(self.store),
         }
         if self.through_server:
-            self.env["HOPS_HOST"] = self.serve().url
+            self.env["HOPS_HOST"] = self.serve(env={"HOPS_FILE_ROOT": str(self.directory / "offered")}).url
             del self.env["HOPS_STORE"]
 
     def serve(self, *arguments, **options):

@@ -14,7 +14,10 @@ class Files(HopsTest):
         super().setUp()
         (self.directory / "data").mkdir()
         self.write("data/sales.csv", SALES)
-        self.hops("conn", "create", "file", "my-data", "--path", "data", "--description", "Exports")
+        (self.directory / "offered").mkdir()
+        (self.directory / "offered/default").symlink_to("../data")
+        path = "." if self.through_server else "data"
+        self.hops("conn", "create", "file", "my-data", "--path", path, "--description", "Exports")
 
     def external(self, name, *options):
         return self.json("fg", "create-external", name, "--connector=my-data", "--primary-key=id", *options)
