@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import HopsModel
+internal import NIOCore
+internal import NIOHTTP1
 internal import Synchronization
 
-/// Answers the requests of one connection, one at a time (RFC 9112). It rejects every ambiguous message.
+/// Answers the requests of one connection, one at a time.
 final class Connection {
     private struct TooLarge: Error { var limit: Int64 }
 
-    private static let malformed = HopsError(.invalid, "the request is not valid HTTP/1.1")
+    private static let collectedBytesMax = 512 << 20
     private static let reasons = [
         200: "OK", 202: "Accepted", 400: "Bad Request", 401: "Unauthorized", 403: "Forbidden", 404: "Not Found",
         405: "Method Not Allowed", 409: "Conflict", 413: "Content Too Large", 500: "Internal Server Error",
@@ -14,6 +16,7 @@ final class Connection {
     ]
 
     private let socket: Socket
+    private let reader: RequestReader
     private let server: WebServer
     private let route: (RequestHead) -> Reception
     private var keepsAlive = true
@@ -24,6 +27,7 @@ final class Connection {
 
     init(socket: Socket, server: WebServer, route: @escaping (RequestHead) -> Reception) {
         (self.socket, self.server, self.route) = (socket, server, route)
+        reader = RequestReader(socket)
     }
 
     func serve() {
@@ -52,52 +56,47 @@ final class Connection {
         if let stream = response.stream, !isHead { try send(stream, of: response) } else { try send(response) }
     }
 
-    private var deadline: ContinuousClock.Instant { .now + .seconds(Socket.patienceSeconds) }
-
     private func readHead() throws -> RequestHead {
-        var line = try socket.readLine(deadline: deadline)
-        if line.isEmpty { line = try socket.readLine(deadline: deadline) }
-        let words = line.utf8.split(separator: 32, omittingEmptySubsequences: false).map { String(Substring($0)) }
-        guard words.count == 3, words[2] == "HTTP/1.1" || words[2] == "HTTP/1.0" else { throw Self.malformed }
-        (isHead, isHTTP10) = (words[0] == "HEAD", words[2] == "HTTP/1.0")
-        let headers = try readFields()
-        let options = headers["connection"]?.lowercased().split { $0 == "," || $0 == " " } ?? []
-        keepsAlive = !options.contains("close") && (!isHTTP10 || options.contains("keep-alive"))
-        guard let request = RequestHead(method: isHead ? "GET" : words[0], target: words[1], headers: headers) else {
+        var part = try reader.next()
+        // The end of a request without a body may not have been read.
+        if case .end = part { part = try reader.next() }
+        guard case .head(let head) = part else { throw RequestReader.malformed }
+        (isHead, isHTTP10) = (head.method == .HEAD, head.version == .http1_0)
+        var headers: [String: String] = [:]
+        for field in head.headers {
+            let (name, value) = (field.name.lowercased(), field.value.trimmed)
+            headers[name] = headers[name].map { "\($0), \(value)" } ?? value
+        }
+        // The decoder reads nothing after a request for an upgrade, which Java's client sends by default.
+        keepsAlive = head.isKeepAlive && headers["upgrade"] == nil && head.method != .CONNECT
+        guard
+            let request = RequestHead(method: isHead ? "GET" : head.method.rawValue, target: head.uri, headers: headers)
+        else {
             throw HopsError(.invalid, "the URL is not a correctly encoded path")
         }
         return request
     }
 
-    /// Reads headers or trailers, up to the empty line.
-    private func readFields() throws -> [String: String] {
-        var (fields, bytesLeft) = ([String: String](), 1 << 16)
-        let deadline = deadline
-        while case let line = try socket.readLine(deadline: deadline).utf8, !line.isEmpty {
-            bytesLeft -= line.count + 64
-            guard bytesLeft >= 0 else { throw HopsError(.invalid, "the headers of the request are too large") }
-            guard let colon = line.firstIndex(where: { $0 == 58 || $0 <= 32 || $0 > 126 }), line[colon] == 58,
-                colon > line.startIndex
-            else { throw Self.malformed }
-            let name = String(Substring(line[..<colon])).lowercased()
-            let value = String(decoding: line[line.index(after: colon)...], as: UTF8.self).trimmed
-            fields[name] = fields[name].map { "\($0), \(value)" } ?? value
-        }
-        return fields
-    }
-
     private func respond(to request: RequestHead) throws -> WebResponse {
         let (encoding, declared) = (request.headers["transfer-encoding"], request.headers["content-length"])
         guard encoding == nil || (encoding?.lowercased() == "chunked" && declared == nil && !isHTTP10) else {
-            throw Self.malformed
+            throw RequestReader.malformed
         }
-        let length = try encoding == nil ? Self.size(declared ?? "0", radix: 10) : nil
+        let length = encoding == nil ? Int64(declared ?? "0") ?? .max : nil
         isConsumed = length == 0
         switch route(request) {
         case .respond(let response): return response
         case .collect(let limit, let respond):
             var body: [UInt8] = []
-            try readBody(of: request, length: length, limit: limit) { body += $0 }
+            defer { server.collectedBytes.subtract(body.count, ordering: .relaxed) }
+            try readBody(of: request, length: length, limit: limit) { bytes in
+                body += bytes
+                let total = server.collectedBytes.add(bytes.count, ordering: .relaxed).newValue
+                // Small requests, such as online reads, always pass.
+                guard total <= Self.collectedBytesMax || body.count <= 1 << 16 else {
+                    throw HopsError(.unreachable, "the server is busy", hint: "try again in a moment")
+                }
+            }
             return try respond(body)
         case .stream(let limit, let receiver):
             try readBody(of: request, length: length, limit: limit, into: receiver.receive)
@@ -113,27 +112,14 @@ final class Connection {
         if !isHTTP10, request.headers["expect"]?.lowercased() == "100-continue" {
             try socket.write(Array("HTTP/1.1 100 Continue\r\n\r\n".utf8))
         }
-        if let length {
-            try socket.read(length, into: receive)
-        } else {
-            var left = limit
-            while case let size = try Self.size(socket.readLine(deadline: deadline).prefix { $0 != ";" }, radix: 16),
-                size > 0
-            {
-                guard size <= left else { throw TooLarge(limit: limit) }
-                left -= size
-                try socket.read(size, into: receive)
-                guard try socket.readLine(deadline: deadline).isEmpty else { throw Self.malformed }
-            }
-            _ = try readFields()
+        var left = limit
+        isConsumed = false
+        while case .body(let bytes) = try reader.next() {
+            left -= Int64(bytes.readableBytes)
+            guard left >= 0 else { throw TooLarge(limit: limit) }
+            try receive(Array(buffer: bytes))
         }
         isConsumed = true
-    }
-
-    private static func size(_ text: some StringProtocol, radix: Int) throws -> Int64 {
-        // `Int64` would accept a sign.
-        guard let size = Int64(text, radix: radix), text.utf8.first ?? 0 >= 48 else { throw malformed }
-        return size
     }
 
     private func send(_ response: WebResponse) throws {

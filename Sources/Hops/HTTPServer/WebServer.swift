@@ -12,6 +12,8 @@ public final class WebServer: Sendable {
 
     private let connections = Atomic(0)
     let requests = Atomic(0)
+    /// The size of all request bodies that are in memory.
+    let collectedBytes = Atomic(0)
 
     public init() {
         var limit = rlimit()
