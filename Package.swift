@@ -451,10 +451,13 @@ let targets: [Target] = [
         uses: ["ByteText", "HopsFiles", "HopsJoins", "HopsModel", "HopsStorage", "HopsTransformations", "HopsViews"]),
     module("HopsDeployments", "Sources/Hops/Deployments", uses: ["HopsModel", "HopsRegistry", "HopsStorage"]),
     module(
+        "HopsRemote", "Sources/Hops/Remote",
+        uses: ["ByteText", "HTTPClient", "HopsCluster", "HopsFiles", "HopsModel", "Model"]),
+    module(
         "HopsServing", "Sources/Hops/Serving",
         uses: [
             "APIModel", "ByteText", "CPredictor", "HTTPClient", "HopsCluster", "HopsDeployments", "HopsFiles",
-            "HopsModel", "HopsStorage", "HopsTerminal", "Model", "Programs",
+            "HopsModel", "HopsRemote", "HopsStorage", "HopsTerminal", "Model", "Programs",
         ]),
     module(
         "HopsDeploymentCommands", "Sources/Hops/DeploymentCommands",
@@ -471,9 +474,6 @@ let targets: [Target] = [
         "HopsInsightCommands", "Sources/Hops/InsightCommands",
         uses: ["HopsInsights", "HopsModel", "HopsTerminal", "ArgumentParser"]),
     module(
-        "HopsRemote", "Sources/Hops/Remote",
-        uses: ["ByteText", "HTTPClient", "HopsCluster", "HopsFiles", "HopsModel", "Model"]),
-    module(
         "HopsPlatformCommands", "Sources/Hops/PlatformCommands",
         uses: [
             "APIClient", "APIModel", "ByteText", "HopsCluster", "HopsFiles", "HopsModel", "HopsPlatform", "HopsRemote",
@@ -488,7 +488,9 @@ let targets: [Target] = [
     module(
         "HopsRegistryCommands", "Sources/Hops/RegistryCommands",
         uses: ["ByteText", "HopsFiles", "HopsModel", "HopsRegistry", "HopsTerminal", "ArgumentParser"]),
-    module("HopsHTTPServer", "Sources/Hops/HTTPServer", optimized: true, uses: ["HopsModel", "Threads"]),
+    module(
+        "HopsHTTPServer", "Sources/Hops/HTTPServer", optimized: true, imports: .loose,
+        uses: ["HopsModel", "Threads", "NIOCore", "NIOEmbedded", "NIOHTTP1"]),
     module("HopsOpenAPI", "Sources/Hops/OpenAPI", uses: ["ByteText", "HopsModel", "HopsRemote"]),
     module(
         "HopsServer", "Sources/Hops/Server", optimized: true,

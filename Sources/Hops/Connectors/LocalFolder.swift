@@ -67,7 +67,8 @@ struct LocalFolder: Folder {
 
     private static func boundary(of store: FeatureStore) throws -> String {
         let hint =
-            "use an s3 connector, or start the server with HOPS_FILE_ROOT=DIR and put files in DIR/\(store.project)"
+            "put the files in DIR/\(store.project), and start the server with HOPS_FILE_ROOT=DIR; "
+            + "on a cluster, use `hops setup --file-root`"
         guard let root = environmentValue("HOPS_FILE_ROOT"), let area = try? Files.resolve("\(root)/\(store.project)")
         else { throw HopsError(.denied, "the server offers no files to project `\(store.project)`", hint: hint) }
         let isDefault = store.project == FeatureStore.defaultProject
