@@ -523,8 +523,17 @@ let targets: [Target] = [
             "Model",
         ]),
     module(
+        "HopsSparkServices", "Sources/Hops/SparkServices",
+        uses: [
+            "APIClient", "APIModel", "Archive", "ByteText", "HTTPClient", "HopsCluster", "HopsFiles", "HopsModel",
+            "HopsPlatform", "HopsTerminal", "Model", "Programs",
+        ]),
+    module(
         "HopsSparkCommands", "Sources/Hops/SparkCommands",
-        uses: ["HopsCluster", "HopsFiles", "HopsModel", "HopsSpark", "HopsTerminal", "ArgumentParser"]),
+        uses: [
+            "ByteText", "HopsCluster", "HopsFiles", "HopsModel", "HopsPlatform", "HopsPlatformCommands", "HopsSpark",
+            "HopsSparkServices", "HopsTerminal", "ArgumentParser",
+        ]),
     module(
         "HopsTool", "Sources/Hops/Tool",
         uses: ["ByteText", "HopsFiles", "HopsModel", "HopsTerminal", "ArgumentParser"]),

@@ -6,4 +6,9 @@ static const unsigned char program[] = {
 #embed "Assets/hops_spark.py"
     , 0};
 
+static const unsigned char app[] = {
+#embed "Assets/hops_spark_app.py"
+    , 0};
+
+const char *hops_spark_app_program(void) { return (const char *)app; }
 const char *hops_spark_program(void) { return (const char *)program; }

@@ -44,12 +44,12 @@ extension Cluster {
             hint: rollout.reason?.hint ?? "run `hivemind why \(app.name)`")
     }
 
-    /// Lets the store use the API of its namespace, which it needs to reach Spark. This restarts the store once.
-    public func grantIdentityToStore() throws {
+    /// Grants or revokes the store's use of the API, which it needs to reach Spark. A change restarts the store.
+    public func setIdentityOfStore(isGranted: Bool) throws {
         guard var spec = try find(AppAPI.get, ClusterStore.app)?.services.first?.spec,
-            spec.labels["hops.service"] == "store", spec.identity != .operator
+            spec.labels["hops.service"] == "store", (spec.identity == .operator) != isGranted
         else { return }
-        spec.identity = .operator
+        spec.identity = isGranted ? .operator : nil
         try deploy(ClusterStore.app, services: [spec])
     }
 

@@ -9,10 +9,12 @@ extension Image {
     ///   - python: a path, or a name to look up in PATH.
     ///   - packages: names for pip or for `import`. A missing one is an error.
     ///   - optional: packages that are left out if they are not installed.
+    ///   - isSkipped: receives the path on this machine of each file and directory of the packages.
     /// - Returns: `name==version` of each package that was added.
     @discardableResult
     public mutating func addPython(
-        _ python: String = "python3", packages: [String] = [], optional: [String] = []
+        _ python: String = "python3", packages: [String] = [], optional: [String] = [],
+        skipping isSkipped: (String) -> Bool = { _ in false }
     ) throws -> [String] {
         let found = try PythonInstallation(python, packages: packages + optional)
         if let name = packages.first(where: found.missing.contains) {
@@ -46,7 +48,7 @@ extension Image {
             // These packages are known to work without their large test suites.
             let skipsTests = ["pandas", "scipy", "sklearn", "pyarrow"].contains(name)
             try installed.addTree(path, as: "/opt/python/lib/python\(found.version)/site-packages/\(name)") {
-                skipsTests && $0.hasByteSuffix("/tests")
+                (skipsTests && $0.hasByteSuffix("/tests")) || isSkipped($0)
             }
         }
         try append(installed)

@@ -3,6 +3,7 @@ internal import ArgumentParser
 internal import CCrashReports
 internal import Glibc
 internal import HopsModel
+internal import HopsSparkCommands
 internal import HopsTerminal
 
 @main
@@ -13,7 +14,7 @@ enum HopsMain {
         signal(SIGPIPE, SIG_IGN)
         signal(SIGXFSZ, SIG_IGN)
         GlobalOptions.setClientFactory(makeClient)
-        let arguments = Array(CommandLine.arguments.dropFirst())
+        let arguments = separatingSparkArguments(Array(CommandLine.arguments.dropFirst()))
         do {
             // The root command cannot declare this flag, because it would take `--version N` away from the verbs.
             if arguments.filter({ $0 != "--json" }) == ["--version"] {

@@ -137,5 +137,9 @@ private let hivemindEndpoints: KeyValuePairs<String, [EndpointDescription]> = [
     "`hops deployment`": [
         AppAPI.scale.description, AppAPI.start.description, AppAPI.stop.description, ConfigAPI.delete.description,
     ],
+    "`hops spark submit`": [
+        JobAPI.create.description, JobAPI.get.description, JobAPI.cancel.description,
+        SessionAPI.streamInput.description,
+    ],
     "`hops update --check`": [SystemAPI.openAPI.description],
 ]

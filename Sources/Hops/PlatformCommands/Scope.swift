@@ -24,11 +24,13 @@ public struct ClusterOptions: ParsableArguments, Sendable {
     }
 }
 
-struct SecretsOption: ParsableArguments {
+public struct SecretsOption: ParsableArguments {
     @Flag(help: "Do not mask secrets. It needs a token that may use secrets.") var showSecrets = false
 
+    public init() {}
+
     /// Without a cluster, the only secrets are the user's own settings.
-    func isShown(on platform: Platform) throws -> Bool {
+    public func isShown(on platform: Platform) throws -> Bool {
         guard showSecrets, platform.cluster != nil else { return showSecrets }
         let identity = try platform.identity()
         guard identity.role != APIRole.viewer.rawValue, identity.without?.contains(.secret) != true else {

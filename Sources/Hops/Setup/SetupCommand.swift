@@ -178,7 +178,10 @@ public struct SetupCommand: ParsableCommand {
         for (name, value) in variables { spec.environment[name] = value }
         if let port { spec.ports = port == 0 ? [] : [PortSpec(hostPort: port, containerPort: ClusterStore.port)] }
         // Only Spark needs the cluster's API. Users' Python functions run in this container and could use it too.
-        if try cluster.find(AppAPI.get, "spark") != nil { spec.identity = .operator }
+        let spark = try cluster.find(AppAPI.get, "spark")?.services ?? []
+        if spark.contains(where: { $0.spec.labels[StoreServices.label] == "spark-driver" }) {
+            spec.identity = .operator
+        }
         let app = try start(spec, secrets: [ClusterStore.readSecret, ClusterStore.writeSecret], on: cluster)
         if options.readReplicas > 0 {
             var spec = StoreServices.replica(replicas?.services.first?.spec, image: image, options: options)

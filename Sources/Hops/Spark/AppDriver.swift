@@ -10,9 +10,7 @@ internal import HopsModel
 /// The request is a line of JSON and the bytes of the files. The reply is an empty line every second, then a line of
 /// JSON and the bytes of the result. Closing the connection cancels the query.
 func runInApp(_ query: SparkQuery, on cluster: Cluster, into output: String, timeout: Duration) throws -> [String] {
-    guard try cluster.find(AppAPI.get, SparkApp.name) != nil else {
-        throw HopsError(.notFound, "Spark does not run on this cluster", hint: "start it with `hops spark setup`")
-    }
+    guard try cluster.find(AppAPI.get, SparkApp.name) != nil else { throw SparkApp.missing }
     let forward = try cluster.forward(app: SparkApp.name, service: "driver", port: SparkApp.driverPort)
     let connection = try Connection(forward, deadline: .now + timeout)
     let sizes = query.files.map { Value(Files.size($0)) }
@@ -95,6 +93,6 @@ private final class Connection {
         forward.takeFailure()
             ?? HopsError(
                 .unreachable, "the connection to the Spark driver was lost",
-                hint: "run `hivemind logs \(SparkApp.name) --service driver`")
+                hint: "run `hivemind logs \(SparkApp.name)/driver`")
     }
 }

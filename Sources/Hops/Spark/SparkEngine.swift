@@ -12,7 +12,11 @@ public import HopsStorage
 ///   default is that app for a store on a cluster, and `local[*]` otherwise.
 /// - Returns: Parquet files in the scratch directory.
 public func joinOnSpark(_ task: JoinTask, master: String?, in context: StoreContext) throws -> [String] {
-    let master = master ?? (environmentValue("HIVEMIND_TOKEN_FILE") == nil ? "local[*]" : "hivemind://")
+    let hasIdentity = environmentValue("HIVEMIND_TOKEN_FILE") != nil
+    // The store's container gets its identity from `hops spark setup`, and has no Java for a local Spark.
+    let isStoreApp = environmentValue("HOPS_HOST") == "http://127.0.0.1:\(ClusterStore.sessionPort)"
+    if master == nil, !hasIdentity, isStoreApp, !context.store.isLocal { throw SparkApp.missing }
+    let master = master ?? (hasIdentity ? "hivemind://" : "local[*]")
     let query = SparkQuery(task)
     let output = try context.scratchPath()
     try Files.ensureDirectory(output)
@@ -38,7 +42,7 @@ public func joinOnSpark(_ task: JoinTask, master: String?, in context: StoreCont
         .init("master", .text(master)), .init("sql", .text(query.sql)),
         .init("files", .list(query.files.map(Value.text))), .init("output", .text(output)),
     ])
-    let outcome = try ChildProcess.run(python, ["-B", program, "run"], input: job.jsonBytes, timeout: timeout) { _ in }
+    let outcome = try ChildProcess.run(python, ["-B", program], input: job.jsonBytes, timeout: timeout) { _ in }
     guard let reply = try? Value(json: Files.text(output + "/reply.json")) else {
         let reason = outcome.errors.splitBytes(at: "\n").last ?? "no output"
         throw HopsError(.failed, "the Spark driver exited with code \(outcome.status): \(reason.prefix(500))")
@@ -48,6 +52,10 @@ public func joinOnSpark(_ task: JoinTask, master: String?, in context: StoreCont
 
 extension SparkApp {
     static var program: String { String(cString: hops_spark_program()) }
+    static var appProgram: String { String(cString: hops_spark_app_program()) }
+    static var missing: HopsError {
+        HopsError(.notFound, "Spark does not run on this cluster", hint: "start it with `hops spark setup`")
+    }
 }
 
 /// - Throws: the error of the driver, if the reply is one.

@@ -8,8 +8,12 @@ internal import HopsTerminal
 
 public struct SparkCommand: ParsableCommand {
     public static let configuration = CommandConfiguration(
-        commandName: "spark", abstract: "Manage the Spark cluster for --engine spark.",
-        subcommands: [SparkSetup.self, SparkDelete.self])
+        commandName: "spark",
+        abstract: "[internal] Run and inspect Spark applications, and the cluster for --engine spark.",
+        subcommands: [
+            SparkStatus.self, SparkLogsCommand.self, SparkHistoryCommand.self, SparkSubmit.self, SparkSetup.self,
+            SparkDelete.self,
+        ])
 
     public init() {}
 }
@@ -35,7 +39,7 @@ struct SparkSetup: ParsableCommand {
             try global.output.remark("Uploading the image of Spark (\($0 >> 20) MiB)")
         }
         try app.deploy(image: image, on: cluster)
-        if isStoreOnCluster { try cluster.grantIdentityToStore() }
+        if isStoreOnCluster { try cluster.setIdentityOfStore(isGranted: true) }
         if !isStoreOnCluster { try Settings.updateConfig(["spark_master": cluster.address.description]) }
         let summary = Value.object([
             .init("app", .text(SparkApp.name)), .init("master", .text(cluster.address.description)),
@@ -57,12 +61,13 @@ struct SparkSetup: ParsableCommand {
 
 struct SparkDelete: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Delete the Spark app. It holds no data.")
+        commandName: "delete", abstract: "Delete the Spark app. The volume with its history stays.")
     @OptionGroup var global: GlobalOptions
 
     func run() throws {
         let cluster = try findCluster(global).cluster
         try SparkApp.delete(on: cluster)
+        try cluster.setIdentityOfStore(isGranted: false)
         if try global.settings().config["spark_master"] == cluster.address.description {
             try Settings.updateConfig(["spark_master": nil])
         }

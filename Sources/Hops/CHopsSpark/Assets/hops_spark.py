@@ -1,10 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the joins of hops on Spark. The first argument is the role:
+"""Runs one join on Spark.
 
-run     runs the job on standard input (`master`, `sql`, `files`, `output`) and writes `output`/reply.json
-driver  a service of the Spark app: receives jobs with their files, and starts `run` for each
-master  a service of the Spark app
-worker  a service of the Spark app
+It reads the job (`master`, `sql`, `files`, `output` and optional `settings`) from standard input, and writes
+`output`/reply.json.
 """
 
 from __future__ import annotations
@@ -17,20 +15,15 @@ import json
 import os
 import secrets
 import shutil
-import signal
 import socket
 import socketserver
-import subprocess
 import sys
-import tempfile
 import threading
 import time
 import urllib.parse
 from pathlib import Path
 from typing import Any
 
-APP_MASTER = "spark://master:7077"
-DRIVER_PORT = 7070
 EXECUTOR_WAIT_SECONDS = 600
 SETTINGS = {
     "spark.sql.session.timeZone": "UTC",
@@ -40,6 +33,18 @@ SETTINGS = {
     "spark.sql.parquet.datetimeRebaseModeInWrite": "CORRECTED",
     "spark.ui.enabled": "false",
     "spark.ui.showConsoleProgress": "false",
+    "spark.log.level": "WARN",
+}
+# The JVM's optimising compiler costs more than it saves in a process that handles little data.
+QUICK_JVM = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
+SMALL_INPUT_BYTES = 16 << 20
+SMALL_INPUT_SETTINGS = {
+    "spark.driver.defaultJavaOptions": QUICK_JVM,
+    "spark.executor.defaultJavaOptions": QUICK_JVM,
+    "spark.sql.shuffle.partitions": "4",
+    "spark.sql.adaptive.enabled": "false",
+    "spark.sql.codegen.wholeStage": "false",
+    "spark.locality.wait": "0",
 }
 
 
@@ -183,7 +188,7 @@ def own_address(master: str) -> str:
     raise JobError(f"cannot connect to the master {master}", "check that it is running, and check HOPS_SPARK_MASTER")
 
 
-def start_session(master: str, address: str, directory: Path) -> Any:
+def start_session(master: str, address: str, directory: Path, settings: dict[str, str]) -> Any:
     if not importlib.util.find_spec("pyspark"):
         raise JobError("pyspark is not installed", f"run `{sys.executable} -m pip install pyspark`, or set HOPS_PYTHON")
     if not shutil.which(os.environ["JAVA_HOME"] + "/bin/java" if os.environ.get("JAVA_HOME") else "java"):
@@ -191,9 +196,12 @@ def start_session(master: str, address: str, directory: Path) -> Any:
     os.environ.update(SPARK_LOCAL_IP=address, SPARK_LOCAL_HOSTNAME=address, PYSPARK_PYTHON=sys.executable)
     # Spark's temporary files must go away with the job, even if it is killed.
     os.environ.setdefault("SPARK_LOCAL_DIRS", str(directory))
+    os.environ.setdefault("SPARK_LAUNCHER_OPTS", QUICK_JVM)
     os.chdir(directory)
     builder = importlib.import_module("pyspark.sql").SparkSession.builder
-    session = builder.master(master).appName("hops").config(map=SETTINGS).getOrCreate()
+    session = builder.master(master).appName("hops").config(map=settings).getOrCreate()
+    # `hops spark logs` looks for this line.
+    print(f"hops: started with app ID {session.sparkContext.applicationId}", file=sys.stderr, flush=True)
     deadline = time.monotonic() + EXECUTOR_WAIT_SECONDS
     while master.startswith("spark://") and len(session.sparkContext._jsc.sc().statusTracker().getExecutorInfos()) < 2:
         if time.monotonic() > deadline:
@@ -209,7 +217,9 @@ def join(job: dict[str, Any]) -> dict[str, int]:
     for name in ("shared", "spark"):
         (output / name).mkdir()
     address = os.environ.get("SPARK_LOCAL_IP") or own_address(job["master"])
-    session = start_session(job["master"], address, output / "spark")
+    is_small = sum(map(os.path.getsize, job["files"])) < SMALL_INPUT_BYTES
+    settings = SETTINGS | (SMALL_INPUT_SETTINGS if is_small else {}) | job.get("settings", {})
+    session = start_session(job["master"], address, output / "spark", settings)
     try:
         server = FileServer(address, output / "shared")
         url = f"webhdfs://{address}:{server.server_address[1]}/{server.token}"
@@ -234,80 +244,5 @@ def run() -> None:
     Path(job["output"], "reply.json").write_text(json.dumps(reply))
 
 
-class DriverRequest(socketserver.StreamRequestHandler):
-    """One job. AppDriver.swift describes the protocol."""
-
-    timeout = 300
-    # A job takes all cores of the workers, so a second driver would only use memory while it waits.
-    turn = threading.Lock()
-
-    def handle(self) -> None:
-        line = self.rfile.readline(64 << 20)
-        if not line:
-            return  # The health check sends nothing.
-        request = json.loads(line)
-        with tempfile.TemporaryDirectory(prefix="job-", ignore_cleanup_errors=True) as directory:
-            files = [f"{directory}/{index}" for index in range(len(request["sizes"]))]
-            for path, size in zip(files, request["sizes"]):
-                with open(path, "wb") as file:
-                    copy_bytes(self.rfile, file, size)
-            while not self.turn.acquire(timeout=1):
-                self.wfile.write(b"\n")
-            try:
-                reply = self.run({"master": APP_MASTER, "sql": request["sql"], "files": files, "output": directory})
-            finally:
-                self.turn.release()
-            self.wfile.write(json.dumps(reply).encode() + b"\n")
-            for name in reply.get("files", {}):
-                with open(f"{directory}/{name}", "rb") as result:
-                    self.connection.sendfile(result)
-
-    def run(self, job: dict[str, Any]) -> Any:
-        path, reply = Path(job["output"], "job.json"), Path(job["output"], "reply.json")
-        path.write_text(json.dumps(job))
-        with path.open() as file:
-            process = subprocess.Popen([sys.executable, __file__, "run"], stdin=file, start_new_session=True)
-        try:
-            while process.poll() is None:
-                # This fails once hops has gone, which ends the job.
-                self.wfile.write(b"\n")
-                time.sleep(1)
-        finally:
-            with contextlib.suppress(ProcessLookupError):
-                os.killpg(process.pid, signal.SIGKILL)
-            process.wait()
-        return (
-            json.loads(reply.read_text())
-            if reply.exists()
-            else {"error": f"its driver exited with code {process.returncode}"}
-        )
-
-
-def serve(role: str) -> None:
-    settings = {
-        "spark.authenticate": "true",
-        "spark.authenticate.secret": os.environ.pop("HOPS_SPARK_SECRET"),
-        "spark.master.rest.enabled": "false",
-        "spark.ui.killEnabled": "false",
-        # The master's name stays valid when it moves to another node; its address does not.
-        "spark.worker.preferConfiguredMasterAddress": "true",
-        "spark.worker.cleanup.enabled": "true",
-        "spark.executor.memory": os.environ.get("SPARK_WORKER_MEMORY", "1g"),
-    }
-    directory = Path("/tmp/spark-conf")
-    directory.mkdir(mode=0o700, exist_ok=True)
-    (directory / "spark-defaults.conf").write_text("".join(f"{name} {value}\n" for name, value in settings.items()))
-    os.environ["SPARK_CONF_DIR"] = str(directory)
-    if role == "driver":
-        signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
-        socketserver.ThreadingTCPServer.allow_reuse_address = True
-        socketserver.ThreadingTCPServer(("127.0.0.1", DRIVER_PORT), DriverRequest).serve_forever()
-    home = Path(str(importlib.import_module("pyspark").__file__)).parent
-    address = socket.gethostbyname(socket.gethostname())
-    os.environ.update(SPARK_HOME=str(home), SPARK_LOCAL_HOSTNAME=address, SPARK_WORKER_DIR="/tmp/spark-work")
-    arguments = ["master.Master"] if role == "master" else ["worker.Worker", APP_MASTER]
-    os.execvp("bash", ["bash", f"{home}/bin/spark-class", f"org.apache.spark.deploy.{arguments[0]}", *arguments[1:]])
-
-
 if __name__ == "__main__":
-    run() if sys.argv[1] == "run" else serve(sys.argv[1])
+    run()
