@@ -393,7 +393,7 @@ let targets: [Target] = [
     module(
         "HopsInput", "Sources/Hops/Input", optimized: true,
         uses: ["ByteText", "HopsFiles", "HopsModel", "HopsStorage"]),
-    module("HopsLibraries", "Sources/Hops/Libraries", uses: ["HopsModel"]),
+    module("HopsLibraries", "Sources/Hops/Libraries", uses: ["HopsModel", "Threads"]),
     module("HopsMySQL", "Sources/Hops/MySQL", uses: ["ByteText", "HopsDatabases", "HopsLibraries", "HopsModel"]),
     module("HopsPostgres", "Sources/Hops/Postgres", uses: ["ByteText", "HopsDatabases", "HopsLibraries", "HopsModel"]),
     module(
@@ -473,6 +473,13 @@ let targets: [Target] = [
     module(
         "HopsInsightCommands", "Sources/Hops/InsightCommands",
         uses: ["HopsInsights", "HopsModel", "HopsTerminal", "ArgumentParser"]),
+    module("HopsKafka", "Sources/Hops/Kafka", uses: ["ByteText", "HopsLibraries", "HopsModel", "HopsURLs"]),
+    module(
+        "HopsKafkaCommands", "Sources/Hops/KafkaCommands",
+        uses: [
+            "APIModel", "ByteText", "HopsCluster", "HopsFiles", "HopsKafka", "HopsModel", "HopsPlatform",
+            "HopsTerminal", "Model", "ArgumentParser",
+        ]),
     module(
         "HopsPlatformCommands", "Sources/Hops/PlatformCommands",
         uses: [
@@ -486,8 +493,22 @@ let targets: [Target] = [
             "HopsPlatformCommands", "HopsTerminal", "Model", "ArgumentParser",
         ]),
     module(
+        "HopsValkey", "Sources/Hops/Valkey", uses: ["ByteText", "HopsFiles", "HopsModel", "HopsStorage", "HopsURLs"]),
+    module(
+        "HopsOnlineTables", "Sources/Hops/OnlineTables",
+        uses: ["ByteText", "HopsFiles", "HopsModel", "HopsStorage", "HopsValkey"]),
+    module(
         "HopsRegistryCommands", "Sources/Hops/RegistryCommands",
         uses: ["ByteText", "HopsFiles", "HopsModel", "HopsRegistry", "HopsTerminal", "ArgumentParser"]),
+    module(
+        "HopsRonDB", "Sources/Hops/RonDB",
+        uses: ["ByteText", "HopsDatabases", "HopsFiles", "HopsModel", "HopsMySQL", "HopsTerminal"]),
+    module(
+        "HopsRonDBCommands", "Sources/Hops/RonDBCommands",
+        uses: [
+            "ByteText", "HopsDatabases", "HopsFiles", "HopsLibraries", "HopsModel", "HopsMySQL", "HopsOnlineTables",
+            "HopsPlatform", "HopsRonDB", "HopsTerminal", "HopsURLs", "ArgumentParser",
+        ]),
     module(
         "HopsHTTPServer", "Sources/Hops/HTTPServer", optimized: true, imports: .loose,
         uses: ["HopsModel", "Threads", "NIOCore", "NIOEmbedded", "NIOHTTP1"]),
@@ -541,8 +562,6 @@ let targets: [Target] = [
         "HopsTransformationCommands", "Sources/Hops/TransformationCommands",
         uses: ["ByteText", "HopsFiles", "HopsModel", "HopsTerminal", "HopsTransformations", "ArgumentParser"]),
     module(
-        "HopsValkey", "Sources/Hops/Valkey", uses: ["ByteText", "HopsFiles", "HopsModel", "HopsStorage", "HopsURLs"]),
-    module(
         "HopsViewCommands", "Sources/Hops/ViewCommands",
         uses: [
             "ByteText", "HopsDatasets", "HopsInputFlags", "HopsJoins", "HopsModel", "HopsTerminal",
@@ -553,12 +572,12 @@ let targets: [Target] = [
         uses: [
             "CCrashReports", "CICUData", "HopsConnectorCommands", "HopsConnectors", "HopsDataServiceCommands",
             "HopsDataServices", "HopsDatasets", "HopsDeploymentCommands", "HopsDeployments", "HopsFileSystems",
-            "HopsFiles", "HopsGroupCommands", "HopsGroups", "HopsInsightCommands", "HopsInsights",
-            "HopsMaterialization", "HopsMetricsCommands", "HopsModel", "HopsPlatform", "HopsPlatformCommands",
-            "HopsRegistry", "HopsRegistryCommands", "HopsRemote", "HopsServer", "HopsServerCommands", "HopsSetup",
-            "HopsShell", "HopsSpark", "HopsSparkCommands", "HopsStorage", "HopsTerminal", "HopsTool",
-            "HopsTransformationCommands", "HopsTransformations", "HopsValkey", "HopsViewCommands", "HopsViews",
-            "ArgumentParser",
+            "HopsFiles", "HopsGroupCommands", "HopsGroups", "HopsInsightCommands", "HopsInsights", "HopsKafkaCommands",
+            "HopsMaterialization", "HopsMetricsCommands", "HopsModel", "HopsOnlineTables", "HopsPlatform",
+            "HopsPlatformCommands", "HopsRegistry", "HopsRegistryCommands", "HopsRemote", "HopsRonDBCommands",
+            "HopsServer", "HopsServerCommands", "HopsSetup", "HopsShell", "HopsSpark", "HopsSparkCommands",
+            "HopsStorage", "HopsTerminal", "HopsTool", "HopsTransformationCommands", "HopsTransformations",
+            "HopsValkey", "HopsViewCommands", "HopsViews", "ArgumentParser",
         ]),
 
     // Tests.

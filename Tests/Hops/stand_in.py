@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Small loopback servers that play a data service, for replies that a real one does not give on demand."""
 
+import contextlib
 import json
 import socket
+import socketserver
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from types import SimpleNamespace
@@ -65,6 +67,22 @@ class ServiceTest(HopsTest):
         for cleanup in (server.server_close, server.shutdown, server.ended.set):
             self.addCleanup(cleanup)
         return server
+
+    def raw_server(self, reply, speaks_first=False):
+        """Returns a port that answers any bytes with `reply` and closes. With None, it accepts and never answers."""
+
+        class Connection(socketserver.BaseRequestHandler):
+            def handle(self):
+                with contextlib.suppress(OSError):
+                    if not speaks_first:
+                        self.request.recv(65536)
+                    self.request.sendall(reply)
+
+        server = self.enterContext(socketserver.TCPServer(("127.0.0.1", 0), Connection))
+        if reply is not None:
+            threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
+            self.addCleanup(server.shutdown)
+        return server.server_address[1]
 
     def closed_port(self):
         """A port that rejects connections, and that nothing else can take during the test."""

@@ -5,9 +5,11 @@ internal import HopsDataServiceCommands
 internal import HopsDeploymentCommands
 internal import HopsGroupCommands
 internal import HopsInsightCommands
+internal import HopsKafkaCommands
 internal import HopsMetricsCommands
 internal import HopsPlatformCommands
 internal import HopsRegistryCommands
+internal import HopsRonDBCommands
 internal import HopsServerCommands
 internal import HopsSetup
 internal import HopsShell
@@ -30,6 +32,8 @@ struct RootCommand: ParsableCommand {
             ModelCommand.self,
             DeploymentCommand.self,
             JobCommand.self,
+            KafkaCommand.self,
+            RonDBCommand.self,
             SparkCommand.self,
             HDFSCommand.self,
             SearchCommand.self,

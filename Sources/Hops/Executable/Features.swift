@@ -7,11 +7,14 @@ internal import HopsFileSystems
 internal import HopsFiles
 internal import HopsGroups
 internal import HopsInsights
+internal import HopsKafkaCommands
 internal import HopsMaterialization
 internal import HopsModel
+internal import HopsOnlineTables
 internal import HopsPlatform
 internal import HopsRegistry
 internal import HopsRemote
+internal import HopsRonDBCommands
 internal import HopsServerCommands
 internal import HopsSpark
 internal import HopsStorage
@@ -29,6 +32,7 @@ let allHandlers: [Handler] = [
     connectorHandlers,
     materializeHandlers,
     insightHandlers,
+    onlineTableHandlers,
     transformationHandlers,
     modelHandlers,
     deploymentHandlers,
@@ -56,7 +60,9 @@ let serviceProbes: [ServiceKind: ServiceProbe] = [
     .airflow: probeAirflow,
     .consul: probeConsul,
     .hdfs: probeHDFS,
+    .kafka: probeKafka,
     .registry: probeRegistry,
+    .rondb: probeMySQL,
 ]
 
 /// Chooses the client for a command.

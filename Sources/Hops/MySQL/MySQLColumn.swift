@@ -2,9 +2,14 @@
 internal import HopsModel
 
 /// The name and type of a result column, and the conversion of its cells.
-struct MySQLColumn {
+public struct MySQLColumn {
+    /// How the server writes the cells. `bits` is an integer in big-endian bytes.
+    public enum Encoding: Sendable { case number, text, bytes, bits }
+
+    public let encoding: Encoding
     let field: Field
-    private let isBitField: Bool
+
+    public var name: String { field.name }
 
     /// - Parameter raw: a `MYSQL_FIELD`. The offsets are those of 64-bit systems.
     init(_ raw: UnsafeRawPointer) {
@@ -32,11 +37,12 @@ struct MySQLColumn {
             case 15, 249...255: isBinary ? .binary : .string
             default: .string
             }
-        (field, isBitField) = (Field(name, type), code == 16)
+        field = Field(name, type)
+        encoding = code == 16 ? .bits : type.isNumeric || type == .boolean ? .number : type == .binary ? .bytes : .text
     }
 
     func text(_ bytes: UnsafeRawBufferPointer) -> String? {
-        if isBitField { return String(bytes.reduce(UInt64(0)) { $0 << 8 | UInt64($1) }) }
+        if encoding == .bits { return String(bytes.reduce(UInt64(0)) { $0 << 8 | UInt64($1) }) }
         switch field.type {
         case .binary: return bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
         // MySQL stores a missing date as zeros.

@@ -9,7 +9,7 @@ struct MySQLLibrary: Sendable {
     /// Values of `enum mysql_option`.
     enum Option: Int32 {
         case connectTimeout = 0, characterSet = 7, localInfile = 8, transport = 9
-        case verifyCertificate = 21, caFile = 27, useTLS = 38
+        case readTimeout = 11, verifyCertificate = 21, caFile = 27, useTLS = 38
     }
 
     static let shared = Result { try MySQLLibrary() }
@@ -27,7 +27,9 @@ struct MySQLLibrary: Sendable {
     let fetchRow: @convention(c) (Handle) -> UnsafePointer<UnsafeRawPointer?>?
     let fetchLengths: @convention(c) (Handle) -> UnsafePointer<Int>?
     let freeResult: @convention(c) (Handle) -> Void
-    let statementErrorNumber: @convention(c) (Handle) -> UInt32
+    let nextResult: @convention(c) (Handle) -> Int32
+    let affectedRows: @convention(c) (Handle) -> UInt64
+    let statementErrorNumber, statementFieldCount: @convention(c) (Handle) -> UInt32
     let statementErrorText: @convention(c) (Handle) -> Text?
     let closeStatement: @convention(c) (Handle) -> Int8
 
@@ -51,6 +53,9 @@ struct MySQLLibrary: Sendable {
         fetchRow = try library.function("mysql_fetch_row")
         fetchLengths = try library.function("mysql_fetch_lengths")
         freeResult = try library.function("mysql_free_result")
+        nextResult = try library.function("mysql_next_result")
+        affectedRows = try library.function("mysql_affected_rows")
+        statementFieldCount = try library.function("mysql_stmt_field_count")
         statementErrorNumber = try library.function("mysql_stmt_errno")
         statementErrorText = try library.function("mysql_stmt_error")
         closeStatement = try library.function("mysql_stmt_close")

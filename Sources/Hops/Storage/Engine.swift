@@ -13,6 +13,8 @@ public struct Engine: Sendable {
     public var setup = ""
     let session: EngineSession
     let spillDirectory: String
+    /// Replaces HOPS_QUERY_TIMEOUT if it is shorter.
+    var secondsMax = Int64.max
 
     /// Runs statements and passes on each row as the engine prints it: a JSON object.
     public func lines(_ sql: String, each receive: ([UInt8]) throws -> Void) throws {
@@ -25,7 +27,7 @@ public struct Engine: Sendable {
             SET enable_external_access = false; SET lock_configuration = true;
             \(setup)
             """
-        let (program, seconds) = try (EngineSettings.program(), EngineSettings.timeoutSeconds())
+        let (program, seconds) = try (EngineSettings.program(), min(EngineSettings.timeoutSeconds(), secondsMax))
         let outcome: ChildProcess.Outcome?
         do {
             outcome = try session.run(
@@ -33,7 +35,8 @@ public struct Engine: Sendable {
                 each: receive)
         } catch let error as HopsError where error.code == .timedOut && error.message.containsBytes(program) {
             throw HopsError(
-                .timedOut, "the query did not finish within \(seconds)s", hint: "set a longer HOPS_QUERY_TIMEOUT")
+                .timedOut, "the query did not finish within \(seconds)s",
+                hint: "set a longer \(seconds == secondsMax ? "--timeout" : "HOPS_QUERY_TIMEOUT")")
         }
         if let outcome, outcome.status != 0 { throw Self.error(status: outcome.status, output: outcome.errors) }
     }

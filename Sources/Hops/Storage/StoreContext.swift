@@ -14,6 +14,7 @@ public final class StoreContext {
     private var scratchLock: FileLock?
     private var readerLock: FileLock?
     private var allowedFiles: [String] = []
+    private var confinement: (setup: String, seconds: Int64)?
     private var usedUploads: [String] = []
     private var observe: (JobRun) -> Void = { _ in }
 
@@ -26,10 +27,19 @@ public final class StoreContext {
     public var engine: Engine {
         // On a full disk there is no scratch directory, but a query that does not spill still works.
         try? ensureScratch()
+        if let (setup, seconds) = confinement {
+            return Engine(
+                directories: [scratch], setup: setup + "\n", session: session, spillDirectory: scratch + "/spill",
+                secondsMax: seconds)
+        }
         let folders = RecordFolder.allCases.map { "\(store.directory)/\($0.rawValue)" }
         return Engine(
             directories: folders + [scratch], files: allowedFiles, session: session, spillDirectory: scratch + "/spill")
     }
+
+    /// Prepares the engine for a user's SQL: from now on it can use only this operation's scratch files.
+    /// - Parameter setup: statements that run before each call.
+    public func confineEngine(setup: String, seconds: Int64) { confinement = (setup, seconds) }
 
     /// A new path for a temporary file or directory, on the file system of the store.
     public func scratchPath(_ suffix: String = "") throws -> String {
