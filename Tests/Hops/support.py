@@ -47,6 +47,8 @@ class HopsTest(unittest.TestCase):
             "PATH": f"{TOOLS}:{BUILD}:{os.environ['PATH']}",
             "HOME": str(self.directory),
             "HOPS_STORE": str(self.store),
+            # Idle threads of NumPy spin, and take CPU time from other tests.
+            "OPENBLAS_NUM_THREADS": "1",
         }
         if self.through_server:
             self.env["HOPS_HOST"] = self.serve(env={"HOPS_FILE_ROOT": str(self.directory / "offered")}).url

@@ -126,6 +126,17 @@ class PlainJoins(TableTest):
         result = self.run_hops(*derive, "orders INNER id=user", "--version", 2)
         self.assertIn("has 2 rows, but only 1", result.stderr)
 
+    def test_a_derived_group_inherits_the_event_time_and_reports_newer_parents(self):
+        self.create("a", "id:int,ts:date", "id", "--event-time=ts")
+        self.create("b", "id:int,x:int", "id")
+        self.assertEqual(self.json("fg", "derive", "d", "--base=a", "--join=b LEFT id", "--ttl=90d")["eventTime"], "ts")
+        self.assertIn("TTL: 90d", self.hops("fg", "info", "d"))
+        self.hops("fv", "create", "v", "--feature-group=d")
+        self.assertIn("only 1 of 2 rows", self.insert("a", [{"id": 1, "ts": "2024-01-01"}] * 2)["warnings"][0])
+        self.assertIn("hops fg materialize d", self.json("td", "create", "v", 1)["warnings"][0])
+        self.hops("fg", "materialize", "d")
+        self.assertNotIn("warnings", self.json("td", "create", "v", 1))
+
     def test_bad_joins_are_rejected(self):
         self.create("a", "id:int,ts:timestamp,x:double", "id", "--event-time", "ts")
         self.create("b", "id:int,at:timestamp,x:double,code", "id", "--event-time", "at")

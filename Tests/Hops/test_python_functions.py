@@ -156,6 +156,12 @@ class PythonFunctionTest(HopsTest):
                 self.assertIn(f"transformation `{name}:id`", error)
                 self.assertIn(message, error)
             self.assertEqual(self.json("td", "list", name, 1), [])
+        # The function fails for the nulls of an unknown key, which must not hide that the key is unknown.
+        self.hops("fv", "create", "known", "--feature-group=g", "--features=id,x", "--transform=raises:x")
+        self.assertEqual(
+            self.json("fv", "get", "known", "--entry=id=9", "--entry=id=2"),
+            [{"id": 9, "x": None, "raises_x_": None}, {"id": 2, "x": 3, "raises_x_": 1}],
+        )
         self.create_view("short", "return x[:1]", decorator="float")
         self.assertIn("1 values for 3 rows", self.fails("fv", "read", "short"))
         self.assertEqual([*(self.store / "datasets").iterdir(), *(self.store / "scratch").iterdir()], [])

@@ -92,6 +92,8 @@ class BuiltInTest(HopsTest):
         encoder = preprocessing.OneHotEncoder(handle_unknown="ignore", sparse_output=False)
         flags = encoder.fit([[word] for word in words]).transform([[row["word"]] for row in train + test])
         self.assertEqual([column(f"one_hot_encoder_word_{i}") for i in range(10)], flags.T.astype(bool).tolist())
+        self.assertIn("Categories of n: 0=-1, 1=9, 2=10\n", self.hops("td", "info", "v", 1, 1))
+        self.assertIn("Model inputs: id, at, label_encoder_word_", self.hops("fv", "info", "v"))
         self.assertEqual(column("impute_mode_word_"), [*words, "new", "b"])
         self.assertEqual(column("impute_mode_n_")[-2:], [4, 10])
         self.assertEqual(column("impute_category_word_"), [*words, "new", "__MISSING__"])

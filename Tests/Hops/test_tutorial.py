@@ -36,7 +36,7 @@ class TutorialSteps(HopsTest):
     through_server = False
 
     def run_program(self, *command):
-        environment = self.env | {"XDG_CACHE_HOME": str(CACHE.parent), "OPENBLAS_NUM_THREADS": "1"}
+        environment = self.env | {"XDG_CACHE_HOME": str(CACHE.parent)}
         options = {"cwd": self.directory, "env": environment, "timeout": 3600}
         result = subprocess.run(command, capture_output=True, text=True, check=False, **options)
         self.assertEqual(result.returncode, 0, result.stdout[-3000:] + result.stderr)
@@ -61,7 +61,8 @@ class TutorialTest(TutorialSteps):
         # slow_tutorial.py uses all flights. This test keeps the header and the flight numbers that end in 45.
         lines = (self.directory / "flights.csv").read_text().splitlines(keepends=True)
         self.write("flights.csv", "".join(line for line in lines if line.split(",")[2].endswith(("flight", "45"))))
-        self.assertIn('"predictions"', self.run_sections(2, 3, 4, 5, 6))
+        # It also leaves section 6, which trains and serves a second model, to slow_tutorial.py.
+        self.assertIn('"predictions"', self.run_sections(2, 3, 4, 5))
         keys, predictions = self.expected_predictions()
         self.assertEqual(self.predict(keys), predictions)
         self.run_sections(7)

@@ -77,7 +77,7 @@ class Views(TableTest):
             self.assertIn(message, self.fails(*get, bad, code=2))
 
         self.hops(*create, "--version", 2)
-        self.assertIn("`visits` is not online", self.fails(*get, entry, "--version", 2))
+        self.assertIn("`visits` is not online, but the view needs its `bought`", self.fails(*get, entry, "--version", 2))
         self.assertNotIn("bought", self.json(*get, entry))
         self.fails(*create, code=7)
         self.fails("fg", "delete", "weather", code=7)
@@ -100,6 +100,12 @@ class Views(TableTest):
         self.assertEqual(online, [stored[0], stored[1] | {"rain": None}])
         offline = self.json("fv", "read", "v", "--entities", self.save(keys.assign(event_timestamp=now)))
         self.assertEqual(offline, [{"event_timestamp": str(now)} | row for row in online])
+
+    def test_a_binary_key_has_several_spellings(self):
+        self.create("g", "id:binary,v:int", "id", "--online")
+        self.insert("g", {"id": "A'\\xFF", "v": 1})
+        self.hops("fv", "create", "v", "--feature-group=g")
+        self.assertEqual(self.json("fv", "get", "v", "--entry=id=\\x41'\\xff")["v"], 1)
 
     def test_bad_entity_tables_are_rejected(self):
         self.create("users", "id:int,ts:timestamp,score:double", "id", "--event-time", "ts")

@@ -42,7 +42,7 @@ struct GroupInfo: ParsableCommand {
             ("Online", group.onlineEnabled ? "yes" : "no"),
             ("Format", group.type == .external ? nil : "\(group.timeTravelFormat) (stored as Parquet)"),
             ("Primary key", joined(group.primaryKey)), ("Partition key", joined(group.partitionKey)),
-            ("Event time", group.eventTime), ("TTL", group.ttlSeconds.map { "\($0)s" }),
+            ("Event time", group.eventTime), ("TTL", group.ttlSeconds.map(durationText)),
             ("Rows", group.numRows.map { "\($0)" }), ("Parents", joined(group.parents.map(\.description))),
             ("Source", (group.source?["summary"] ?? group.source)?.plainText),
         ])
@@ -121,6 +121,12 @@ struct GroupDelete: ParsableCommand {
         let group = try global.client().call(GroupOperations.delete, Reference(name, version: version))
         try global.output.done(group, "Deleted feature group \(group)")
     }
+}
+
+/// In the largest unit of `--ttl` that divides the duration.
+private func durationText(_ seconds: Int64) -> String {
+    let units: [(seconds: Int64, name: String)] = [(86400, "d"), (3600, "h"), (60, "m")]
+    return units.first { seconds % $0.seconds == 0 }.map { "\(seconds / $0.seconds)\($0.name)" } ?? "\(seconds)s"
 }
 
 private func printFeatures(of group: FeatureGroup, to output: Output) throws {

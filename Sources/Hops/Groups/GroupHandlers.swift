@@ -85,6 +85,23 @@ private func preview(_ request: PreviewRequest, _ context: StoreContext) throws 
         of: "SELECT * FROM (\(rows)) ORDER BY \(order) LIMIT \(min(limit, 1 << 60))", format: request.format)
 }
 
+/// Warns about rows that replace others of the same file, because a wrong primary key loses rows in this way.
+private func readBatch(_ file: FileReference, for group: FeatureGroup, options: InputOptions?, in context: StoreContext)
+    throws -> Batch
+{
+    let path = try readInput(file, for: group, options: options, in: context)
+    let batch = try context.prepare(parquet: path, for: group)
+    if batch.path != path,
+        let total = try context.engine.run("SELECT count(*) AS n FROM \(Engine.parquet([path]))").first?["n"]?.integer,
+        total > batch.rows
+    {
+        context.warn(
+            "only \(batch.rows) of \(total) rows are kept: of rows with the same "
+                + group.identity.joined(separator: ", ") + ", the last one replaces the others")
+    }
+    return batch
+}
+
 private func insert(_ request: InsertRequest, _ context: StoreContext) throws -> InsertReply {
     let group = try context.store.get(FeatureGroup.self, Reference(request.name, version: request.version))
     let isOnlineOnly = request.onlineOnly ?? false
@@ -107,9 +124,7 @@ private func insert(_ request: InsertRequest, _ context: StoreContext) throws ->
         context.progress(0.1, "reading the rows")
         let head = try context.store.head(of: group)
         let batch =
-            try file.map {
-                try context.prepare(parquet: readInput($0, for: group, options: request.input, in: context), for: group)
-            }
+            try file.map { try readBatch($0, for: group, options: request.input, in: context) }
             ?? context.prepare(
                 query: sampleRows(request.generate ?? 0, for: group, asOf: head, in: context), for: group)
         var reply = InsertReply(

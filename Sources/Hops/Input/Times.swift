@@ -110,7 +110,7 @@ extension Column {
         else { return nil }
         let isLeap = year.number % 4 == 0 && (year.number % 100 != 0 || year.number % 400 == 0)
         let length = month.number == 2 ? (isLeap ? 29 : 28) : 30 + (month.number + month.number / 8) % 2
-        guard day.number <= length else { return nil }
+        guard day.number <= length else { throw CellFault("is not a valid date: that month has \(length) days") }
         return Int(Timestamp.days(year: Int64(year.number), month: Int64(month.number), day: Int64(day.number)))
     }
 }

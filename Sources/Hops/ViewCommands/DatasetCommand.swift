@@ -3,6 +3,7 @@ public import ArgumentParser
 internal import HopsDatasets
 internal import HopsModel
 internal import HopsTerminal
+internal import HopsTransformations
 internal import HopsViews
 
 public struct DatasetCommand: ParsableCommand {
@@ -71,7 +72,8 @@ struct DatasetInfo: ParsableCommand {
             ("Feature view", "\(dataset.featureView)"), ("Version", "\(dataset.version)"),
             ("Description", dataset.description.isEmpty ? nil : dataset.description), ("Created", "\(dataset.created)"),
             ("Format", dataset.dataFormat.rawValue), ("Location", dataset.location),
-            ("Rows", dataset.numRows.map { "\($0)" } ?? "not computed"), ("Seed", "\(dataset.seed)"),
+            ("Rows", dataset.numRows.map { "\($0)" } ?? "not computed"),
+            ("Seed", dataset.splits.first?.share == nil ? nil : "\(dataset.seed)"),
             ("Filter", dataset.filter), ("Start time", dataset.startTime?.description),
             ("End time", dataset.endTime?.description), ("Labels", dataset.label.listed),
         ]
@@ -83,6 +85,13 @@ struct DatasetInfo: ParsableCommand {
             let range = [split.start, split.end].map { $0?.description ?? "" }.joined(separator: "..")
             let rows = split.numRows.map { " (\(counted($0, "row")))" } ?? ""
             details.append(("Split", "\(split.name):\(split.share.map { "\($0)" } ?? range)\(rows)"))
+        }
+        details.append(("Columns", dataset.columns.map(\.name).listed))
+        for feature in dataset.statistics?.features ?? [] {
+            guard let categories = feature.categories else { continue }
+            let numbered = categories.prefix(100).enumerated().map { "\($0)=\($1)" }
+            details.append(
+                ("Categories of \(feature.name)", (numbered + (categories.count > 100 ? ["..."] : [])).listed))
         }
         try global.output.details(details)
     }

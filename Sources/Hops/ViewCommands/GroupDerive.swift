@@ -17,7 +17,10 @@ struct GroupDerive: ParsableCommand {
     @OptionGroup var joins: JoinOption
     @Option(help: .init("Features that identify an entity (default: those of the base).", valueName: "a,b"))
     var primaryKey: [String] = []
-    @Option(help: .init("Feature that holds the time of a row.", valueName: "name")) var eventTime: String?
+    @Option(
+        help: .init(
+            "Feature that holds the time of a row (without --primary-key: that of the base).", valueName: "name"))
+    var eventTime: String?
     @Option(help: .init("Features to keep besides the keys (default: all).", valueName: "a,b"))
     var features: [String] = []
     @Flag(help: "Also keep the newest row of each key in the online store.") var online = false

@@ -44,6 +44,10 @@ struct ViewInfo: ParsableCommand {
         ]
         details += joins.map { ("Join", $0) }
         details += [("Labels", view.label.listed), ("Transformations", view.transformations.map(\.description).listed)]
+        if !view.transformations.isEmpty {
+            let inputs = view.features.filter { !view.label.contains($0.name) }.map(\.field)
+            details.append(("Model inputs", view.transformations.outputFields(of: inputs).map(\.name).listed))
+        }
         try output.details(details)
         try output.line("")
         try output.list(view.features, ["NAME", "TYPE", "GROUP", "LABEL"]) {

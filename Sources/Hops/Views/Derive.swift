@@ -24,12 +24,13 @@ func derive(_ request: DeriveRequest, with runner: JoinRunner, in context: Store
     guard !request.joins.isEmpty else { throw HopsError(.invalid, "a derived group needs a join", hint: "add --join") }
     let groups = try JoinedGroups(base: request.base, joins: request.joins, in: context.store)
     let primaryKey = try Name.list(request.primaryKey ?? groups.base.primaryKey, of: "feature")
+    let eventTime = request.eventTime ?? (request.primaryKey == nil ? groups.base.eventTime : nil)
     let plan = try JoinPlan(
         base: groups.base, joins: groups.joins, features: Name.list(request.features ?? [], of: "feature"),
-        required: primaryKey + [request.eventTime].compactMap { $0.map(Name.folded) })
+        required: primaryKey + [eventTime].compactMap { $0.map(Name.folded) })
     var group = try FeatureGroup(
         name: request.name, version: request.version ?? 1, features: plan.columns.map { Feature($0.name, $0.type) },
-        primaryKey: primaryKey, eventTime: request.eventTime, online: request.onlineEnabled ?? false,
+        primaryKey: primaryKey, eventTime: eventTime, online: request.onlineEnabled ?? false,
         ttlSeconds: request.ttlSeconds)
     try requireUnused(FeatureGroup.self, group.reference, in: context.store)
     group.type = .derived

@@ -69,12 +69,25 @@ extension StoreContext {
     public func currentRows(of groups: [FeatureGroup], compacting: Bool) throws -> [TableRows] {
         var known: [Int64: TableRows] = [:]
         for group in groups where known[group.id] == nil {
+            try warnIfOutdated(group)
             known[group.id] =
                 try group.type == .external
                 ? .file(saveScratch(relation(of: group)).path)
                 : .commit(compacting ? compact(group) : store.head(of: group))
         }
         return groups.compactMap { known[$0.id] }
+    }
+
+    /// Commit IDs grow across all groups, so a parent with a greater one was written after the derived group.
+    private func warnIfOutdated(_ group: FeatureGroup) throws {
+        guard group.type == .derived else { return }
+        let head = try store.head(of: group)
+        let changed = try group.parents.filter { try store.head(of: store.get(FeatureGroup.self, $0)) > head }
+        guard !changed.isEmpty else { return }
+        warn(
+            "the derived group \(group.reference) lacks the latest rows of "
+                + changed.map(\.description).joined(separator: ", ")
+                + "; `hops fg materialize \(group.name) --version \(group.version)` updates it")
     }
 
     /// Writes the result of a query to a scratch Parquet file.

@@ -49,6 +49,7 @@ private struct OnlineLookup: Sendable {
     private let tables: [FeatureGroup]
     private var steps: [Step] = []
     private let cells: [Cell]
+    private let names: [String]
     private let transformer: OnlineTransformer
 
     init(_ request: VectorsRequest, keys names: [String], in store: FeatureStore) throws {
@@ -63,6 +64,7 @@ private struct OnlineLookup: Sendable {
         }
         let columns = plan.columns.filter { column in viewPlan.columns.contains { $0.name == column.name } }
         cells = columns.map { cell($0.source) }
+        self.names = columns.map(\.name)
         transformer = try view.transformations.online(
             fields: columns.map(\.field), statistics: store.statistics(of: view, datasetVersion: request.tdVersion))
         // A group that adds nothing is skipped, so a group of keys and labels does not have to be online.
@@ -117,9 +119,21 @@ private struct OnlineLookup: Sendable {
         let rows = entries.indices.map { entry in
             cells.map { isDropped[entry] && $0.table > 0 ? .null : value($0, entry) }
         }
-        return try transformer.apply(rows: rows).enumerated().map { entry, row in
-            let isFound = steps.isEmpty || found[entry].dropFirst().contains { $0 != nil }
-            return (transformer.fields.object(row), isFound && !isDropped[entry])
+        let isFound = entries.indices.map { entry in
+            !isDropped[entry] && (steps.isEmpty || found[entry].dropFirst().contains { $0 != nil })
+        }
+        return zip(try transform(rows, isFound: isFound), isFound).map { (transformer.fields.object($0), $1) }
+    }
+
+    /// A Python function may fail on the nulls of an unknown key. The outputs for such keys are then null.
+    private func transform(_ rows: [[Value]], isFound: [Bool]) throws -> [[Value]] {
+        do { return try transformer.apply(rows: rows) } catch let error as HopsError {
+            guard error.code == .invalid, isFound.contains(false) else { throw error }
+        }
+        var known = try transformer.apply(rows: rows.indices.filter { isFound[$0] }.map { rows[$0] })[...]
+        let places = transformer.fields.map { names.firstIndex(of: $0.name) }
+        return zip(rows, isFound).map { row, isFound in
+            isFound ? known.removeFirst() : places.map { $0.map { row[$0] } ?? .null }
         }
     }
 
@@ -146,9 +160,13 @@ private struct OnlineLookup: Sendable {
                 hint: "add " + open.map { "\($0)=VALUE" }.joined(separator: ",") + " to the entry")
         }
         guard group.onlineEnabled else {
+            let features = plan.columns.filter { $0.source.table == index + 1 }.prefix(5).map { "`\($0.name)`" }
             throw HopsError(
-                .invalid, "feature group `\(group.name)` is not online",
-                hint: "create it with --online, or use `hops fv read`")
+                .invalid,
+                "feature group `\(group.name)` is not online"
+                    + (features.isEmpty ? "" : ", but the view needs its " + features.joined(separator: ", ")),
+                hint: "create the group with --online, or use `hops fv read`"
+                    + (features.isEmpty ? "" : "; list columns that only training needs in --labels"))
         }
         // Offline, such a join can find an older row, which the online store no longer has.
         let other = plan.steps[index].keys.first { !group.primaryKey.contains($0.right) }
@@ -158,6 +176,22 @@ private struct OnlineLookup: Sendable {
                 "cannot read `\(group.name)` online: the join column `\(other.right)` is not in its primary key",
                 hint: "join on the primary key alone, or use `hops fv read`")
         }
+    }
+
+    /// DuckDB writes quotes, backslashes and all but printable ASCII as `\xFF`, and no other byte.
+    private static func binaryText(_ text: String) -> String {
+        var (rest, result) = (Array(text.utf8)[...], "")
+        while var byte = rest.popFirst() {
+            if byte == 92, rest.count >= 3, rest.first == 120,
+                let escaped = UInt8(String(decoding: rest.dropFirst().prefix(2), as: UTF8.self), radix: 16)
+            {
+                (byte, rest) = (escaped, rest.dropFirst(3))
+            }
+            let isPlain = (32...126).contains(byte) && !"\\'\"".utf8.contains(byte)
+            let hex = (byte < 16 ? "0" : "") + String(byte, radix: 16, uppercase: true)
+            result += isPlain ? String(Unicode.Scalar(byte)) : "\\x" + hex
+        }
+        return result
     }
 
     /// A key in the form in which the offline store returns it.
@@ -170,7 +204,8 @@ private struct OnlineLookup: Sendable {
                 .invalid, "`\(given.plainText.prefix(200))` is not a valid \(key.type) for the key `\(key.name)`")
         }
         switch key.type {
-        case .string, .binary: return .text(text)
+        case .string: return .text(text)
+        case .binary: return .text(binaryText(text))
         case .boolean: return .bool(text == "true")
         case .date, .timestamp:
             let microseconds = Int64(text) ?? 0

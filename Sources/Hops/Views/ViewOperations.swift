@@ -84,7 +84,7 @@ public struct DeriveRequest: Codable, Sendable {
     /// As `--join` takes them.
     public var joins: [String]
     public var version: Int?
-    /// Nil for the primary key of the base.
+    /// Nil for the primary key of the base. The event time then defaults to that of the base, too.
     public var primaryKey: [String]?
     public var eventTime: String?
     public var features: [String]?
