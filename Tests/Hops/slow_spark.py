@@ -163,6 +163,7 @@ class SparkAppTest(SparkTables, ClusterTest):
         tasks = [task for task in self.hivemind_json("ps")["items"] if task["service"] == "worker"]
         self.assertEqual(len({task["node"] for task in tasks}), 2)
         self.create_tables()
+        self.hops("td", "compute", "v", 1)
         self.assert_same_entities()
         (join,) = self.json("spark", "status", "--all", *PATIENT)["applications"]
         rows = self.json("spark", "logs", join["id"], *PATIENT)
@@ -230,7 +231,9 @@ class StandaloneTest(ServiceTest):
         events.mkdir()
         self.env |= {"SPARK_HOME": str(SPARK_HOME), "SPARK_LOCAL_IP": "127.0.0.1", "SPARK_LOCAL_HOSTNAME": "127.0.0.1"}
         self.env |= {"SPARK_LOCAL_DIRS": str(self.directory), "SPARK_LAUNCHER_OPTS": QUICK_JVM}
-        settings = f"-Dspark.history.fs.logDirectory={events} -Dspark.history.ui.port=0 -Dspark.master.rest.enabled=false"
+        settings = (
+            f"-Dspark.history.fs.logDirectory={events} -Dspark.history.ui.port=0 -Dspark.master.rest.enabled=false"
+        )
         self.env["SPARK_DAEMON_JAVA_OPTS"] = f"{QUICK_JVM} {settings}"
         ports, url = ["--port", "0", "--webui-port", "0"], r"started at (http://[\d.:]+)"
         master, self.env["HOPS_SPARK_URL"] = self.daemon("master.Master", *ports, announcing=rf"(spark://\S+).*{url}")

@@ -25,7 +25,9 @@ class SparkTest(ServiceTest):
         def page(request):
             content, start = logs.get(request.query["logType"], "").encode(), int(request.query["offset"])
             end = min(len(content), start + int(request.query["byteLength"]))
-            return f"==== Bytes {start}-{end} of {len(content)} of /log ====\n" + content[start:end].decode(errors="replace")
+            return f"==== Bytes {start}-{end} of {len(content)} of /log ====\n" + content[start:end].decode(
+                errors="replace"
+            )
 
         executors = {"executors": [{"id": 9, "appid": "other"}], "finishedexecutors": [{"id": executor, "appid": APP}]}
         return self.stand_in({"/json/": executors, "/log/": page})
@@ -61,7 +63,9 @@ class SparkTest(ServiceTest):
         rows = self.json("spark", "logs", APP)
         self.assertEqual("".join(row["text"] for row in rows[:-4]), lines[0])
         self.assertEqual([row["text"] for row in rows[-4:]], ["\tat Main", "password=********", "a", "b"])
-        self.assertEqual(self.hops("spark", "logs", APP, "--tail", 1), "executor 0 | password=********\nexecutor 0 | b\n")
+        self.assertEqual(
+            self.hops("spark", "logs", APP, "--tail", 1), "executor 0 | password=********\nexecutor 0 | b\n"
+        )
         self.assertIn("hunter2", self.hops("spark", "logs", APP, "--tail", 1, "--show-secrets"))
 
     def test_logs_report_what_is_missing(self):

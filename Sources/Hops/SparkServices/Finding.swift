@@ -50,7 +50,8 @@ public struct Finding: Encodable, Sendable {
             add(.retries, "retried failed tasks (\(stage.failedTasks)); see `hops spark logs`")
         }
         if let median = stage.medianTaskMilliseconds, let longest = stage.longestTaskMilliseconds,
-            longest >= 3 * median, share(longest - median, of: stage.durationMilliseconds, least: 25) != nil
+            longest >= 3 * median,
+            share(longest - median, of: stage.durationMilliseconds - stage.waitMilliseconds, least: 25) != nil
         {
             let (usual, most) = (stage.medianTaskRows ?? 0, stage.largestTaskRows ?? 0)
             let cause =

@@ -237,7 +237,11 @@ def main(role: str, *arguments: str) -> int:
     if role == "driver":
         signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
         Server(("127.0.0.1", DRIVER_PORT), DriverRequest).serve_forever()
-    daemons = {"master": ["master.Master"], "worker": ["worker.Worker", APP_MASTER], "history": ["history.HistoryServer"]}
+    daemons = {
+        "master": ["master.Master"],
+        "worker": ["worker.Worker", APP_MASTER],
+        "history": ["history.HistoryServer"],
+    }
     name, *options = daemons[role]
     return start("spark-class", f"org.apache.spark.deploy.{name}", *options).wait()
 
