@@ -34,7 +34,8 @@ class Handler(BaseHTTPRequestHandler):
         try:
             self.send_response(status)
             for name, value in ({"Content-Type": "application/json"} | headers).items():
-                self.send_header(name, value)
+                if value is not None:
+                    self.send_header(name, value)
             self.end_headers()
             for chunk in [content] if isinstance(content, str | bytes) else content:
                 self.wfile.write(chunk.encode() if isinstance(chunk, str) else chunk)
