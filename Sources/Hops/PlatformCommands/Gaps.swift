@@ -133,6 +133,7 @@ private let hivemindEndpoints: KeyValuePairs<String, [EndpointDescription]> = [
         AppAPI.put.description, AppAPI.delete.description, AppAPI.logs.description, ImageAPI.details.description,
         ImageAPI.blobs.description, ImageAPI.importArchive.description,
     ],
+    "`hops registry`": [ImageAPI.list.description],
     "`hops terminal`": [SessionAPI.resize.description, SecretAPI.list.description],
     "`hops deployment`": [
         AppAPI.scale.description, AppAPI.start.description, AppAPI.stop.description, ConfigAPI.delete.description,
