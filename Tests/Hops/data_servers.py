@@ -59,6 +59,9 @@ class Servers(contextlib.ExitStack):
         assert result.returncode == 0, (result.stdout + result.stderr)[-4000:]
         return result.stdout
 
+    def errors(self):
+        return "\n".join([line for line in self.log.read_text().splitlines() if "error" in line.lower()][:30])
+
     def wait_for(self, condition, what):
         def is_ready():
             assert all(process.poll() is None for process in self.processes), self.log.read_text()[-4000:]

@@ -88,9 +88,9 @@ class AirflowTest(ServiceTest):
     def check(self, airflow):
         patient = ["--timeout", "2m"]
         self.env |= {"HOPS_AIRFLOW_URL": airflow.url}
-        self.fails("airflow", "dags", *patient, code=4)
+        self.assertIn("HOPS_AIRFLOW_USER", self.fails("airflow", "dags", *patient))
         self.env |= {"HOPS_AIRFLOW_USER": "ann", "HOPS_AIRFLOW_PASSWORD": "hunter2"}
-        self.fails("airflow", "dags", *patient, env={"HOPS_AIRFLOW_PASSWORD": "wrong"}, code=4)
+        self.assertIn("HOPS_AIRFLOW_USER", self.fails("airflow", "dags", *patient, env={"HOPS_AIRFLOW_PASSWORD": "no"}))
         dags = [(dag["id"], dag["paused"], dag.get("schedule")) for dag in self.json("airflow", "dags", *patient)]
         self.assertEqual(dags, [("etl", True, None), *((f"nightly_{n}", True, "0 3 * * *") for n in range(4))])
         self.assertIn("has no DAG", self.fails("airflow", "trigger", "absent", *patient, code=6))
@@ -106,7 +106,8 @@ class AirflowTest(ServiceTest):
         self.assertIn("failed in load", self.fails(*failing, code=1))
         self.assertIn("already has a run", self.fails(*failing, code=7))
         status = self.json("airflow", "status", "etl", *patient)
-        self.assertEqual([run["state"] for run in status["runs"]], ["failed", "success", "success"])
+        states = [run["state"] for run in status["runs"]]
+        self.assertEqual(states, ["failed", "success", "success"], airflow.errors())
         self.assertEqual([(task["id"], task["state"]) for task in status["tasks"]], [("load", "failed")])
         self.hops("airflow", "status", "etl", "--run-id", status["runs"][2]["id"], *waiting)
 
