@@ -95,7 +95,9 @@ class Hadoop(Servers):
             "dfs.datanode.data.dir": self.directory / "blocks",
         } | {f"dfs.datanode.{name}": "127.0.0.1:0" for name in ("address", "http.address", "ipc.address")}
         for node in "ab":
-            settings |= {f"dfs.namenode.{kind}-address.test.{node}": f"127.0.0.1:{next(ports)}" for kind in ("rpc", "http")}
+            settings |= {
+                f"dfs.namenode.{kind}-address.test.{node}": f"127.0.0.1:{next(ports)}" for kind in ("rpc", "http")
+            }
             settings[f"dfs.namenode.name.dir.test.{node}"] = f"file://{self.directory}/{node}"
         self.active, self.standby = (f"http://{settings[f'dfs.namenode.http-address.test.{node}']}" for node in "ab")
         self.rpc = "hdfs://" + settings["dfs.namenode.rpc-address.test.a"]

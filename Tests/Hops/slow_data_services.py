@@ -158,7 +158,9 @@ class RegistryTest(ServiceTest):
             kind, name, actions = request.query["scope"].split(":")
             claims = {"iss": "test", "aud": request.query["service"], "exp": int(time.time()) + 600}
             claims["access"] = [{"type": kind, "name": name, "actions": actions.split(",")}]
-            text = ".".join(encoded(json.dumps(part).encode()) for part in ({"alg": "RS256", "x5c": [certificate]}, claims))
+            text = ".".join(
+                encoded(json.dumps(part).encode()) for part in ({"alg": "RS256", "x5c": [certificate]}, claims)
+            )
             (registry.directory / "text").write_text(text)
             registry.run(*"openssl dgst -sha256 -sign token.key -out signature text".split())
             return {"token": f"{text}.{encoded((registry.directory / 'signature').read_bytes())}"}

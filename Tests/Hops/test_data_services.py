@@ -171,7 +171,9 @@ class RegistryTest(ServiceTest):
         self.env["HOPS_REGISTRY_URL"] = registry.url.replace("//", "//ann:hunter2@")
         self.assertEqual(self.json("registry", "tags", "team/app"), [{"tag": "v1", "source": "registry"}])
         self.assertEqual([request.headers["Authorization"] for request in registry.requests], [None, "Bearer t1"])
-        self.assertEqual(tokens.requests[0].query, {"x": "1", "service": "a, b", "scope": "repository:team/app:pull,push"})
+        self.assertEqual(
+            tokens.requests[0].query, {"x": "1", "service": "a, b", "scope": "repository:team/app:pull,push"}
+        )
 
         realm = tokens.url.replace("127.0.0.1", "localhost")
         self.assertIn("did not send it", self.fails("registry", "tags", "team/app", code=5))
@@ -183,7 +185,9 @@ class RegistryTest(ServiceTest):
         self.check_bad_services("registry", "images")
         numbers = itertools.count()
         for last, timeout, code in [(lambda: 1, "60", 1), (lambda: next(numbers), "0.3", 10)]:
-            server = self.stand_in({"*": lambda _, last=last: (200, {"tags": []}, {"Link": f"<?last={last()}>; rel=next"})})
+            server = self.stand_in(
+                {"*": lambda _, last=last: (200, {"tags": []}, {"Link": f"<?last={last()}>; rel=next"})}
+            )
             self.fails("registry", "tags", "app", "--url", server.url, "--timeout", timeout, code=code)
         for name in ["", "../x", "app:v1", "a?b"]:
             self.fails("registry", "tags", name, "--url", server.url, code=2)

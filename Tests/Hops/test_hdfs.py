@@ -73,7 +73,11 @@ class WebHDFSTest(ServiceTest):
         self.check_bad_services("hdfs", "ls", "/")
         self.check_bad_services("hdfs", "status")
         numbers = itertools.count()
-        for reply, words in [(batch(["a"], 1), "same page"), (batch([], 1), "empty page"), ({"a": 1}, "unexpected form")]:
+        for reply, words in [
+            (batch(["a"], 1), "same page"),
+            (batch([], 1), "empty page"),
+            ({"a": 1}, "unexpected form"),
+        ]:
             self.name_node(reply)
             self.assertIn(words, self.fails("hdfs", "ls", "/", code=1))
         self.name_node(lambda _: batch([str(next(numbers))], 1))

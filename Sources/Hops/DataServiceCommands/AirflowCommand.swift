@@ -59,7 +59,7 @@ struct AirflowTrigger: ParsableCommand {
                 throw error
             }
         } else if isPaused {
-            Output.warn("DAG `\(dag)` is paused, so the run stays queued until the DAG is unpaused")
+            Output.warn("DAG `\(dag)` is paused, so the run stays queued; --unpause would unpause it")
         }
         if options.wait { run = try options.waitForEnd(of: run, dag: dag, on: airflow, output: output) }
         if output.isJSON { try output.json(options.shown(run)) }
