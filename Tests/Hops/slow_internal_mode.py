@@ -208,7 +208,7 @@ class VerbsTest(InternalTest):
 
     def test_an_admin_renews_certificates_and_describes_the_rest(self):
         self.deploy("web", "trap exit TERM; while sleep 0.5; do :; done")
-        self.hivemind("route", "add", "shop.test", "--app", "web", "--port", 80, "--no-wait")
+        self.hivemind("route", "add", "shop.test", "--app", "web", "--port", 80)
         self.addCleanup(self.hivemind, "route", "delete", "shop.test", "--yes")
         node, route = self.json("certs", "status")
         self.assertEqual((node["kind"], node["status"], route["name"]), ("node", "valid", "shop.test"))

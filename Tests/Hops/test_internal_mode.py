@@ -126,6 +126,18 @@ class MetricsTest(ServiceTest):
         server.routes["*"] = reply[:-40]
         self.assertIn("not JSON", self.fails("metrics", "query", "up", "--url", server.url))
 
+    def test_alerts_mask_secrets_and_need_no_daemon(self):
+        texts = {
+            '{"url":"db://a:p/w@h","api_key": "a\\"b","to":"c@d"}': '{"url":"db://a:*@h","api_key": "*","to":"c@d"}',
+            "run --password pw --max-tokens 5 --token": "run --password * --max-tokens 5 --token",
+            "Bearer abc PGPASSWORD='a b' h?token=t&n=1 secret=": "Bearer * PGPASSWORD='*' h?token=*&n=1 secret=",
+            'pwd="\\': 'pwd="*',
+        }
+        alerts = [{"labels": {}, "state": "firing", "annotations": {"summary": text}} for text in texts]
+        self.write("no-daemon.sock", "")
+        rows = self.json("metrics", "alerts", "--url", self.stand_in({"*": alerts}).url)
+        self.assertEqual([row["summary"].replace("*" * 8, "*") for row in rows], list(texts.values()))
+
     def test_charts_take_any_numbers(self):
         now = time.time()
         for values in [["0", "0"], ["-1.7e308", "1.7e308"], ["NaN"], ["1", "2", "4"], ["5e-324"]]:

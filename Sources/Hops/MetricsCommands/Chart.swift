@@ -25,8 +25,11 @@ struct Chart {
             let share = (time - Double(window.start)) / Double(max(1, window.end - window.start))
             return Int(min(max(share * Double(width), 0), Double(width - 1)))
         }
-        for (time, value) in series.points where value.isFinite && time.isFinite {
-            for index in column(time)...max(column(time), column(time + Double(window.step)) - 1) {
+        let (points, step) = (series.points.filter { $0.value.isFinite && $0.time.isFinite }, Double(window.step))
+        for ((time, value), next) in zip(points, points.dropFirst().map(\.time) + [.infinity]) {
+            // A sample that is a little late leaves no gap.
+            let end = next - time < 3 * step ? next : time + step
+            for index in column(time)...max(column(time), column(end) - 1) {
                 columns[index] = max(columns[index] ?? value, value)
             }
         }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import HopsCluster
+internal import HopsModel
 internal import HopsPlatform
 internal import HopsTerminal
 
@@ -15,6 +16,16 @@ extension Platform {
         return reply.series.map { series in
             Series(labels: series.labels, points: series.points.filter { $0.count == 2 }.map { ($0[0], $0[1]) })
         }
+    }
+
+    /// Whether there is a cluster and it responds. Metrics and alerts matter most while it does not.
+    func isClusterResponding() throws -> Bool {
+        guard cluster != nil else { return false }
+        do { _ = try identity() } catch let error as HopsError where [.unreachable, .timedOut].contains(error.code) {
+            Output.warn(error.message)
+            return false
+        }
+        return true
     }
 
     /// Announces that Hivemind answers in the place of a service, or fails if there is no cluster either.

@@ -55,8 +55,11 @@ struct Ingestion: ParsableCommand {
                 commits.map { (($0.time.microseconds / 1_000_000 - window.start) / seconds, $0.rows) },
                 uniquingKeysWith: &+)
             let points = sums.map { (time: Double(window.start + $0 * seconds), value: Double($1)) }
-            let chart = Chart(
-                Series(labels: [:], points: points.sorted { $0.time < $1.time }), in: window, width: width)
+            // A commit is an instant, so its bar is one column wide.
+            var instants = window
+            instants.step = 0
+            let series = Series(labels: [:], points: points.sorted { $0.time < $1.time })
+            let chart = Chart(series, in: instants, width: width)
             try output.line("\nRows written per \(seconds) s\n" + chart.drawing(format: rounded))
         }
         try output.line("")

@@ -86,7 +86,7 @@ struct Usage: ParsableArguments {
         of resource: Resource, on platform: Platform, over window: Window
     ) throws -> ([Series], source: String) {
         let address = try platform.find(.prometheus)
-        let hasCluster = platform.cluster != nil
+        let hasCluster = try address == nil ? platform.cluster != nil : platform.isClusterResponding()
         let namespace = hasCluster ? try platform.namespace() : options.namespace
         let workload = hasCluster ? try name.map(platform.workload) : nil
         if let address {

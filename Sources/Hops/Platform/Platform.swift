@@ -60,7 +60,13 @@ public final class Platform: Sendable {
     }
 
     /// The namespace to work in. Hivemind's lists cover all namespaces for an admin, so filter them by this.
-    public func namespace() throws -> String { try cluster?.client.namespace ?? identity().namespace ?? "default" }
+    public func namespace() throws -> String {
+        let (chosen, own) = (cluster?.client.namespace, try identity().namespace)
+        if let chosen, let own, chosen != own {
+            throw HopsError(.denied, "you may not use namespace `\(chosen)`", hint: "your token is limited to `\(own)`")
+        }
+        return chosen ?? own ?? "default"
+    }
 
     /// Hivemind's services in the namespace, sorted. The answer is kept.
     public func services() throws -> [ServiceView] {

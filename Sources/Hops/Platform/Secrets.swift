@@ -9,6 +9,7 @@ public enum Secrets {
     /// Whether the name of a setting suggests that its value is a credential.
     public static func isSecret(name: String) -> Bool {
         let name = name.lowercased()
+        guard !name.hasByteSuffix("tokens") else { return false }
         let words = ["passw", "passphrase", "secret", "token", "credential", "authorization", "jaas", "cookie", "pwd"]
         let isKey = name.hasByteSuffix("key") && !["primarykey", "partitionkey", "key"].contains(name)
         return isKey || name.hasByteSuffix("pass") || words.contains(where: name.containsBytes)
@@ -18,28 +19,42 @@ public enum Secrets {
         isSecret(name: name) && !value.isEmpty ? mask : masked(value)
     }
 
-    /// Masks the passwords of URLs, and the values of `NAME=VALUE` where the name suggests a credential.
+    /// Masks the passwords of URLs and bearer tokens. Where the name suggests a credential, it also masks the values of
+    /// `NAME=VALUE`, `--NAME VALUE` and `"NAME": "VALUE"`.
     public static func masked(_ text: String) -> String {
         let bytes = Array(text.utf8)
         var (result, index, nameStart) = ([UInt8](), 0, 0)
-        func end(from start: Int, at stops: String) -> Int {
-            bytes[start...].firstIndex { $0 <= 32 || stops.utf8.contains($0) } ?? bytes.count
+        var name: String { String(decoding: bytes[nameStart..<index], as: UTF8.self) }
+        func value(at start: Int) -> Range<Int> {
+            guard start < bytes.count, bytes[start] == 34 || bytes[start] == 39 else {
+                return start..<(bytes[start...].firstIndex { $0 <= 32 || $0 == 38 } ?? bytes.count)
+            }
+            var end = start + 1
+            while end < bytes.count, bytes[end] != bytes[start] { end += bytes[end] == 92 ? 2 : 1 }
+            return (start + 1)..<min(end, bytes.count)
         }
         while index < bytes.count {
             let byte = bytes[index]
             var hidden: Range<Int>?
             if byte == 58, bytes[index...].starts(with: "://".utf8) {
                 // A password that was not percent-encoded can contain a slash, so the last `@` counts.
-                let url = bytes[(index + 3)..<end(from: index, at: "")].prefix(4096)
+                let url = bytes[(index + 3)...].prefix(2048).prefix { $0 > 32 && $0 != 34 }
                 if let at = url.lastIndex(of: 64), let colon = url[..<at].firstIndex(of: 58),
                     !url[..<colon].contains(47)
                 {
                     hidden = (colon + 1)..<at
                 }
-            } else if byte == 61, isSecret(name: String(decoding: bytes[nameStart..<index], as: UTF8.self)) {
-                let quote = bytes.dropFirst(index + 1).first.flatMap { $0 == 34 || $0 == 39 ? $0 : nil }
-                let closed = quote.map { (bytes[(index + 2)...].firstIndex(of: $0) ?? bytes.count - 1) + 1 }
-                hidden = (index + 1)..<(closed ?? end(from: index, at: "&"))
+            } else if byte == 61, isSecret(name: name) {
+                hidden = value(at: index + 1)
+            } else if byte == 32, index - nameStart >= 5, bytes[nameStart] == 45 || bytes[nameStart] == 66,
+                name == "Bearer" || (name.hasBytePrefix("--") && isSecret(name: name)),
+                bytes.dropFirst(index + 1).first != 45
+            {
+                hidden = value(at: index + 1)
+            } else if byte == 34, bytes.dropFirst(index + 1).first == 58,
+                let quote = bytes[(index + 2)...].firstIndex(where: { $0 != 32 }), bytes[quote] == 34, isSecret(name: name)
+            {
+                hidden = value(at: quote)
             }
             if let hidden, !hidden.isEmpty {
                 result += bytes[index..<hidden.lowerBound] + mask.utf8

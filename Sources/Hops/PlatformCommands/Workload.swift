@@ -41,6 +41,12 @@ extension Platform {
                 .invalid, "`\(text)` is ambiguous", hint: HopsError.hint(for: "", among: matches.map(\.target)))
         }
         for name in [text, Workload.bareName(text)] where !name.isEmpty {
+            // An app often has a service of its own name, and others beside it.
+            if name != text, Workload.serviceKinds.contains(where: { text.hasBytePrefix($0 + "/") }),
+                let found = try only(services.filter { $0.name == name }.map { Workload(app: $0.app, service: name) })
+            {
+                return found
+            }
             if services.contains(where: { $0.app == name }) || tasks.contains(where: { $0.app == name }) {
                 return Workload(app: name)
             }
