@@ -226,6 +226,13 @@ class VerbsTest(InternalTest):
         self.assertEqual({gap["gap"] for gap in gaps}, {"no verb"})
         self.assertIn("/v1/quotas", [gap["name"] for gap in gaps])
 
+    def test_an_external_service_is_found_by_its_name(self):
+        for name, place in [("prometheus-server", "192.0.2.7"), ("mysqld", "192.0.2.8:3307")]:
+            self.hivemind("service", "create", name, "--external", place)
+        addresses = [row["address"] for row in self.json("config", "services")]
+        self.assertEqual(addresses, ["mysql://192.0.2.8:3307", "http://192.0.2.7:80"])
+        self.assertRegex(self.hops("cluster", "services"), r"mysqld +\(external\).*192.0.2.8:3307")
+
     def test_services_are_found_by_label_and_name_from_inside_and_outside(self):
         self.image()
         self.hivemind("secret", "set", "prometheus-token", stdin="hunter1")

@@ -77,6 +77,9 @@ class PrometheusTest(InternalTest, ServiceTest):
         self.env["HOPS_ALERTMANAGER_URL"] = alertmanager.url
         wait_until(lambda: alerts() == [("Busy", "firing", "alertmanager")], "Alertmanager has the alert")
         self.assertRegex(self.hops("metrics", "alerts"), r"Busy +firing +- +\d+[sm] .*app=web.*it runs")
+        viewer = self.context("mia", "--role", "viewer", "--namespace", self.namespace)
+        for verb in ["cpu", "alerts"]:
+            self.fails("metrics", verb, "--namespace", "other", env=viewer, code=5)
         self.hops("status", "--check", "--timeout", 30)
 
 
