@@ -280,4 +280,16 @@ class VerbsTest(InternalTest):
                 "cluster restart sum --confirm": (0, "Restarted"),
             }
         )
+        # No data service runs here, so each verb falls back or says what is missing.
+        falling_back = ["hdfs status", "hdfs ls /", "hdfs du /", "rondb status", 'rondb query "SELECT 1"']
+        falling_back += ["registry images", "registry tags hops.invalid/terminal", "consul services", "consul health sum"]
+        missing = ["kafka topics", "kafka describe t", "kafka lag g", "search indices", "search query i q"]
+        missing += ["spark status", "spark logs a", "spark history --app a", "airflow dags", "airflow status d"]
+        missing += ["airflow trigger d"]
+        self.expect_inside(
+            dict.fromkeys(falling_back, (0, "note: cannot find"))
+            | dict.fromkeys(missing, (3, "error: cannot find"))
+            # The client libraries load, and find nothing at the container's own address.
+            | {f"{verb} --url 127.0.0.1:1 --timeout 2": (3, "127.0.0.1:1") for verb in ["kafka topics", "rondb status"]}
+        )
         self.expect_inside(reading | {"fg delete sales": (5, "error: ")}, "--identity", "viewer")

@@ -14,6 +14,8 @@ def result(kind, items):
 
 
 class DiscoveryTest(ServiceTest):
+    through_server = False
+
     def test_status_reports_each_service_while_others_hang(self):
         self.env |= {
             "HOPS_PROMETHEUS_URL": self.stand_in({"/-/ready": "ready"}).url,
@@ -91,7 +93,7 @@ class DiscoveryTest(ServiceTest):
 
     def test_help_marks_the_internal_verbs(self):
         commands = json.loads(self.hops("--experimental-dump-help"))["command"]["subcommands"]
-        for noun in {"status", "terminal", "cluster", "metrics", "certs", "config"}:
+        for noun in "status terminal cluster metrics certs config hdfs rondb kafka search airflow consul registry".split():
             command = next(command for command in commands if command["commandName"] == noun)
             for verb in [command, *command.get("subcommands", [])]:
                 self.assertRegex(verb["abstract"], r"^\[internal\] ")

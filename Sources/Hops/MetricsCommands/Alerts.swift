@@ -27,7 +27,9 @@ struct Alerts: ParsableCommand {
         let (found, source) = try alerts(on: platform)
         // An admin who names no namespace sees all of them.
         var own = options.namespace ?? platform.cluster?.address.namespace
-        if try platform.isClusterResponding(), try platform.identity().namespace != nil { own = try platform.namespace() }
+        if try platform.isClusterResponding(), try platform.identity().namespace != nil {
+            own = try platform.namespace()
+        }
         let alerts = found.filter { (all || $0.state == "firing") && (own == nil || $0.namespace ?? own == own) }
         try options.output.list(
             alerts.sorted { $0.name < $1.name }, source: source,

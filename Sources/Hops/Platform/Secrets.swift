@@ -52,7 +52,8 @@ public enum Secrets {
             {
                 hidden = value(at: index + 1)
             } else if byte == 34, bytes.dropFirst(index + 1).first == 58,
-                let quote = bytes[(index + 2)...].firstIndex(where: { $0 != 32 }), bytes[quote] == 34, isSecret(name: name)
+                let quote = bytes[(index + 2)...].firstIndex(where: { $0 != 32 }), bytes[quote] == 34,
+                isSecret(name: name)
             {
                 hidden = value(at: quote)
             }
