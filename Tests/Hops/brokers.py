@@ -161,7 +161,9 @@ class Connection(socketserver.BaseRequestHandler):
             return pack("i", index) + error + pack("qq", -1, low if time == -2 else high)
 
         request.take("i")
-        return array(request.array(lambda: text(name := request.text()) + array(request.array(lambda: partition(name)))))
+        return array(
+            request.array(lambda: text(name := request.text()) + array(request.array(lambda: partition(name))))
+        )
 
     def FindCoordinator(self, _):
         host, port = self.cluster.advertised[1]
@@ -193,7 +195,9 @@ class Connection(socketserver.BaseRequestHandler):
 
     def DescribeConfigs(self, request):
         _, kind, name = request.take("i"), request.take("b"), request.text()
-        entries = (text(n) + text(v) + pack("?b?", False, s, hidden) + array([]) for n, v, s, hidden in self.cluster.config)
+        entries = (
+            text(n) + text(v) + pack("?b?", False, s, hidden) + array([]) for n, v, s, hidden in self.cluster.config
+        )
         return pack("i", 0) + array([self.error + text(None) + pack("b", kind) + text(name) + array(entries)])
 
 

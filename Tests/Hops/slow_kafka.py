@@ -38,7 +38,9 @@ class MockClusterTest(ServiceTest):
         return subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=180, check=True).stdout
 
     def produce(self, partition, messages):
-        self.kcat("-P", "-t", "driver_stats", "-p", str(partition), stdin="".join(f"{json.dumps(m)}\n" for m in messages))
+        self.kcat(
+            "-P", "-t", "driver_stats", "-p", str(partition), stdin="".join(f"{json.dumps(m)}\n" for m in messages)
+        )
 
     def consume(self, group):
         # The mock makes the next member wait for this member's session timeout.

@@ -25,12 +25,16 @@ class OnClusterTest(slow_internal_mode.InternalTest):
     def test_each_broker_is_reached_through_its_own_port_forward(self):
         def deploy(*names):
             command = f"exec /usr/bin/python3 /brokers.py $HIVEMIND_REPLICA {' '.join(names)}"
-            self.run_service("events", "--label=hops.service=kafka", "--replicas=2", "--health-tcp=9092", command=command)
+            self.run_service(
+                "events", "--label=hops.service=kafka", "--replicas=2", "--health-tcp=9092", command=command
+            )
 
         deploy("1.events", f"2.events.{self.namespace}.hive.internal")
         self.assertEqual(self.json("kafka", "lag", "loader", "--timeout=2m")["totalLag"], 45)
         self.assertEqual(self.json("kafka", "describe", "rides", "--timeout=2m")["missing"], [])
-        self.expect_inside({"kafka lag loader": (0, "Total lag: 45"), "status --timeout 1m": (0, "2 brokers, 2 topics")})
+        self.expect_inside(
+            {"kafka lag loader": (0, "Total lag: 45"), "status --timeout 1m": (0, "2 brokers, 2 topics")}
+        )
         deploy("1.events", "localhost")
         self.assertIn("hops terminal", self.fails("kafka", "lag", "loader", "--timeout=2m", code=3))
 
@@ -39,7 +43,9 @@ class OnClusterTest(slow_internal_mode.InternalTest):
         command = f"exec /usr/sbin/mariadbd {settings} --datadir=/tmp --socket=/tmp/socket"
         self.run_service("mysqld", "--tmpfs=/tmp", "--health-tcp=3306", command=command)
         self.assertEqual(self.json("rondb", "query", "SELECT 6 * 7 AS n"), [{"n": 42}])
-        self.expect_inside({"rondb status": (0, "Health: healthy"), "status --timeout 1m": (0, "rondb.*healthy.*MariaDB")})
+        self.expect_inside(
+            {"rondb status": (0, "Health: healthy"), "status --timeout 1m": (0, "rondb.*healthy.*MariaDB")}
+        )
 
 
 class StoreOnClusterTest(test_rondb.OnlineTables, slow_internal_mode.InternalTest):

@@ -17,10 +17,14 @@ CREATE USER admin, reader IDENTIFIED BY '{password}'; ALTER USER admin IDENTIFIE
 GRANT ALL ON *.* TO admin; GRANT SELECT ON shop.* TO reader;
 CREATE TABLE rides (id INT PRIMARY KEY, note TEXT); INSERT INTO rides VALUES (1, 'a'), (2, 'into outfile');
 CREATE TABLE plain (id INT) ENGINE=MyISAM; CREATE SEQUENCE tickets;
+INSERT INTO mysql.func VALUES ('loadable', 2, 'absent.so', 'function');
 DELIMITER //
 CREATE FUNCTION tune() RETURNS INT BEGIN SET GLOBAL max_connections = 77; RETURN 1; END //
 CREATE FUNCTION append() RETURNS INT BEGIN INSERT INTO plain VALUES (1); RETURN 1; END //
 CREATE VIEW appending AS SELECT append() AS n //
+CREATE VIEW tuning AS SELECT tune() AS n //
+CREATE VIEW mysql.outer_view AS SELECT * FROM shop.tuning //
+CREATE VIEW notes_only AS SELECT upper(note) FROM rides //
 CREATE PROCEDURE twice() BEGIN SELECT 1 AS a; SELECT 2 AS b; END //
 """
 
@@ -71,7 +75,20 @@ class MariaDBTest(ServiceTest):
         row = {"z": 7, "u": 2**64 - 1, "d": 0.1, "f": 1e300, "b": 257, "r": r"a\x00\x5C\xFF", "t": 'é"\\,\n\x1a😀'}
         row |= {"e": "", "n": None, "day": "0000-00-00", "formula": "=1", "minus": -1}
         self.assertEqual(self.query("SELECT * FROM kinds"), [row])
-        cells = ["7", str(row["u"]), "0.1000000000", "1e300", "257", row["r"], row["t"], "", "", row["day"], "'=1", "-1"]
+        cells = [
+            "7",
+            str(row["u"]),
+            "0.1000000000",
+            "1e300",
+            "257",
+            row["r"],
+            row["t"],
+            "",
+            "",
+            row["day"],
+            "'=1",
+            "-1",
+        ]
         text = self.hops("rondb", "query", "SELECT * FROM kinds", "--csv")
         self.assertEqual(list(csv.reader(io.StringIO(text))), [list(row), cells])
         # The first 1,000 rows of a table take another path than the later ones.
@@ -106,6 +123,7 @@ class MariaDBTest(ServiceTest):
             "SHOW TABLES",
             "SHOW CREATE FUNCTION tune",
             "DESC rides",
+            "SELECT * FROM notes_only",
             "EXPLAIN SELECT * FROM rides",
             "VALUES (1)",
         ):
@@ -146,6 +164,8 @@ class MariaDBTest(ServiceTest):
             SELECT tune()
             SELECT `shop` . `TÜNE` /**/ ()
             SHOW TABLES WHERE tune()
+            SELECT * FROM mysql.outer_view
+            SELECT loadable()
             SELECT nextval(tickets)
             SELECT * FROM appending"""
         for sql in map(str.strip, statements.strip().splitlines()):

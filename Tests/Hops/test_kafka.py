@@ -50,12 +50,16 @@ class KafkaTest(ServiceTest):
         self.assertNotIn("hunter2", table + json.dumps(topic))
         lag = self.ask("lag", "loader")
         self.assertEqual((lag["totalLag"], [p.get("lag") for p in lag["partitions"]]), (45, [40, 5, None]))
-        self.assertRegex(self.hops("kafka", "lag", "loader", "--timeout=2m"), r"rides +0 +60 +100 +40 +worker@192.0.2.7")
+        self.assertRegex(
+            self.hops("kafka", "lag", "loader", "--timeout=2m"), r"rides +0 +60 +100 +40 +worker@192.0.2.7"
+        )
         self.assertIn("did you mean `rides`", self.error("describe", "ridse", code=6, saying="no topic"))
         self.error("lag", "leader", code=6, saying="no committed offsets")
         self.assertLessEqual(set(self.kafka.requests), {name for name, _ in brokers.REQUESTS.values()})
 
     def test_lag_reports_gaps(self):
+        self.kafka.offsets["loader"] = {}
+        self.assertNotIn("totalLag", self.ask("lag", "loader"))
         self.kafka.offsets["loader"] = {("rides", 1): 5}
         result = self.run_hops("kafka", "lag", "loader", "--timeout=2m")
         self.assertIn("Total lag: 45", result.stdout)
@@ -82,7 +86,9 @@ class KafkaTest(ServiceTest):
         result = self.run_hops("kafka", "describe", "rides", "--timeout=2m")
         self.assertEqual(result.returncode, 0, result.stderr)
         self.assertIn("Messages: 130", result.stdout)
-        self.assertRegex(result.stderr, r"\Awarning: .*not support ListGroups\nwarning: .*not support DescribeConfigs\n\Z")
+        self.assertRegex(
+            result.stderr, r"\Awarning: .*not support ListGroups\nwarning: .*not support DescribeConfigs\n\Z"
+        )
         self.assertEqual(self.ask("lag", "loader")["totalLag"], 45)
         self.kafka.unsupported, self.kafka.errors = set(), {"DescribeConfigs": 29, "OffsetFetch": 30}
         self.assertRegex(str(self.ask("describe", "rides")["missing"]), "denied OffsetFetch.*denied DescribeConfigs")
@@ -115,7 +121,11 @@ class KafkaTest(ServiceTest):
     def test_sasl(self):
         for mechanism in ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"):
             self.kafka.login = (mechanism, "ann", "pass word")
-            login = {"HOPS_KAFKA_USER": "ann", "HOPS_KAFKA_PASSWORD": "pass word", "HOPS_KAFKA_SASL_MECHANISM": mechanism}
+            login = {
+                "HOPS_KAFKA_USER": "ann",
+                "HOPS_KAFKA_PASSWORD": "pass word",
+                "HOPS_KAFKA_SASL_MECHANISM": mechanism,
+            }
             self.assertEqual(self.ask("lag", "loader", env=login)["totalLag"], 45)
             wrong = login | {"HOPS_KAFKA_PASSWORD": "hunter2"}
             self.assertNotIn("hunter2", self.error("topics", code=4, saying="rejected the login", env=wrong))

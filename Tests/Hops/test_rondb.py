@@ -25,7 +25,9 @@ class OnlineTables:
         result = self.run_hops("rondb", "query", "SELECT * FROM `RIDES_1` WHERE note = '=a,`b`';", "--json")
         self.assertEqual(json.loads(result.stdout), [newest])
         self.assertIn("the store's online tables", result.stderr)
-        self.assertEqual(self.hops("rondb", "query", "SELECT id, note FROM rides_1", "--csv"), 'id,note\n1,"\'=a,`b`"\n')
+        self.assertEqual(
+            self.hops("rondb", "query", "SELECT id, note FROM rides_1", "--csv"), 'id,note\n1,"\'=a,`b`"\n'
+        )
         self.assertEqual(self.query("SHOW TABLES"), [{"name": "rides_1"}, {"name": "rides_2"}])
         status = self.json("rondb", "status")
         tables = [(table["name"], table["rows"], table["expiredRows"]) for table in status["tables"]]
@@ -66,5 +68,10 @@ class OtherServersTest(ServiceTest):
                 self.assertNotIn("hunter2", errors)
 
     def test_bad_arguments(self):
-        for words in ([" ;"], ["SELECT 1", "--csv", "--json"], ["SELECT 1", "--output=a.txt"], ["SELECT 1", "--timeout=0"]):
+        for words in (
+            [" ;"],
+            ["SELECT 1", "--csv", "--json"],
+            ["SELECT 1", "--output=a.txt"],
+            ["SELECT 1", "--timeout=0"],
+        ):
             self.fails("rondb", "query", *words, code=2)

@@ -53,7 +53,7 @@ public struct LagReport: Encodable, Sendable {
     public var group: String
     public var state: String?
     public var members: Int?
-    /// Of the partitions that have a committed offset. Nil if a watermark is missing.
+    /// Of the partitions that have a committed offset. Nil if there are none, or if a watermark is missing.
     public var totalLag: Int64?
     public var partitions: [Partition]
     /// What the cluster did not report, and why.
@@ -121,7 +121,8 @@ extension KafkaClient {
         }
         let total = sum(partitions.filter { $0.committedOffset != nil }.map(\.lag))
         let report = LagReport(
-            group: group, state: description?.state, members: description?.members, totalLag: total,
+            group: group, state: description?.state, members: description?.members,
+            totalLag: committed.isEmpty ? nil : total,
             partitions: partitions, missing: missing)
         let offline = HopsError(
             .unreachable, "the lag of `\(group)` is incomplete, because a partition has no leader",

@@ -162,7 +162,8 @@ public final class MySQLConnection: DatabaseConnection {
         let started = ContinuousClock.now
         guard library.connect(handle, address.host, user, password, address.database, port, nil, flags) != nil else {
             let number = library.errorNumber(handle)
-            if [2002, 2003, 2005].contains(number) {
+            // Error 2002 can also carry a server's reason, such as too many connections.
+            if number == 2005 || lastError().message.containsBytes("Can't connect to") {
                 let reason = number == 2005 ? "the host name is unknown" : "it accepts no connection"
                 throw HopsError(.unreachable, "cannot reach MySQL at \(endpoint): \(reason)")
             }

@@ -30,41 +30,52 @@ extension MySQLConnection {
         }
     }
 
-    private func userFunction(in tokens: [SQLToken]) throws -> String? {
-        func list(_ names: [String]) -> String {
-            Set(names).map { name in
-                let digits = name.utf8.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
-                return "_utf8mb4 X'\(digits)' COLLATE utf8mb4_general_ci"
-            }.joined(separator: ", ")
-        }
-        var (names, schemas) = ([String](), [String]())
-        for index in tokens.indices.dropFirst() where tokens[index].isSymbol("(") && tokens[index - 1].kind != .symbol {
-            names.append(tokens[index - 1].text)
-            // A qualifier is a database, or one of MariaDB's packages.
-            var dot = index - 2
-            while dot > 0, tokens[dot].isSymbol(".") {
-                names.append(tokens[dot - 1].text)
-                schemas.append(tokens[dot - 1].text)
-                dot -= 2
+    /// A stored or loadable function that the statement calls, directly or through views.
+    private func userFunction(in statement: [SQLToken]) throws -> String? {
+        // `sys` has only functions that format values.
+        let routines = "information_schema.routines WHERE routine_type <> 'PROCEDURE' AND routine_schema <> 'sys'"
+        // Only administrators can read this table.
+        let hasLoadable = (try? rows("SELECT 1 FROM mysql.func LIMIT 1"))?.isEmpty == false
+        guard try hasLoadable || !rows("SELECT 1 FROM \(routines) LIMIT 1").isEmpty else { return nil }
+        var (tokens, schemas, views) = (statement, [String](), Set<[String?]>())
+        while !tokens.isEmpty {
+            let called = matching(calledNames(in: tokens))
+            schemas += zip(tokens, tokens.dropFirst()).filter { $1.isSymbol(".") }.map(\.0.text)
+            func isVisible(_ schema: String) -> String {
+                "(\(schema) = DATABASE() OR CONVERT(\(schema) USING utf8mb4) \(matching(schemas)))"
             }
+            let stored = "CONVERT(routine_name USING utf8mb4) \(called) AND \(isVisible("routine_schema"))"
+            let loadable = " UNION ALL SELECT name FROM mysql.func WHERE CONVERT(name USING utf8mb4) \(called)"
+            let query = "SELECT routine_name FROM \(routines) AND \(stored)" + (hasLoadable ? loadable : "")
+            if let name = try rows(query).first?.first { return name }
+            let names = matching(tokens.filter { $0.kind != .symbol }.map(\.text))
+            let used = try rows(
+                """
+                SELECT table_schema, view_definition FROM information_schema.views
+                WHERE CONVERT(table_name USING utf8mb4) \(names) AND \(isVisible("table_schema"))
+                """
+            ).filter { $0.count == 2 && views.insert($0).inserted }
+            schemas += used.compactMap { $0[0] }
+            tokens = used.flatMap { SQLLexer(sqlMode: "").tokens(of: $0[1] ?? "") }
         }
-        guard !names.isEmpty else { return nil }
-        // The server compares the names, because it ignores their case and accents. `sys` has only formatting functions.
-        let stored = try rows(
-            """
-            SELECT routine_name FROM information_schema.routines WHERE routine_type <> 'PROCEDURE'
-            AND routine_schema <> 'sys' AND CONVERT(routine_name USING utf8mb4) IN (\(list(names)))
-            AND (routine_schema = DATABASE() OR CONVERT(routine_schema USING utf8mb4) IN (\(list(schemas + ["."]))))
-            """)
-        if let name = stored.first?.first { return name }
-        do {
-            let loadable = "SELECT name FROM mysql.func WHERE CONVERT(name USING utf8mb4) IN (\(list(names)))"
-            return try rows(loadable).first?.first ?? nil
-        } catch let error as HopsError where error.code == .denied || error.code == .notFound {
-            // Only administrators can read this table.
-            return nil
-        }
+        return nil
     }
+}
+
+/// The names before parentheses, and their qualifiers, which can be packages in MariaDB.
+private func calledNames(in tokens: [SQLToken]) -> [String] {
+    tokens.indices.dropFirst().filter { tokens[$0].isSymbol("(") && tokens[$0 - 1].kind != .symbol }.flatMap {
+        [tokens[$0 - 1].text] + ($0 > 2 && tokens[$0 - 2].isSymbol(".") ? [tokens[$0 - 3].text] : [])
+    }
+}
+
+/// An `IN` clause. The server compares the names, because it ignores their case and accents.
+private func matching(_ names: [String]) -> String {
+    let literals = Set(names.filter { $0.unicodeScalars.count <= 64 } + [""]).map { name in
+        let digits = name.utf8.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+        return "_utf8mb4 X'\(digits)' COLLATE utf8mb4_general_ci"
+    }
+    return "IN (\(literals.joined(separator: ", ")))"
 }
 
 private let queryWords: Set = ["select", "with", "values", "table"]
