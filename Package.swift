@@ -404,6 +404,7 @@ let targets: [Target] = [
             "ByteText", "HopsDatabases", "HopsFiles", "HopsInput", "HopsModel", "HopsMySQL", "HopsPostgres", "HopsS3",
             "HopsStorage", "HopsURLs",
         ]),
+    module("HopsGroups", "Sources/Hops/Groups", uses: ["HopsFiles", "HopsInput", "HopsModel", "HopsStorage"]),
     module("HopsInputFlags", "Sources/Hops/InputFlags", uses: ["HopsInput", "ArgumentParser"]),
     module("HopsJoins", "Sources/Hops/Joins", uses: ["ByteText", "HopsModel"]),
     module(
@@ -414,12 +415,12 @@ let targets: [Target] = [
         uses: ["HopsFiles", "HopsInput", "HopsJoins", "HopsModel", "HopsStorage", "HopsTransformations"]),
     module(
         "HopsMaterialization", "Sources/Hops/Materialization",
-        uses: ["HopsConnectors", "HopsFiles", "HopsModel", "HopsStorage", "HopsViews"]),
+        uses: ["HopsConnectors", "HopsFiles", "HopsGroups", "HopsModel", "HopsStorage", "HopsViews"]),
     module("HopsTerminal", "Sources/Hops/Terminal", uses: ["ByteText", "HopsFiles", "HopsModel", "ArgumentParser"]),
     module(
         "HopsConnectorCommands", "Sources/Hops/ConnectorCommands",
         uses: [
-            "ByteText", "HopsConnectors", "HopsDatabases", "HopsFiles", "HopsInput", "HopsInputFlags",
+            "ByteText", "HopsConnectors", "HopsDatabases", "HopsFiles", "HopsGroups", "HopsInput", "HopsInputFlags",
             "HopsMaterialization", "HopsModel", "HopsTerminal", "HopsURLs", "ArgumentParser",
         ]),
     module(
@@ -465,7 +466,6 @@ let targets: [Target] = [
             "ByteText", "HopsDeployments", "HopsFiles", "HopsModel", "HopsRegistry", "HopsServing", "HopsTerminal",
             "ArgumentParser",
         ]),
-    module("HopsGroups", "Sources/Hops/Groups", uses: ["HopsFiles", "HopsInput", "HopsModel", "HopsStorage"]),
     module(
         "HopsGroupCommands", "Sources/Hops/GroupCommands",
         uses: ["HopsGroups", "HopsInput", "HopsInputFlags", "HopsModel", "HopsTerminal", "ArgumentParser"]),

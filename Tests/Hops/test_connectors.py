@@ -149,6 +149,12 @@ class Settings(HopsTest):
             self.hops("connector", "delete", name)
         self.assertEqual(holders(), [])
 
+    def test_a_store_leaves_other_files_in_its_directory_alone(self):
+        (self.store / "credentials").mkdir(parents=True, exist_ok=True)
+        mine = self.write("store/credentials/mine.txt", "kept")
+        self.hops("connector", "create", "postgres", "d", "--hostname=127.0.0.1")
+        self.assertEqual(mine.read_text(), "kept")
+
     def test_unsupported_products_are_named(self):
         self.assertIn("Snowflake", self.fails("connector", "create", "snowflake", "s", "--url", "x", code=2))
         self.assertIn("BigQuery", self.fails("connector", "create", "bigquery", "b", "--dataset=x", code=2))

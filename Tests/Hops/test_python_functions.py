@@ -119,8 +119,12 @@ class PythonFunctionTest(HopsTest):
     def test_source_code_arrives_unchanged_or_is_rejected(self):
         source = '@udf(str, mode="python")\ndef city(x): return "Köln"'
         self.assertIn("not UTF-8", self.fails("tf", "create", "--file", self.write("f.py", source.encode("cp1252"))))
-        self.assertEqual(self.json("tf", "create", "--file", self.write("f.py", source.encode("utf-16")))["sourceCode"], source)
-        self.assertEqual(self.json("tf", "create", "--code", source.replace("\n", "\\n"), "--version=2")["sourceCode"], source)
+        self.assertEqual(
+            self.json("tf", "create", "--file", self.write("f.py", source.encode("utf-16")))["sourceCode"], source
+        )
+        self.assertEqual(
+            self.json("tf", "create", "--code", source.replace("\n", "\\n"), "--version=2")["sourceCode"], source
+        )
         self.assertEqual((self.directory / ".hops/transformations/city.py").read_text(), source)
 
     def test_invalid_source_code_registers_nothing(self):

@@ -77,7 +77,9 @@ class Views(TableTest):
             self.assertIn(message, self.fails(*get, bad, code=2))
 
         self.hops(*create, "--version", 2)
-        self.assertIn("`visits` is not online, but the view needs its `bought`", self.fails(*get, entry, "--version", 2))
+        self.assertIn(
+            "`visits` is not online, but the view needs its `bought`", self.fails(*get, entry, "--version", 2)
+        )
         self.assertNotIn("bought", self.json(*get, entry))
         self.fails(*create, code=7)
         self.fails("fg", "delete", "weather", code=7)

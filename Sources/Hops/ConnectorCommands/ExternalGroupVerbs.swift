@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 public import ArgumentParser
 internal import HopsConnectors
+internal import HopsGroups
 internal import HopsMaterialization
 internal import HopsModel
 internal import HopsTerminal

@@ -52,6 +52,8 @@ extension FeatureStore {
         let outcome = Result { try change() }
         let used = Set(try list(Connector.self).compactMap(\.credentialsFile))
         for name in Files.list(credentialsFolder) where !used.contains(name) {
+            // The store may be in a directory that already had such a folder.
+            guard Files.isRandomName(String(name.trimmingPrefix(".hops-"))) else { continue }
             Files.remove("\(credentialsFolder)/\(name)")
         }
         return try outcome.get()

@@ -102,7 +102,7 @@ private func readBatch(_ file: FileReference, for group: FeatureGroup, options: 
     return batch
 }
 
-private func insert(_ request: InsertRequest, _ context: StoreContext) throws -> InsertReply {
+private func insert(_ request: InsertRequest, _ context: StoreContext) throws -> WriteReply {
     let group = try context.store.get(FeatureGroup.self, Reference(request.name, version: request.version))
     let isOnlineOnly = request.onlineOnly ?? false
     guard group.type != .external else {
@@ -127,20 +127,15 @@ private func insert(_ request: InsertRequest, _ context: StoreContext) throws ->
             try file.map { try readBatch($0, for: group, options: request.input, in: context) }
             ?? context.prepare(
                 query: sampleRows(request.generate ?? 0, for: group, asOf: head, in: context), for: group)
-        var reply = InsertReply(
-            featureGroup: group.name, version: group.version, rows: batch.rows, job: context.job?.name)
-        guard batch.rows > 0 else { return reply }
+        guard batch.rows > 0 else { return WriteReply(group, rows: 0, commit: nil, in: context) }
         context.progress(0.6, "writing \(batch.rows) rows")
         if isOnlineOnly {
             try context.writeOnlineOnly(batch, to: group)
-        } else {
-            guard let commit = try context.commit(batch, to: group, expectedHead: file == nil ? head : nil) else {
-                continue
-            }
-            reply.commit = commit.id
+            return WriteReply(group, rows: batch.rows, commit: nil, in: context)
         }
-        reply.warnings = context.warnings.isEmpty ? nil : context.warnings
-        return reply
+        if let commit = try context.commit(batch, to: group, expectedHead: file == nil ? head : nil) {
+            return WriteReply(group, rows: batch.rows, commit: commit.id, in: context)
+        }
     }
     throw HopsError(.conflict, "other writers keep changing `\(group.name)`", hint: "try again later")
 }

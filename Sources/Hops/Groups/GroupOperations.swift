@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 public import HopsInput
 public import HopsModel
+public import HopsStorage
 
 public enum GroupOperations {
     public static let list = Operation<Empty, [FeatureGroup]>(.get, "/v1/groups", "List feature groups")
@@ -11,7 +12,7 @@ public enum GroupOperations {
         .delete, "/v1/groups/{name}", "Delete a version of a feature group")
     public static let preview = Operation<PreviewRequest, RowResult>(
         .get, "/v1/groups/{name}/rows", "Read rows of a feature group")
-    public static let insert = Operation<InsertRequest, InsertReply>(
+    public static let insert = Operation<InsertRequest, WriteReply>(
         .post, "/v1/groups/{name}/rows", "Insert or replace rows of a feature group", job: "INSERT")
     public static let commits = Operation<Reference, [Commit]>(
         .get, "/v1/groups/{name}/commits", "List the commits of a feature group")
@@ -67,7 +68,8 @@ public struct InsertRequest: Codable, Sendable {
     public init(_ group: Reference) { (name, version) = (group.name, group.version) }
 }
 
-public struct InsertReply: Codable, Sendable {
+/// The reply to an insert or a materialization.
+public struct WriteReply: Codable, Sendable {
     enum CodingKeys: String, CodingKey {
         case status, featureGroup = "feature_group", version, rows, commit, job, warnings
     }
@@ -75,10 +77,16 @@ public struct InsertReply: Codable, Sendable {
     public var status = "success"
     public var featureGroup: String
     public var version: Int
+    /// The rows that were written, or the keys that were loaded into the online store.
     public var rows: Int64
     public var commit: Int64?
     public var job: String?
     public var warnings: [String]?
+
+    public init(_ group: FeatureGroup, rows: Int64, commit: Int64?, in context: StoreContext) {
+        (featureGroup, version, self.rows, self.commit) = (group.name, group.version, rows, commit)
+        (job, warnings) = (context.job?.name, context.warnings.isEmpty ? nil : context.warnings)
+    }
 }
 
 public struct JobRequest: Codable, Sendable {

@@ -1,31 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import HopsConnectors
 internal import HopsFiles
+public import HopsGroups
 public import HopsModel
 public import HopsStorage
 internal import HopsViews
 
 public enum MaterializeOperations {
-    public static let offline = Operation<Reference, MaterializeReply>(
+    public static let offline = Operation<Reference, WriteReply>(
         .post, "/v1/groups/{name}/materialize", "Bring the offline store of a feature group up to date",
         job: "MATERIALIZE")
-    public static let online = Operation<Reference, MaterializeReply>(
+    public static let online = Operation<Reference, WriteReply>(
         .post, "/v1/groups/{name}/materialize-online", "Load a feature group into the online store", job: "MATERIALIZE")
-}
-
-public struct MaterializeReply: Codable, Sendable {
-    enum CodingKeys: String, CodingKey {
-        case status, featureGroup = "feature_group", version, rows, commit, job, warnings
-    }
-
-    public var status = "success"
-    public var featureGroup: String
-    public var version: Int
-    /// The rows that were written offline, or the keys that were loaded online.
-    public var rows: Int64
-    public var commit: Int64?
-    public var job: String?
-    public var warnings: [String]?
 }
 
 public let materializeHandlers: [Handler] = [
@@ -34,7 +20,7 @@ public let materializeHandlers: [Handler] = [
         let commits = try [copySource, deriveAgain, commitOnlineOnlyRows].compactMap { try $0(group, context) }
         context.progress(0.9, "merging the files")
         try context.compact(group)
-        return reply(group, rows: commits.map(\.rows).reduce(0, +), commit: commits.last?.id, context)
+        return WriteReply(group, rows: commits.map(\.rows).reduce(0, +), commit: commits.last?.id, in: context)
     },
     Handler(MaterializeOperations.online, jobName: { try jobName($0, "online", $1) }) { request, context in
         let group = try context.store.get(FeatureGroup.self, request)
@@ -46,18 +32,12 @@ public let materializeHandlers: [Handler] = [
         let head = try context.store.head(of: group)
         let keys = "SELECT DISTINCT \(group.primaryKey.sqlNames) FROM (\(try context.relation(of: group, asOf: head)))"
         let count = try context.engine.run("SELECT count(*) AS n FROM (\(keys))").first?["n"]?.integer ?? 0
-        return reply(group, rows: count, commit: head == 0 ? nil : head, context)
+        return WriteReply(group, rows: count, commit: head == 0 ? nil : head, in: context)
     },
 ]
 
 private func jobName(_ reference: Reference, _ target: String, _ store: FeatureStore) throws -> String {
     try store.jobName("\(target)_fg_materialization", for: FeatureGroup.self, reference)
-}
-
-private func reply(_ group: FeatureGroup, rows: Int64, commit: Int64?, _ context: StoreContext) -> MaterializeReply {
-    MaterializeReply(
-        featureGroup: group.name, version: group.version, rows: rows, commit: commit, job: context.job?.name,
-        warnings: context.warnings.isEmpty ? nil : context.warnings)
 }
 
 /// Replaces the rows of an external group with those of its source.

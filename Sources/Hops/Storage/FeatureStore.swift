@@ -120,8 +120,11 @@ public final class FeatureStore: Sendable {
             let path = "\(directory)/scratch/\(name)"
             if let lock = try? FileLock(path, waits: false) { withExtendedLifetime(lock) { Files.remove(path) } }
         }
-        for name in Files.list(directory + "/transfers") where Files.age("\(directory)/transfers/\(name)") > 86400 {
-            Files.remove("\(directory)/transfers/\(name)")
+        // The store may be in a directory that already had such a folder, so only files with our names are removed.
+        for name in Files.list(directory + "/transfers") where Files.isRandomName(String(name.trimmingPrefix(".hops-")))
+        {
+            let path = "\(directory)/transfers/\(name)"
+            if Files.age(path) > 86400 { Files.remove(path) }
         }
         // Files enter these folders only inside a write transaction, so here a file without a row is an orphan.
         try catalog.write { db in
