@@ -373,6 +373,26 @@ let targets: [Target] = [
         uses: ["CAllocator", "CCrashReports", "CICUData", "DaemonTools"]),
     program("LogCapture", "Sources/Runtime/LogCapture", optimized: true, uses: ["CCrashReports"]),
 
+    // The hub.
+    module("FleetProtocol", "Sources/Fleet/Protocol", uses: ["JSONTree", "Model"]),
+    module("FleetModel", "Sources/Fleet/Model", uses: ["FleetProtocol", "JSONTree", "Model"]),
+    module(
+        "FleetStore", "Sources/Fleet/Store",
+        uses: ["FleetModel", "FleetProtocol", "JSONTree", "Model", "Crypto", "GRDB"]),
+    module(
+        "FleetServer", "Sources/Fleet/Server", imports: .loose,
+        uses: [
+            "FleetModel", "FleetProtocol", "FleetStore", "Model", "Crypto", "HTTPTypes", "HummingbirdCore", "Logging",
+            "NIOCore", "NIOPosix", "ServiceLifecycle",
+        ]),
+    module(
+        "FleetCommands", "Sources/Fleet/Commands",
+        uses: [
+            "APIClient", "Console", "FleetModel", "FleetProtocol", "FleetServer", "FleetStore", "HTTPClient",
+            "JSONTree", "Model", "ArgumentParser",
+        ]),
+    program("FleetExecutable", "Sources/Fleet/Executable", uses: ["CCrashReports", "CICUData", "FleetCommands"]),
+
     // The feature store.
     .target(name: "CHopsSpark", path: "Sources/Hops/CHopsSpark", exclude: ["Assets"]),
     .target(name: "CHopsUDF", path: "Sources/Hops/CHopsUDF", exclude: ["Assets"]),
@@ -644,6 +664,7 @@ let package = Package(
         .executable(name: "hivemindd", targets: ["DaemonExecutable"]),
         .executable(name: "hivemind-log", targets: ["LogCapture"]),
         .executable(name: "hops", targets: ["HopsExecutable"]),
+        .executable(name: "hivemind-fleet", targets: ["FleetExecutable"]),
         .library(name: "APIClient", targets: ["APIClient", "APIModel", "Model"]),
     ],
     dependencies: [

@@ -46,9 +46,9 @@ def through_server(suite):
 
 
 def main():
-    started, report, folder = time.monotonic(), Report(), str(Path(__file__).parent)
-    patterns = sys.argv[1:] or ["test_*.py"]
-    suite = unittest.TestSuite(unittest.TestLoader().discover(folder, pattern) for pattern in patterns)
+    started, report, folder = time.monotonic(), Report(), Path(__file__).parent
+    patterns = [folder / pattern for pattern in sys.argv[1:] or ["test_*.py"]]
+    suite = unittest.TestSuite(unittest.TestLoader().discover(str(path.parent), path.name) for path in patterns)
     (unittest.TestSuite(through_server(suite)) if os.environ.get("HOPS_TEST_SERVER") else suite).run(report)
     passed = report.testsRun > 0 and report.issues() == 0
     mark, outcome = ("✔", "passed") if passed else ("✘", "failed")

@@ -13,7 +13,8 @@ MANIFEST = """// swift-tools-version: 6.1
 import PackageDescription
 let package = Package(
     name: "tiny",
-    products: ["hivemind", "hivemindd", "hivemind-log"].map { .executable(name: $0, targets: ["Main"]) },
+    products: ["hivemind", "hivemindd", "hivemind-log", "hops", "hivemind-fleet"]
+        .map { .executable(name: $0, targets: ["Main"]) },
     targets: [.executableTarget(name: "Main", dependencies: ["CNumber", "Word"]), .systemLibrary(name: "CNumber"),
         .target(name: "Word")])
 """

@@ -228,6 +228,13 @@ class GraphTests(unittest.TestCase):
             ["`hivemind` must not link HopsModel: CLI -> HopsModel", "`hops` must not link Logs: Hops -> Logs"],
         )
 
+    def test_code_of_the_daemon_in_the_hub_is_found(self):
+        listed = [Module("Hub", "Sources/Fleet/Executable", ["Logs"]), Module("Logs", "Sources/Daemon/Logs")]
+        manifest = Manifest({module.name: module for module in listed}, {"hivemind-fleet": ["Hub"]})
+        self.assertEqual(
+            messages(modules.daemon_code_in_hub(manifest)), ["`hivemind-fleet` must not link Logs: Hub -> Logs"]
+        )
+
     def test_a_module_that_benchmarks_declares_differently_is_found(self):
         manifest = manifest_of(Module("A", "Sources/A", ["B"], excluded=["B"]))
         for dependencies, excluded, count in [(["B"], ["B"], 0), ([], ["B"], 1), (["B"], [], 1)]:

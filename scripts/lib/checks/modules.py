@@ -47,6 +47,7 @@ SERVER_FOLDERS = ("Sources/Daemon/", "Sources/Raft/", "Sources/Network/")
 SERVER_PACKAGES = ("swift-nio", "hummingbird", "grdb", "grpc")
 HOPS = "hops"
 HOPS_FOLDER = "Sources/Hops/"
+HUB = "hivemind-fleet"
 # Wraps system calls and links no library.
 C_SHIM = "CLinux"
 
@@ -101,6 +102,13 @@ def feature_store_links(manifest: Manifest) -> Iterator[Violation]:
         for name, chain in manifest.chains_from(roots).items():
             if name != C_SHIM and f"{manifest.modules[name].folder}/".startswith(forbidden):
                 yield Violation("Package.swift", 1, f"`{program}` must not link {name}: {' -> '.join(chain)}")
+
+
+def daemon_code_in_hub(manifest: Manifest) -> Iterator[Violation]:
+    """The hub knows clusters only through the fleet protocol."""
+    for name, chain in manifest.chains_from(manifest.programs.get(HUB, [])).items():
+        if name != C_SHIM and f"{manifest.modules[name].folder}/".startswith(SERVER_FOLDERS):
+            yield Violation("Package.swift", 1, f"`{HUB}` must not link {name}: {' -> '.join(chain)}")
 
 
 def outdated_copies(benchmarks: Manifest, manifest: Manifest) -> Iterator[Violation]:

@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import ArgumentParser
+internal import Console
+internal import FleetModel
+internal import FleetProtocol
+internal import FleetStore
+internal import Model
+
+/// The options of the commands that start a rollout.
+struct RolloutOptions: ParsableArguments {
+    private struct PlannedStep: Codable, Sendable {
+        var stage: Int
+        var cluster: String
+        var status: String
+    }
+
+    @OptionGroup var selection: Selection
+    @Option(help: ArgumentHelp("Number of clusters in a stage.", valueName: "n")) var parallel = 1
+    @Option(help: ArgumentHelp("Pause between two stages.", valueName: "duration")) var delay = "0s"
+    @Option(help: ArgumentHelp("Time that each cluster has to report its result.", valueName: "duration"))
+    var timeout = "10m"
+    @Flag(help: "Return when the rollout has started.") var noWait = false
+    @Flag(help: "Print the stages and change nothing.") var dryRun = false
+
+    /// - Parameter confirm: gets the number of clusters before anything changes.
+    func run(
+        _ type: CommandType, _ payload: some Encodable, _ client: HubClient, confirm: (Int) throws -> Void = { _ in }
+    ) async throws {
+        var request = FleetRolloutRequest(
+            command: try CommandRequest(type, payload, timeoutSeconds: seconds(timeout, flag: "--timeout")),
+            clusters: [],
+            parallel: parallel, delaySeconds: try seconds(delay, flag: "--delay"))
+        try request.validate()
+        let clusters = try await selection.recipients(client)
+        request.clusters = clusters.map(\.id)
+        if dryRun {
+            let steps = clusters.enumerated().map {
+                PlannedStep(stage: request.stage(at: $0), cluster: $1.name, status: $1.statusText)
+            }
+            let table = Table(
+                ["STAGE", "CLUSTER", "STATUS"], steps.map { [Cell($0.stage), Cell($0.cluster), Cell($0.status)] })
+            return try client.show(Items(steps), names: steps.map(\.cluster), text: table.rendered)
+        }
+        for cluster in clusters where cluster.status == .disconnected && !cluster.revoked {
+            client.output.terminal.note(
+                "warning: \(cluster.name.printable) is disconnected; the rollout waits up to \(timeout) for it")
+        }
+        try confirm(clusters.count)
+        let rollout: FleetRollout = try await client.post("rollouts", body: request)
+        guard noWait else { return try await client.follow(rollout) }
+        try client.show(rollout)
+        client.output.next("rollout status \(rollout.id) --wait")
+    }
+}
+
+struct RolloutCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "rollout", abstract: "List, follow and cancel rollouts.",
+        subcommands: [List.self, Status.self, Cancel.self])
+
+    struct List: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "ls", abstract: "List rollouts, newest first.", aliases: ["list"])
+
+        @OptionGroup(title: "Hub") var hub: HubOptions
+
+        func run() async throws {
+            let client = try hub.client()
+            let rollouts: Items<FleetRollout> = try await client.get("rollouts")
+            let rows = rollouts.items.map {
+                [
+                    Cell($0.id), Cell($0.type), Cell($0.app), Cell($0.state.rawValue, $0.paint),
+                    Cell("\($0.succeeded)/\($0.total)"), Cell(Format.age($0.createdAt, now: .now)),
+                ]
+            }
+            let table = Table(["ID", "ACTION", "APP", "STATE", "DONE", "AGE"], rows)
+            try client.show(rollouts, names: rollouts.items.map(\.id), text: table.rendered)
+        }
+    }
+
+    struct Status: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Show a rollout with the state of each cluster.")
+
+        @Argument(help: "Id of the rollout.") var id: String
+        @Flag(help: "Wait until it ends, and exit as the command that started it would.") var wait = false
+        @OptionGroup(title: "Hub") var hub: HubOptions
+
+        func run() async throws {
+            let client = try hub.client()
+            let rollout: FleetRollout = try await client.get("rollouts", id)
+            if wait { try await client.follow(rollout) } else { try client.show(rollout) }
+        }
+    }
+
+    struct Cancel: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Stop a rollout. Clusters that already fetched the command still run it.")
+
+        @Argument(help: "Id of the rollout.") var id: String
+        @OptionGroup(title: "Hub") var hub: HubOptions
+
+        func run() async throws {
+            let client = try hub.client()
+            try client.show(await client.post("rollouts", id, "cancel", body: [String: String]()))
+        }
+    }
+}
+
+extension HubClient {
+    fileprivate func show(_ rollout: FleetRollout) throws {
+        var block = Block()
+        block.add("Rollout", rollout.id)
+        block.add("Action", "\(rollout.type) \(rollout.app)")
+        block.add("State", rollout.state.rawValue, rollout.paint)
+        let rows = (rollout.steps ?? []).map {
+            [Cell($0.stage ?? 1), Cell($0.cluster), Cell.state($0.state.rawValue), Cell($0.error)]
+        }
+        block.add("Clusters", Table(["STAGE", "CLUSTER", "STATE", "ERROR"], rows))
+        try show(rollout, names: [rollout.id], text: block.rendered)
+    }
+
+    /// Prints progress until the rollout ends. The hub drives it, so this process may end at any time.
+    fileprivate func follow(_ start: FleetRollout) async throws {
+        let resume =
+            "the rollout continues on the hub; follow it with `hivemind-fleet rollout status \(start.id) --wait`"
+        let ended = try await output.terminal.untilInterrupted {
+            output.note("rollout \(start.id): \(start.type) \(start.app) on \(plural(start.total, "cluster"))")
+        } _: {
+            var (rollout, reported) = (start, Set<String>())
+            while rollout.state == .running {
+                for step in rollout.steps ?? [] where step.state.hasEnded && reported.insert(step.id).inserted {
+                    output.note("\(step.cluster.printable): \(step.state.rawValue)")
+                }
+                do { rollout = try await persistently { try await get("rollouts", start.id, wait: 1) } } catch let error
+                    as CLIError
+                {
+                    throw CLIError(error.exit, error.message, hint: resume)
+                }
+            }
+            return rollout
+        }
+        guard let ended else { throw CLIError(.interrupted, "interrupted", hint: resume) }
+        try show(ended)
+        guard ended.state != .succeeded else { return }
+        let hint = "\(ended.succeeded) of \(plural(ended.total, "cluster")) succeeded and are not rolled back"
+        guard ended.state == .failed, let step = ended.steps?.first(where: { $0.error != nil }) else {
+            throw CLIError(.general, "rollout \(ended.id) was cancelled", hint: hint)
+        }
+        throw CLIError(
+            step.state == .expired ? .timeout : ended.type == CommandType.deploy.rawValue ? .deployFailed : .general,
+            "rollout \(ended.id) stopped at cluster \(step.cluster): \(step.error ?? "")",
+            hint: hint + "; fix the cause and run the command again")
+    }
+}
+
+extension FleetRollout {
+    fileprivate var paint: Paint { state == .running ? .busy : .state(state.rawValue) }
+}

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import FoundationEssentials
+internal import Glibc
+package import Model
+
+/// The files of a hub. Commands on the same machine read its address and admin token here.
+package struct DataDirectory: Sendable {
+    package let path: String
+
+    package init(_ path: String) { self.path = path }
+
+    package var databasePath: String { "\(path)/fleet.db" }
+    package var adminTokenPath: String { "\(path)/admin-token" }
+    /// A running hub locks this file and writes its URL into it.
+    private var lockPath: String { "\(path)/lock" }
+
+    /// Creates the directory, and keeps other hubs out of it until this process ends.
+    /// - Returns: a function that publishes the hub's URL.
+    package func lock() throws(Problem) -> @Sendable (String) -> Bool {
+        umask(0o077)
+        do { try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true) } catch {
+            throw Problem(.internal, "cannot create the directory \(path)", hint: "check the path and its permissions")
+        }
+        let descriptor = open(lockPath, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
+        guard descriptor >= 0 else { throw failure("open", lockPath) }
+        guard lockf(descriptor, F_TLOCK, 0) == 0 else {
+            throw Problem(.conflict, "another hub is using \(path)", hint: "stop it, or use another --data-dir")
+        }
+        guard ftruncate(descriptor, 0) == 0 else { throw failure("write", lockPath) }
+        return { url in write(descriptor, url, url.utf8.count) == url.utf8.count }
+    }
+
+    /// The URL of the hub that runs in this directory. A dead hub's port may belong to another program by now.
+    package func runningURL() throws(Problem) -> String? {
+        let descriptor = open(lockPath, O_RDONLY | O_CLOEXEC)
+        if descriptor < 0, errno == ENOENT { return nil }
+        guard descriptor >= 0 else { throw failure("open", lockPath) }
+        defer { close(descriptor) }
+        var bytes = [UInt8](repeating: 0, count: 256)
+        guard lockf(descriptor, F_TEST, 0) != 0, case let count = read(descriptor, &bytes, bytes.count), count > 0
+        else { return nil }
+        return String(decoding: bytes[..<count], as: UTF8.self)
+    }
+
+    /// - Returns: whether the token is new.
+    package func ensureAdminToken() throws(Problem) -> Bool {
+        guard access(adminTokenPath, F_OK) != 0 else { return false }
+        let (line, draft) = ("hmfa_\(randomText(bytes: 32))\n", adminTokenPath + ".new")
+        let descriptor = open(draft, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
+        guard descriptor >= 0 else { throw failure("create", draft) }
+        defer { close(descriptor) }
+        guard write(descriptor, line, line.utf8.count) == line.utf8.count, fsync(descriptor) == 0,
+            rename(draft, adminTokenPath) == 0
+        else { throw failure("write", adminTokenPath) }
+        return true
+    }
+
+    private func failure(_ verb: String, _ file: String) -> Problem {
+        Problem(
+            .internal, "cannot \(verb) \(file): \(String(cString: strerror(errno)))",
+            hint: "check the disk and the permissions of \(path)")
+    }
+}
