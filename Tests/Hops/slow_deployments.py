@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Deployments as apps of a cluster."""
 
+import shutil
+import subprocess
+
 from cluster import ClusterTest
 from deployments import post, register_factor, traffic
 from support import wait_until
@@ -53,6 +56,23 @@ class AppTest(ClusterTest):
             self.hops("deployment", "delete", name)
         self.assertEqual([app["name"] for app in self.hivemind_json("app", "ls")["items"]], ["hops"])
         self.assertEqual(self.hivemind_json("config", "ls")["items"], [])
+
+    def test_a_deployment_moves_with_its_store(self):
+        register_factor(self, 100)
+        self.hops("deployment", "create", "sum_up", "--no-start", "--port", 8502)
+        subprocess.run(["tar", "-C", self.store, "-cf", self.directory / "store.tar", "."], check=True)
+        self.setup_store("--no-python")
+        self.hivemind("volume", "restore", "hops-data", "store.tar", "--stop", "--yes")
+        started = self.json("deployment", "start", "sumup", timeout=900)
+        self.assertEqual((started["runtime"], started["status"]), ("cluster", "Running"))
+        self.assertFalse(self.hivemind_json("app", "info", "sumup")["services"][0]["spec"].get("ports"))
+        self.assertEqual(self.json("deployment", "update", "sumup", "--port", 8502)["publishedPort"], 8502)
+
+        # A copy of the store must not control the app of the original.
+        self.hivemind("volume", "backup", "hops-data", "copy.tar", "--stop")
+        shutil.unpack_archive(self.directory / "copy.tar", self.directory / "copy")
+        self.hops("deployment", "delete", "sumup", "--store", "copy")
+        self.assertEqual(self.json("deployment", "predict", "sumup", "[1]"), {"predictions": [1]})
 
     def test_load_adds_instances_and_an_update_under_load_fails_no_request(self):
         self.setup_store("--no-python")

@@ -93,6 +93,7 @@ class DeploymentTest(HopsTest):
         self.deploy("echo")
         requests = [{"id": 3}, {"id": 1}, {"id": 9, "min_max_scaler_x_": 0.5}, [0.25, 8]]
         self.assertEqual(self.predict("echo", requests), [[4, 3], [0, 1], [0.5, 9], [0.25, 8]])
+        self.assertEqual(self.predict("echo", [{"id": 3}] * 401 + [{"id": 1}]), [[4, 3]] * 401 + [[0, 1]])
         self.insert("g", [{"id": 1, "x": 15, "y": 0}])
         self.assertEqual(self.predict("echo", {"id": 1}), [[0.5, 1]])
         self.assertIn('{"id": 9}', self.fails("deployment", "predict", "echo", '{"id": 9}', code=6))
@@ -101,6 +102,20 @@ class DeploymentTest(HopsTest):
         self.write("p.py", "class Predictor:\n  def __init__(self, features): self.predict = features.get\n")
         self.hops("deployment", "update", "echo", "--script", "p.py")
         self.assertEqual(self.predict("echo", {"id": 2}), [{"id": 2, "min_max_scaler_x_": 1}])
+
+    def test_a_new_version_waits_for_the_store_to_predict_its_example(self):
+        register_factor(self, 100)
+        self.deploy("sum_up")
+        script = """
+            import __main__
+            class Predict:
+                attempts = 0
+                def predict(self, inputs):
+                    self.attempts += 1
+                    raise __main__.Failure(503, "the store is down") if self.attempts == 1 else KeyError("broken")
+        """
+        self.write("p.py", "if True:" + script)
+        self.assertRegex(self.fails("deployment", "update", "sumup", "--script", "p.py"), "rolled back.*broken")
 
     def test_a_transformer_runs_around_the_predictor_and_has_its_own_log(self):
         self.register_echo("--input-example", '{"b": 1, "a": 2}')

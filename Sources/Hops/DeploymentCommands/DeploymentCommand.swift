@@ -148,7 +148,8 @@ extension DeploymentView {
     fileprivate var statusLines: [(String, String?)] {
         [
             ("Name", name), ("Model", "\(modelName):\(modelVersion)"), ("Status", status.rawValue),
-            ("Instances", instancesText + " ready"), ("Endpoint", endpoint), ("Key", requiresKey ? "required" : nil),
+            ("Instances", instancesText + " ready"), ("Endpoint", endpoint),
+            ("Published", publishedPort.map { "port \($0) of every node" }), ("Key", requiresKey ? "required" : nil),
             ("Message", message),
         ]
     }

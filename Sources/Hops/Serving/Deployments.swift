@@ -19,6 +19,8 @@ public struct DeploymentView: Encodable, Sendable {
     public var runtime: DeploymentSpec.Runtime
     public var created: Timestamp
     public var endpoint: String?
+    /// The port that every node publishes.
+    public var publishedPort: UInt16?
     public var requiresKey: Bool
     public var app: String?
     public var script: String?
@@ -46,7 +48,7 @@ public struct Deployments {
     }
 
     public func list() throws -> [DeploymentView] {
-        let all = Dictionary(grouping: try client.call(DeploymentOperations.list, Empty()), by: \.name)
+        let all = Dictionary(grouping: try client.call(DeploymentOperations.list, Empty()).map(placed), by: \.name)
         return all.keys.sorted().compactMap { all[$0].map(view) }
     }
 
@@ -138,7 +140,25 @@ public struct Deployments {
                 .notFound, "deployment `\(name)` not found",
                 hint: suggestion ?? HopsError.hint(for: name, among: Set(all.map(\.name)).sorted()))
         }
-        return found
+        return try found.map(placed)
+    }
+
+    /// A store can move between a directory and a cluster, and its deployments then run in the new place.
+    private func placed(_ record: Deployment) throws -> Deployment {
+        var moved = record
+        // A local port must not become a public one.
+        moved.spec.port = nil
+        if record.spec.runtime == .cluster, host == nil {
+            (moved.spec.runtime, moved.spec.image, moved.spec.instances) = (.local, nil, min(record.spec.instances, 32))
+            if record.spec.image != nil { moved.spec.python = nil }
+            return moved
+        }
+        // Processes that were started through the store's URL stay local until they stop.
+        guard record.spec.runtime == .local, try defaultRuntime() == .cluster,
+            try runtime(record).state().address == nil
+        else { return record }
+        moved.spec.runtime = .cluster
+        return moved
     }
 
     private func runtime(_ deployment: Deployment) throws -> any Runtime {
@@ -178,6 +198,7 @@ public struct Deployments {
             status: state.status, requestedInstances: spec.instances, availableInstances: state.ready,
             runtime: spec.runtime, created: current.deploymentCreated,
             endpoint: state.address.map { $0 + predictPath(current.name) },
+            publishedPort: spec.runtime == .cluster ? spec.port : nil,
             requiresKey: state.requiresKey ?? (spec.keyDigests != nil), app: state.app, script: spec.script?.name,
             transformer: spec.transformer?.name, image: spec.image, resources: spec.resources, message: state.message)
     }

@@ -29,9 +29,9 @@ import time
 import traceback
 import types
 import urllib.parse
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
 PORT = 8080
 BODY_BYTES_MAX = 16 << 20
@@ -40,6 +40,10 @@ CONNECTIONS_MAX = 128
 PREDICTIONS_MAX = 96
 PREDICTION_SECONDS_MAX = 300
 STORE_WAIT_SECONDS = 120
+# A large batch is looked up in parts, so that it does not keep the store from answering others.
+LOOKUP_ENTRIES_MAX = 200
+
+Result = TypeVar("Result")
 
 
 class Failure(Exception):
@@ -107,11 +111,13 @@ class Store:
                     with contextlib.suppress(ValueError, KeyError, TypeError):
                         error = json.loads(text)
                         text = "; ".join(filter(None, [error["message"], error.get("hint")]))
-                    raise Failure(reply.status if reply.status in (400, 404, 503) else 502, text)
+                    raise Failure({400: 400, 404: 404, 503: 503, 504: 503}.get(reply.status, 502), text)
                 while chunk := reply.read(1 << 20):
                     yield chunk
+        except socket.timeout:  # noqa: UP041 (Python 3.8 does not raise TimeoutError)
+            raise Failure(503, f"the feature store at {self.url.netloc} did not respond within 30 seconds") from None
         except (OSError, http.client.HTTPException) as error:
-            raise Failure(503, f"cannot reach the feature store: {error}") from None
+            raise Failure(503, f"cannot reach the feature store at {self.url.netloc}: {error}") from None
 
     def call(self, path: str, body: Any = None, /, **query: Any) -> Any:
         return json.loads(b"".join(self.chunks(path, body, **query)))
@@ -146,15 +152,19 @@ class Features:
 
     def get(self, entries: list[dict[str, Any]]) -> list[dict[str, Any]]:
         """Returns one row of features for each entry. An entry has the keys of the view."""
-        reply = self.store.call(f"{self.path}/vectors", {**self.request, "entries": entries})
-        if reply.get("missing"):
-            raise Failure(404, f"the online store has no features for {json.dumps(entries[reply['missing'][0]])}")
+        rows = []
+        for start in range(0, len(entries), LOOKUP_ENTRIES_MAX):
+            part = entries[start : start + LOOKUP_ENTRIES_MAX]
+            reply = self.store.call(f"{self.path}/vectors", {**self.request, "entries": part})
+            if reply.get("missing"):
+                raise Failure(404, f"the online store has no features for {json.dumps(part[reply['missing'][0]])}")
+            rows += reply["rows"]
         with LOG.transformer():
             LOG.event(f"looked up the features of {len(entries)} instance(s)")
         # JSON has no numbers that are not finite, so the store sends them as text.
         return [
             {name: float(value) if name in self.floats and value is not None else value for name, value in row.items()}
-            for row in reply["rows"]
+            for row in rows
         ]
 
 
@@ -266,6 +276,18 @@ def plain(value: Any) -> Any:
     return value if value is None or isinstance(value, (str, int, float)) else str(value)
 
 
+def waiting_for_store(work: Callable[[], Result]) -> Result:
+    deadline = time.monotonic() + STORE_WAIT_SECONDS
+    while True:
+        try:
+            return work()
+        except Failure as error:
+            if error.status != 503 or time.monotonic() > deadline:
+                raise
+            LOG.event(f"{error}; trying again")
+            time.sleep(2)
+
+
 class Service:
     def __init__(self, release: dict[str, Any], work: Path) -> None:
         self.name, self.version = release["name"], release["modelVersion"]
@@ -274,17 +296,8 @@ class Service:
         # Users' code need not be thread-safe, so an instance runs one prediction at a time.
         self.lock, self.busy_since = threading.Lock(), math.inf
         store, directory = Store(release.get("project")), work / "model"
-        deadline = time.monotonic() + STORE_WAIT_SECONDS
-        while True:
-            try:
-                self.model = store.download(release["modelName"], self.version, directory)
-                features = Features(store, self.model) if self.model.get("featureView") else None
-                break
-            except Failure as error:
-                if error.status != 503 or time.monotonic() > deadline:
-                    raise
-                LOG.event(f"{error}; trying again")
-                time.sleep(2)
+        self.model = waiting_for_store(lambda: store.download(release["modelName"], self.version, directory))
+        features = waiting_for_store(lambda: Features(store, self.model)) if self.model.get("featureView") else None
         os.environ.update(MODEL_FILES_PATH=str(directory), ARTIFACT_FILES_PATH=str(work / "scripts"))
         os.environ.update(MODEL_NAME=self.model["name"], MODEL_VERSION=str(self.version), DEPLOYMENT_NAME=self.name)
         os.chdir(directory)
@@ -343,13 +356,16 @@ class Service:
 
     def check_example(self, must_pass: bool) -> None:
         """A version that loads but cannot predict must not replace one that works."""
+        example = self.model.get("inputExample")
         try:
-            if self.model.get("inputExample") is not None:
-                self.predict(self.model["inputExample"])
+            if example is not None and must_pass:
+                waiting_for_store(lambda: self.predict(example))
+            elif example is not None:
+                self.predict(example)
         except Exception as error:
             message = f"the model fails on its input example: {described(error)}"
-            # The features of the example may have expired, or the store may be down. Neither is the model's fault.
-            if must_pass and not (isinstance(error, Failure) and error.status in (404, 503)):
+            # The features of the example may have expired, which is not the model's fault.
+            if must_pass and not (isinstance(error, Failure) and error.status == 404):
                 raise Failure(500, message) from error
             LOG.event(f"warning: {message}")
 
