@@ -4,6 +4,7 @@
 import http.client
 import http.server
 import json
+import shutil
 import signal
 import socket
 import subprocess
@@ -12,7 +13,7 @@ from urllib.parse import urlsplit
 
 import jsonschema
 import openapi_spec_validator
-from support import TOOLS, HopsTest, wait_until
+from support import HOPS, TOOLS, HopsTest, wait_until
 
 READ, WRITE = "read-key-0123456789", "write-key-0123456789"
 GROUP = {"name": "g", "primaryKey": ["id"], "features": [{"name": "id", "type": "bigint"}]}
@@ -308,6 +309,13 @@ class APITests(ServerTest):
         self.use("--read-only", "--host", self.server.url, "--api-key", READ)
         self.assertEqual(self.rows("g"), rows)
         self.assertIn("read-only", self.fails("fg", "insert", "g", "--generate", 1, code=5))
+
+    def test_a_server_outlives_an_upgrade_of_its_program(self):
+        program = shutil.copy(HOPS, self.directory / "hops")
+        self.use(executable=program)
+        program.unlink()
+        self.request("POST", "/v1/groups", GROUP)
+        self.assertEqual(self.insert("g", {"id": 1})["rows"], 1)
 
     def test_an_absent_server_is_a_clear_error(self):
         with socket.socket() as unused:

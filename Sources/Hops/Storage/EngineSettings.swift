@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ByteText
+internal import Glibc
 internal import HopsFiles
 internal import HopsModel
 
@@ -18,7 +19,11 @@ public enum EngineSettings {
             return try unwrapped(path)
         }
         let cache = environmentValue("XDG_CACHE_HOME") ?? environmentValue("HOME").map { $0 + "/.cache" }
-        var directories = [Files.parent(try Files.resolve("/proc/self/exe"))]
+        // After an upgrade has replaced a running server's file, the link still names its directory.
+        var link = [CChar](repeating: 0, count: 4096)
+        let length = readlink("/proc/self/exe", &link, 4096)
+        let ownPath = link.prefix(max(length, 0)).map(UInt8.init(bitPattern:))
+        var directories = ownPath.isEmpty ? [] : [Files.parent(String(decoding: ownPath, as: UTF8.self))]
         directories += environmentValue("PATH")?.splitBytes(at: ":") ?? []
         if let cache { directories.append(cache + "/hivemind/hops-tools/bin") }
         guard let path = directories.map({ $0 + "/duckdb" }).first(where: Files.isExecutable) else {
