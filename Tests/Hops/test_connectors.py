@@ -4,7 +4,7 @@
 import json
 import socket
 
-from support import HopsTest
+from support import HopsTest, local_only
 
 SALES = "id,at,zip,amount\n1,2024-01-01T10:00:00Z,007,1.50\n2,2024-01-02 10:00:00,0150,2.25\n3,2024-01-03,9,3\n"
 
@@ -160,6 +160,7 @@ class Settings(HopsTest):
         self.assertIn("BigQuery", self.fails("connector", "create", "bigquery", "b", "--dataset=x", code=2))
         self.assertIn("Snowflake", self.fails("connector", "create", "jdbc", "s", "--url=jdbc:snowflake://x", code=2))
 
+    @local_only
     def test_a_server_that_does_not_answer_is_an_error(self):
         port = self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
         self.hops("connector", "create", "s3", "s3", "--bucket=b", f"--endpoint=http://127.0.0.1:{port}")

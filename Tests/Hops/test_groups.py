@@ -8,7 +8,7 @@ import resource
 import sqlite3
 from pathlib import Path
 
-from support import CHECKOUT, HopsTest, wait_until
+from support import CHECKOUT, HopsTest, local_only, wait_until
 
 
 class Groups(HopsTest):
@@ -51,6 +51,7 @@ class Groups(HopsTest):
         self.hops("fg", "insert", "g", "--file", self.write("one.csv", "id,v\n1,007\n"))
         self.assertEqual(self.rows("g")[0]["v"], "007")
 
+    @local_only
     def test_the_later_commit_and_the_newest_event_win(self):
         self.create("id:int,t:date,v", "--event-time", "t", "--online")
         for rows in [[(1, 2, "a"), (1, 2, "b"), (2, 1, "c")], [(1, 1, "d"), (2, 1, "e")], [(2, 1, "f")]]:
@@ -71,6 +72,7 @@ class Groups(HopsTest):
         self.assertEqual(len({row["id"] for row in self.rows("g")}), 6000)
         self.assertEqual(len(self.online()), 6000)
 
+    @local_only
     def test_a_failed_insert_changes_nothing(self):
         self.create("id:int,v", "--embedding", "e:2")
         for row, text in [({"id": 1.5}, "row 2"), ({}, "row 2"), ({"id": 2, "e": [1]}, "row 2"), ({"x": 1}, "`x`")]:
@@ -82,6 +84,7 @@ class Groups(HopsTest):
         self.assertIn("disk", self.fails("fg", "insert", "g", "--generate", 100_000, preexec_fn=small_files))
         self.assertEqual(self.rows("g"), [])
 
+    @local_only
     def test_a_killed_insert_ends_its_engine_and_shows_as_failed(self):
         self.create()
         writer = self.start("fg", "insert", "g", "--generate", 10**9)
@@ -100,6 +103,7 @@ class Groups(HopsTest):
         self.assertEqual(self.rows("g"), [{"id": 1, "v": None}])
         self.assertEqual(list(self.store.glob("scratch/*")), [])
 
+    @local_only
     def test_a_newer_format_and_a_lost_catalog_are_rejected(self):
         self.create()
         self.sql("catalog.sqlite", "PRAGMA user_version = 2")

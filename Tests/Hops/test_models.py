@@ -7,7 +7,7 @@ import os
 import random
 import resource
 
-from support import HopsTest, wait_until
+from support import HopsTest, local_only, wait_until
 
 
 def tree(directory):
@@ -97,6 +97,7 @@ class ModelTest(HopsTest):
         self.assertIn("digest", self.fails("model", "download", "m", "--output", "out"))
         self.assertFalse((self.directory / "out").exists())
 
+    @local_only
     def test_a_large_file_is_streamed_and_an_interrupted_copy_leaves_nothing(self):
         with open(self.directory / "large.bin", "wb") as file:
             file.truncate(4 << 30)
