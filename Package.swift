@@ -478,7 +478,7 @@ let targets: [Target] = [
         "HopsServing", "Sources/Hops/Serving",
         uses: [
             "APIModel", "ByteText", "CPredictor", "HTTPClient", "HopsCluster", "HopsDeployments", "HopsFiles",
-            "HopsModel", "HopsRemote", "HopsStorage", "HopsTerminal", "Model", "Programs",
+            "HopsModel", "HopsRegistry", "HopsRemote", "HopsStorage", "HopsTerminal", "Model", "Programs",
         ]),
     module(
         "HopsDeploymentCommands", "Sources/Hops/DeploymentCommands",

@@ -43,11 +43,12 @@ class OnlineContract:
         self.assertEqual(self.get("new", "old"), ["a", None])
 
     def test_a_new_copy_of_a_source_replaces_all_rows(self):
-        self.write("t.csv", "id,at,v\na,5,first\nb,5,first\n")
-        self.hops("connector", "create", "file", "here", "--path=t.csv")
+        path = self.offered_folder() / "t.csv"
+        path.write_text("id,at,v\na,5,first\nb,5,first\n")
+        self.hops("connector", "create", "file", "here", "--path", path)
         self.hops("fg", "create-external", "g", "--connector=here", "--primary-key=id", "--event-time=at", "--online")
         self.hops("fv", "create", "view", "--feature-group=g")
-        self.write("t.csv", "id,at,v\na,4,second\nc,4,second\n")
+        path.write_text("id,at,v\na,4,second\nc,4,second\n")
         self.assertEqual(self.get("a", "b", "c"), ["first", "first", None])
         reply = self.json("fg", "materialize-online", "g")
         self.assertEqual(self.get("a", "b", "c"), ["second", None, "second"])

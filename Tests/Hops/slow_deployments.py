@@ -74,6 +74,12 @@ class AppTest(ClusterTest):
         self.hops("deployment", "delete", "sumup", "--store", "copy")
         self.assertEqual(self.json("deployment", "predict", "sumup", "[1]"), {"predictions": [1]})
 
+        register_factor(self, 10)
+        self.hops("deployment", "update", "sumup", "--version", 2, timeout=900)
+        self.hivemind("volume", "restore", "hops-data", "copy.tar", "--stop", "--yes")
+        self.assertIn("no longer has model sum_up:2", self.hops("deployment", "status", "sumup"))
+        self.assertNotIn("message", self.json("deployment", "update", "sumup", "--version", 1, timeout=900))
+
     def test_load_adds_instances_and_an_update_under_load_fails_no_request(self):
         self.setup_store("--no-python")
         for factor in [100, 10]:

@@ -102,6 +102,12 @@ class HopsTest(unittest.TestCase):
         path.write_bytes(content if isinstance(content, bytes) else content.encode())
         return path
 
+    def offered_folder(self):
+        """Creates a folder that file connectors can read, also through a server."""
+        folder = self.directory / "offered/default"
+        folder.mkdir(parents=True)
+        return folder
+
     def insert(self, group, rows, *arguments):
         return self.json("fg", "insert", group, *arguments, stdin=json.dumps(rows))
 

@@ -147,7 +147,9 @@ class DeploymentTest(HopsTest):
     def test_a_deployment_can_require_a_key(self):
         old, new = "old-key-0123456789", "new-key-0123456789"
         register_factor(self, 100)
-        self.assertIn("16", self.fails("deployment", "create", "sum_up", "--key-file", self.write("k", "short"), code=2))
+        self.assertIn(
+            "16", self.fails("deployment", "create", "sum_up", "--key-file", self.write("k", "short"), code=2)
+        )
         deployment = self.deploy("sum_up", "--key-file", self.write("k", f"{old}\r\n{new}\n"))
         self.assertTrue(deployment["requiresKey"])
 

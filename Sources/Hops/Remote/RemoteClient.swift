@@ -150,12 +150,13 @@ public struct RemoteClient: StoreClient {
         do { return try blocking(work) } catch let error as HopsError {
             if let cause = forward?.takeFailure() {
                 throw HopsError(
-                    cause.code == .notFound ? .unreachable : cause.code,
+                    [.notFound, .conflict, .failed].contains(cause.code) ? .unreachable : cause.code,
                     "cannot reach the feature store at `\(host)`: \(cause.message)",
                     hint: cause.code == .notFound ? "run `hops setup`, or use a local store with --store" : cause.hint)
             }
             throw HopsError(
-                error.code, "cannot reach the feature store at `\(host)`: \(error.message)",
+                error.code == .failed && forward != nil ? .unreachable : error.code,
+                "cannot reach the feature store at `\(host)`: \(error.message)",
                 hint: error.hint ?? "check that the server is running; `hops job list` shows the jobs that it began")
         }
     }

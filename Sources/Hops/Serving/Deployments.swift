@@ -4,6 +4,7 @@ internal import HTTPClient
 internal import HopsCluster
 public import HopsDeployments
 public import HopsModel
+internal import HopsRegistry
 internal import HopsStorage
 public import HopsTerminal
 
@@ -179,11 +180,26 @@ public struct Deployments {
 
     /// An interrupted rollout leaves several records, and only the runtime knows which one serves.
     private static func current(_ records: [Deployment], _ state: LiveState) -> Deployment {
-        var current = records.first { $0.version == state.revision } ?? records[0]
+        // An app has its new labels from the start of a rollout.
+        let isRolling = state.status == .updating && state.app != nil
+        var current = records.first { $0.version == state.revision && !isRolling } ?? records[0]
+        if let requested = state.requested, requested > 0 { current.spec.instances = requested }
+        guard !isRolling else { return current }
         current.spec.modelName = state.model?.name ?? current.spec.modelName
         current.spec.modelVersion = state.model?.version ?? current.spec.modelVersion
-        if let requested = state.requested, requested > 0 { current.spec.instances = requested }
         return current
+    }
+
+    /// Explains an app whose model is not that of its record: during a rollout, and after a restore of the store.
+    private func message(of record: Deployment, _ state: LiveState) -> String? {
+        guard let model = state.model, model != record.spec.model else { return state.message }
+        do { _ = try client.call(ModelOperations.get, model) } catch {
+            guard HopsError(wrapping: error).code == .notFound else { return state.message }
+            return "the store no longer has model \(model), so new instances cannot start; "
+                + "run `hops deployment update \(record.name) --version N`"
+        }
+        guard state.status == .updating else { return state.message }
+        return "rolling out model \(model)" + (state.message.map { "; \($0)" } ?? "")
     }
 
     private func view(_ records: [Deployment]) -> DeploymentView {
@@ -200,6 +216,7 @@ public struct Deployments {
             endpoint: state.address.map { $0 + predictPath(current.name) },
             publishedPort: spec.runtime == .cluster ? spec.port : nil,
             requiresKey: state.requiresKey ?? (spec.keyDigests != nil), app: state.app, script: spec.script?.name,
-            transformer: spec.transformer?.name, image: spec.image, resources: spec.resources, message: state.message)
+            transformer: spec.transformer?.name, image: spec.image, resources: spec.resources,
+            message: message(of: records[0], state))
     }
 }
