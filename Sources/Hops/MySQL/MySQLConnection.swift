@@ -188,7 +188,7 @@ public final class MySQLConnection: DatabaseConnection {
         let code: HopsError.Code =
             switch number {
             case 1045, 1698: .unauthenticated
-            case 1044, 1130, 1142, 1143, 1227, 1370, 1792: .denied
+            case 1044, 1130, 1142, 1143, 1227, 1370: .denied
             case 1049, 1146: .notFound
             case 1969, 3024: .timedOut
             case 1040, 1053, 1927, 2000..<3000: .unreachable

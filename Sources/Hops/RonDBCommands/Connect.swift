@@ -39,7 +39,7 @@ func withConnection<Reply>(
             .timedOut: (allowsWrites ? "the server may still finish the statement; check its effect, and " : "")
                 + "set a longer --timeout",
         ]
-        let isWrite = error.code == .denied && error.message.containsBytes("READ ONLY")
+        let isWrite = error.code == .invalid && error.message.containsBytes("READ ONLY")
         let hint = isWrite ? "add --confirm to run the statement" : error.hint ?? hints[error.code]
         throw HopsError(error.code, address.redacted(error.message), hint: hint)
     }
