@@ -186,11 +186,15 @@ class VerbsTest(InternalTest):
             "config dump": (0, f"namespace: {self.namespace}"),
             "config services": (0, r"\(none\)"),
         }
-        denied = {f"cluster {words}": (5, "error: ") for words in ["restart web --confirm", "describe web --show-secrets"]}
+        denied = {
+            f"cluster {words}": (5, "error: ") for words in ["restart web --confirm", "describe web --show-secrets"]
+        }
         for role, expected in [("viewer", common | denied), ("operator", common)]:
             self.assertNotRegex(self.expect_inside(expected, "--identity", role), "private|hunter|grafana")
         self.assertEqual({pod["id"] for pod in self.json("cluster", "pods")}, before)
-        self.assertIn("hunter1", self.inside("hops cluster describe web --show-secrets; hops cluster restart web --confirm"))
+        self.assertIn(
+            "hunter1", self.inside("hops cluster describe web --show-secrets; hops cluster restart web --confirm")
+        )
         self.assertFalse({pod["id"] for pod in self.json("cluster", "pods") if pod["ready"]} & before)
         self.assertEqual([line["text"] for line in self.json("cluster", "logs", "web.1")][0], "one")
         follower = self.start("cluster", "logs", "web.1", "-f", "--json")
@@ -282,7 +286,12 @@ class VerbsTest(InternalTest):
         )
         # No data service runs here, so each verb falls back or says what is missing.
         falling_back = ["hdfs status", "hdfs ls /", "hdfs du /", "rondb status", 'rondb query "SELECT 1"']
-        falling_back += ["registry images", "registry tags hops.invalid/terminal", "consul services", "consul health sum"]
+        falling_back += [
+            "registry images",
+            "registry tags hops.invalid/terminal",
+            "consul services",
+            "consul health sum",
+        ]
         missing = ["kafka topics", "kafka describe t", "kafka lag g", "search indices", "search query i q"]
         missing += ["spark status", "spark logs a", "spark history --app a", "airflow dags", "airflow status d"]
         missing += ["airflow trigger d"]

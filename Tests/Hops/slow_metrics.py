@@ -70,7 +70,9 @@ class PrometheusTest(InternalTest, ServiceTest):
         self.assertIn("string", self.fails("metrics", "query", '"a"', code=2))
 
         def alerts(*words):
-            return sorted({(row["name"], row["state"], row["source"]) for row in self.json("metrics", "alerts", *words)})
+            return sorted(
+                {(row["name"], row["state"], row["source"]) for row in self.json("metrics", "alerts", *words)}
+            )
 
         expected = [("Busy", "firing", "prometheus"), ("Later", "pending", "prometheus")]
         wait_until(lambda: alerts("--all") == expected, "the rules are evaluated")

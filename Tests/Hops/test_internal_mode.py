@@ -93,7 +93,9 @@ class DiscoveryTest(ServiceTest):
 
     def test_help_marks_the_internal_verbs(self):
         commands = json.loads(self.hops("--experimental-dump-help"))["command"]["subcommands"]
-        for noun in "status terminal cluster metrics certs config hdfs rondb kafka search airflow consul registry".split():
+        for (
+            noun
+        ) in "status terminal cluster metrics certs config hdfs rondb kafka search airflow consul registry".split():
             command = next(command for command in commands if command["commandName"] == noun)
             for verb in [command, *command.get("subcommands", [])]:
                 self.assertRegex(verb["abstract"], r"^\[internal\] ")
@@ -123,7 +125,9 @@ class MetricsTest(ServiceTest):
         reply = json.dumps(result("vector", items), indent=1)
         server = self.stand_in({"*": lambda _: iter(reply)})
         rows = self.json("metrics", "query", "up", "--url", server.url)
-        self.assertEqual([(row["metric"], row["value"]) for row in rows], [(labels, v) for v in [1.5, "NaN", "Infinity"]])
+        self.assertEqual(
+            [(row["metric"], row["value"]) for row in rows], [(labels, v) for v in [1.5, "NaN", "Infinity"]]
+        )
         self.assertNotIn("\x1b", self.hops("metrics", "query", "up", "--url", server.url))
         server.routes["*"] = reply[:-40]
         self.assertIn("not JSON", self.fails("metrics", "query", "up", "--url", server.url))

@@ -1,5 +1,5 @@
-internal import APIClient
 // SPDX-License-Identifier: Apache-2.0
+internal import APIClient
 public import APIModel
 internal import Glibc
 public import HopsCluster
