@@ -414,7 +414,9 @@ let targets: [Target] = [
         "HopsInput", "Sources/Hops/Input", optimized: true,
         uses: ["ByteText", "HopsFiles", "HopsModel", "HopsStorage"]),
     module("HopsLibraries", "Sources/Hops/Libraries", uses: ["HopsModel", "Threads"]),
-    module("HopsMySQL", "Sources/Hops/MySQL", uses: ["ByteText", "HopsDatabases", "HopsLibraries", "HopsModel"]),
+    module(
+        "HopsMySQL", "Sources/Hops/MySQL", optimized: true,
+        uses: ["ByteText", "HopsDatabases", "HopsLibraries", "HopsModel"]),
     module("HopsPostgres", "Sources/Hops/Postgres", uses: ["ByteText", "HopsDatabases", "HopsLibraries", "HopsModel"]),
     module(
         "HopsS3", "Sources/Hops/S3", uses: ["ByteText", "HTTPClient", "HopsFiles", "HopsModel", "HopsURLs", "Crypto"]),
@@ -436,7 +438,9 @@ let targets: [Target] = [
     module(
         "HopsMaterialization", "Sources/Hops/Materialization",
         uses: ["HopsConnectors", "HopsFiles", "HopsGroups", "HopsModel", "HopsStorage", "HopsViews"]),
-    module("HopsTerminal", "Sources/Hops/Terminal", uses: ["ByteText", "HopsFiles", "HopsModel", "ArgumentParser"]),
+    module(
+        "HopsTerminal", "Sources/Hops/Terminal", optimized: true,
+        uses: ["ByteText", "HopsFiles", "HopsModel", "ArgumentParser"]),
     module(
         "HopsConnectorCommands", "Sources/Hops/ConnectorCommands",
         uses: [
@@ -515,7 +519,7 @@ let targets: [Target] = [
     module(
         "HopsValkey", "Sources/Hops/Valkey", uses: ["ByteText", "HopsFiles", "HopsModel", "HopsStorage", "HopsURLs"]),
     module(
-        "HopsOnlineTables", "Sources/Hops/OnlineTables",
+        "HopsOnlineTables", "Sources/Hops/OnlineTables", optimized: true,
         uses: ["ByteText", "HopsFiles", "HopsModel", "HopsStorage", "HopsValkey"]),
     module(
         "HopsRegistryCommands", "Sources/Hops/RegistryCommands",
