@@ -173,6 +173,8 @@ class Airflow(Servers):
                 "core__simple_auth_manager_users": "ann:admin",
                 "core__simple_auth_manager_passwords_file": str(self.directory / "passwords.json"),
                 "core__execution_api_server_url": f"{self.url}/execution/",
+                # On a busy machine, the first call of a task takes longer than the default.
+                "workers__execution_api_timeout": "120",
                 "api_auth__jwt_secret": os.urandom(32).hex(),
             }
         else:
