@@ -95,6 +95,13 @@ class PythonFunctionTest(HopsTest):
         self.assertEqual(list(offline[0]), ["id", "word", "at", "vector", *expected])
         self.assertEqual({name: [row[name] for row in offline] for name in expected}, expected)
 
+    def test_a_function_that_needs_columns_runs_once_for_an_online_request(self):
+        self.create_group()
+        self.create_view("size", "return x * 0 + len(x)", decorator="int")
+        self.assertEqual(
+            [row["size_id_"] for row in self.json("fv", "get", "size", "--entry=id=1", "--entry=id=2")], [2, 2]
+        )
+
     def test_a_view_keeps_its_version_of_a_function(self):
         self.create_group()
         self.create_view("scaled", "return x * 2")

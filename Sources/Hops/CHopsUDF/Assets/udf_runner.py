@@ -245,7 +245,7 @@ class Call:
         mode = self.function.mode
         if mode == "pandas" or (mode == "default" and not online and pandas()):
             return self.on_columns(values)
-        return [self.on_values(row) if mode == "python" else self.on_values_or_columns(row) for row in values]
+        return [self.on_values(row) for row in values] if mode == "python" else self.on_values_or_columns(values)
 
     def invoke(self, arguments: Sequence[Any]) -> Any:
         self.report_progress()
@@ -257,15 +257,19 @@ class Call:
         self.check_count(len(several))
         return [to_json(value, kind) for value, kind in zip(several, kinds)]
 
-    def on_values_or_columns(self, row: list[Any]) -> Sequence[Any]:
+    def on_values_or_columns(self, rows: list[list[Any]]) -> Sequence[Sequence[Any]]:
         """Gives what the default mode gives for a column, also for null, a division by zero or a method of Series."""
         numbers = ("double", "float", "bigint")
         try:
-            return self.on_values([math.nan if v is None and s in numbers else v for v, s in zip(row, self.shapes)])
+            return [
+                self.on_values([math.nan if v is None and s in numbers else v for v, s in zip(row, self.shapes)])
+                for row in rows
+            ]
         except Exception:
             if not pandas():
                 raise
-        return self.on_columns([row])[0]
+            # One call for all rows: a column for each row would take milliseconds a row.
+            return self.on_columns(rows)
 
     def on_columns(self, rows: list[list[Any]]) -> Sequence[Sequence[Any]]:
         if not pandas():
