@@ -49,8 +49,11 @@ class Servers(contextlib.ExitStack):
         self.callback(self.stop, process)
 
     def stop(self, process):
-        with contextlib.suppress(ProcessLookupError):
-            os.killpg(process.pid, signal.SIGKILL)
+        # Airflow 2 starts further process groups in its session.
+        for pid in [process.pid, *(int(name) for name in os.listdir("/proc") if name.isdigit())]:
+            with contextlib.suppress(ProcessLookupError):
+                if os.getsid(pid) == process.pid:
+                    os.killpg(os.getpgid(pid), signal.SIGKILL)
         process.wait()
 
     def run(self, *command):
