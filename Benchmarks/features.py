@@ -203,7 +203,9 @@ def latencies(port: int, path: str, bodies: list[dict[str, Any]]) -> tuple[list[
 
 def online_reads(tables: Tables) -> None:
     ours = [*tables.command, "serve", "--listen"]
-    theirs = [str(FEAST_TOOLS / "feast"), "serve", "--host", "127.0.0.1", "--no-access-log", "--port"]
+    # By default Feast restarts its worker after 1,000 requests, which drops the connection.
+    options = ["--host", "127.0.0.1", "--no-access-log", "--max-requests", "0", "--max-requests-jitter", "0"]
+    theirs = [str(FEAST_TOOLS / "feast"), "serve", *options, "--port"]
     references = [f"history:{name}" for name in FEATURES]
     cuts: dict[str, list[list[float]]] = {"hops": [], "Feast": []}
     with (
