@@ -104,6 +104,7 @@ class DiscoveryTest(ServiceTest):
         self.env.pop("HOPS_STORE", None)
         self.env["HOPS_HOST"] = self.serve().url
         self.assertEqual(self.json("update", "--check")["gaps"], [])
+        self.assertIn("no Hivemind cluster was found", self.run_hops("update", "--check").stderr)
         paths = {"/v1/groups/{other}": {"get": {}}, "/v1/charts": {"get": {"summary": "List charts"}}}
         self.env["HOPS_HOST"] = self.stand_in({"*": {"paths": paths}}).url
         self.env |= {"HOPS_GRAFANA_URL": "127.0.0.1", "HOPS_PROMETHEUS_URL": "127.0.0.1"}

@@ -321,9 +321,8 @@ class APITests(ServerTest):
         with socket.socket() as unused:
             unused.bind(("127.0.0.1", 0))
             host = f"127.0.0.1:{unused.getsockname()[1]}"
-            self.assertIn(
-                f"cannot reach the feature store at `{host}`", self.fails("fg", "list", "--host", host, code=3)
-            )
+            error = self.fails("fg", "list", "--host", host, code=3)
+            self.assertIn(f"cannot reach the feature store at `{host}`: it accepts no connection", error)
         self.assertIn("invalid host", self.fails("fg", "list", "--host", "ftp://127.0.0.1", code=2))
 
 

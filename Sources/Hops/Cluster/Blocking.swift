@@ -26,7 +26,12 @@ private final class Outcome<Value: Sendable>: Sendable {
 
 func translated(_ error: any Error) -> any Error {
     if let error = error as? HTTPError {
-        let isUnreachable = [.couldNotConnect, .connectionLost, .tls].contains(error.code)
+        // The caller names the address. libcurl's message would repeat it twice.
+        if error.code == .couldNotConnect {
+            let reason = error.isHostUnknown ? "the host name is unknown" : "it accepts no connection"
+            return HopsError(.unreachable, reason, hint: error.hint)
+        }
+        let isUnreachable = [.connectionLost, .tls].contains(error.code)
         return HopsError(
             error.code == .timeout ? .timedOut : isUnreachable ? .unreachable : .failed, error.message, hint: error.hint
         )

@@ -16,6 +16,8 @@ public func printGaps(of features: any PlatformFeatures.Type, _ global: GlobalOp
     if let cluster = platform.cluster {
         let document = try Value(json: cluster.send(SystemAPI.openAPI, timeout: platform.timeout))
         try report.compare(hivemind: document)
+    } else {
+        Output.warn("no Hivemind cluster was found, so hops was not compared with one")
     }
     if let host = platform.settings.host {
         let client = try RemoteClient(host: host, apiKey: platform.settings.apiKey, project: nil)
