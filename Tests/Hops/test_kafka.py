@@ -132,6 +132,12 @@ class KafkaTest(ServiceTest):
         self.error("topics", "--sasl-mechanism=plain", code=4, saying="SCRAM-SHA-512", env=login)
         self.assertIn("HOPS_KAFKA_USER", self.error("topics", code=3, saying="closed the connection"))
 
+    def test_logins_that_are_still_in_progress_do_not_crash_the_exit(self):
+        self.kafka.login = ("SCRAM-SHA-512", "ann", "secret")
+        login = {"HOPS_KAFKA_USER": "ann", "HOPS_KAFKA_PASSWORD": "secret"}
+        for _ in range(15):
+            self.assertEqual(self.ask("lag", "loader", "--sasl-mechanism=SCRAM-SHA-512", env=login)["totalLag"], 45)
+
     def test_tls(self):
         key, certificate = self.directory / "key.pem", self.directory / "cert.pem"
         request = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=localhost"

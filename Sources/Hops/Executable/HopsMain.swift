@@ -9,6 +9,11 @@ internal import HopsTerminal
 @main
 enum HopsMain {
     static func main() {
+        // `exit` would clean up OpenSSL while the threads of a client library still use it, which crashes them.
+        _exit(run())
+    }
+
+    private static func run() -> Int32 {
         hm_crash_reports_start()
         // A closed pipe and a file size limit become errors of `write`.
         signal(SIGPIPE, SIG_IGN)
@@ -19,14 +24,19 @@ enum HopsMain {
             // The root command cannot declare this flag, because it would take `--version N` away from the verbs.
             if arguments.filter({ $0 != "--json" }) == ["--version"] {
                 let output = try GlobalOptions.parse(arguments.filter { $0 == "--json" }).output
-                return try output.done(["version": hopsVersion], "hops \(hopsVersion)")
+                try output.done(["version": hopsVersion], "hops \(hopsVersion)")
+                return 0
             }
             var command = try RootCommand.parseAsRoot(arguments)
             try rejectRepeatedOptions(in: arguments, of: command)
             try command.run()
+            return 0
+        } catch let code as ExitCode {
+            return code.rawValue
         } catch {
             let isUsage = RootCommand.exitCode(for: error) == .validationFailure
-            if error is ExitCode || RootCommand.exitCode(for: error).isSuccess { RootCommand.exit(withError: error) }
+            // Help and completion scripts.
+            if RootCommand.exitCode(for: error).isSuccess { RootCommand.exit(withError: error) }
             let message = RootCommand.message(for: error)
             let failure =
                 isUsage
@@ -34,7 +44,7 @@ enum HopsMain {
                     .invalid, message.prefix(1).lowercased() + message.dropFirst(), hint: usageHint(for: arguments))
                 : HopsError(wrapping: error)
             Output.report(failure)
-            exit(failure.exitCode)
+            return failure.exitCode
         }
     }
 
