@@ -18,7 +18,7 @@ enum ExitCleanup {
 
     // It is never read or changed after its initialization, which Swift runs once.
     nonisolated(unsafe) private static let signalSources: [any DispatchSourceSignal] = {
-        atexit { ExitCleanup.run() }
+        at_quick_exit { ExitCleanup.run() }
         return [SIGINT, SIGTERM, SIGHUP].compactMap { number in
             // A handler other than the default means that the caller ignores this signal, as nohup does.
             guard signal(number, SIG_IGN) == nil else { return nil }

@@ -10,7 +10,7 @@ internal import HopsTerminal
 enum HopsMain {
     static func main() {
         // `exit` would clean up OpenSSL while the threads of a client library still use it, which crashes them.
-        _exit(run())
+        quick_exit(run())
     }
 
     private static func run() -> Int32 {

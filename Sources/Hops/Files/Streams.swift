@@ -26,7 +26,7 @@ public final class FileWriter {
         var rest = buffer[...]
         while !rest.isEmpty {
             let count = rest.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress, $0.count) }
-            if count < 0, errno == EPIPE, descriptor == 1 { _exit(0) }
+            if count < 0, errno == EPIPE, descriptor == 1 { quick_exit(0) }
             guard count >= 0 || errno == EINTR else { throw Files.error("write \(name)") }
             rest = rest.dropFirst(max(count, 0))
         }
