@@ -46,5 +46,6 @@ func translated(_ error: any Error) -> any Error {
     }
     return HopsError(
         .unreachable, "cannot reach the Hivemind cluster: \(error.message)",
-        hint: "check `hivemind status`; HIVEMIND_SOCKET or HIVEMIND_CONTEXT selects another cluster")
+        hint: "check `hivemind status`. To use another node, set HIVEMIND_CONTEXT; for a store on the cluster, "
+            + "set HOPS_HOST='hivemind://NAMESPACE?context=NAME' instead")
 }
