@@ -163,7 +163,7 @@ class VerbsTest(InternalTest):
         before = {pod["id"] for pod in self.json("cluster", "pods")}
 
         common = {
-            "status": (0, r"(?s)Internal mode: active.*hivemind +healthy +\d+ ms"),
+            "status": (0, r"(?s)Internal mode: active.*Alerts: \d+ open.*hivemind +healthy +\d+ ms"),
             "cluster pods -A": (0, rf"web.2 +{self.namespace} +yes +running"),
             "cluster pods other": (5, "error: "),
             "cluster services": (0, rf"web +web +- +2/2 +web.{self.namespace}.hive.internal"),
@@ -176,7 +176,7 @@ class VerbsTest(InternalTest):
             "cluster describe gadget web": (2, "unknown kind"),
             "cluster restart web": (2, "--confirm"),
             "metrics cpu": (0, r"(?s)note: cannot find Prometheus.*web.1 +[\d.]+%"),
-            "metrics memory web.2": (0, r"-\nweb.2 .*iB\n\Z"),
+            "metrics memory web.2": (0, r"-\nweb.2 .*iB +-\n\Z"),
             "metrics cpu -n other": (5, "error: "),
             "metrics query 'count(hivemind_task_memory_bytes)'": (0, "showing Hivemind's"),
             "metrics query 'rate(x[5m])'": (2, "error: "),

@@ -70,9 +70,8 @@ class PrometheusTest(InternalTest, ServiceTest):
         self.assertIn("string", self.fails("metrics", "query", '"a"', code=2))
 
         def alerts(*words):
-            return sorted(
-                {(row["name"], row["state"], row["source"]) for row in self.json("metrics", "alerts", *words)}
-            )
+            rows = self.json("metrics", "alerts", *words)
+            return sorted({(row["name"], row["state"], row["source"]) for row in rows if row["source"] != "hivemind"})
 
         expected = [("Busy", "firing", "prometheus"), ("Later", "pending", "prometheus")]
         wait_until(lambda: alerts("--all") == expected, "the rules are evaluated")

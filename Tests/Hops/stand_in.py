@@ -64,8 +64,17 @@ class ServiceTest(HopsTest):
         (status, body[, headers]). A body is a dict or list for JSON, text, bytes, or a generator of chunks.
         """
         server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-        server.routes, server.requests, server.ended = routes, [], threading.Event()
         server.url = f"http://127.0.0.1:{server.server_port}"
+        return self.run_server(server, routes)
+
+    def hivemind_stand_in(self, routes):
+        """Like `stand_in`, on the socket where `hops` looks for the daemon."""
+        server = socketserver.ThreadingUnixStreamServer(self.env["HIVEMIND_SOCKET"], Handler)
+        server.daemon_threads = True
+        return self.run_server(server, routes)
+
+    def run_server(self, server, routes):
+        server.routes, server.requests, server.ended = routes, [], threading.Event()
         threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
         for cleanup in (server.server_close, server.shutdown, server.ended.set):
             self.addCleanup(cleanup)

@@ -104,6 +104,7 @@ class DiscoveryTest(ServiceTest):
         self.env.pop("HOPS_STORE", None)
         self.env["HOPS_HOST"] = self.serve().url
         self.assertEqual(self.json("update", "--check")["gaps"], [])
+        self.assertRegex(self.hops("update", "--check"), r"\AResult: compatible")
         self.assertIn("no Hivemind cluster was found", self.run_hops("update", "--check").stderr)
         paths = {"/v1/groups/{other}": {"get": {}}, "/v1/charts": {"get": {"summary": "List charts"}}}
         self.env["HOPS_HOST"] = self.stand_in({"*": {"paths": paths}}).url
@@ -111,6 +112,7 @@ class DiscoveryTest(ServiceTest):
         gaps = {gap["name"]: gap["gap"] for gap in self.json("update", "--check")["gaps"]}
         self.assertEqual([name for name in gaps if gaps[name] == "no verb"], ["GET /v1/charts", "grafana"])
         self.assertEqual((gaps["GET /v1/groups"], gaps.get("GET /v1/groups/{name}")), ("missing", None))
+        self.assertRegex(self.hops("update", "--check"), r"\AResult: incompatible")
 
 
 class MetricsTest(ServiceTest):
@@ -139,10 +141,13 @@ class MetricsTest(ServiceTest):
             "run --password pw --max-tokens 5 --token": "run --password * --max-tokens 5 --token",
             "Bearer abc PGPASSWORD='a b' h?token=t&n=1 secret=": "Bearer * PGPASSWORD='*' h?token=*&n=1 secret=",
             'pwd="\\': 'pwd="*',
+            r"{\"password\": \"a\\\"b\", \"n\": \"1\"}": r"{\"password\": \"*\", \"n\": \"1\"}",
+            r'"a pwd=\"b c\" token=d"; pwd=e"f pwd=\"': r'"a pwd=\"*\" token=*"; pwd=* pwd=\"',
+            "requires-key=true": "requires-key=true",
         }
         alerts = [{"labels": {}, "state": "firing", "annotations": {"summary": text}} for text in texts]
         self.write("no-daemon.sock", "")
-        rows = self.json("metrics", "alerts", "--url", self.stand_in({"*": alerts}).url)
+        rows = self.json("metrics", "alerts", "--source", "alertmanager", "--url", self.stand_in({"*": alerts}).url)
         self.assertEqual([row["summary"].replace("*" * 8, "*") for row in rows], list(texts.values()))
 
     def test_charts_take_any_numbers(self):
@@ -171,3 +176,105 @@ class MetricsTest(ServiceTest):
         self.assertEqual((report["rowsWritten"], report["lastCommit"]["rows"], len(report["jobs"])), (5, 3, 1))
         self.assertRegex(self.hops("metrics", "fg", "g", "--chart"), r"(?s)5 rows.*2 commits.*█.*SUCCEEDED")
         self.fails("metrics", "fg", "missing", code=6)
+
+    def test_a_later_insert_does_not_hide_the_failed_ones(self):
+        self.hops("fg", "create", "g", "--primary-key", "id", "--features", "id:int")
+        for text in ["one", "two"]:
+            self.fails("fg", "insert", "g", stdin=json.dumps([{"id": text}]))
+        self.insert("g", [{"id": 1}])
+        self.assertRegex(self.hops("metrics", "fg", "g"), r"Failed runs: 2 in the last 24h\nLast failure: .*two")
+
+
+THEN = "2026-01-01T00:00:00.000Z"
+CRASH = {"code": "exited", "message": "exited with code 1", "hint": "see: hivemind app logs web --task abcdef"}
+
+
+def items(*values):
+    return {"items": values, "index": 1}
+
+
+class ClusterStandInTest(ServiceTest):
+    """A viewer of a namespace whose app is between two crashes."""
+
+    def setUp(self):
+        super().setUp()
+        runtime = {"kind": "runc", "version": "1", "address": "", "is_ready": True, "conditions": []}
+        room = {"cpu_millis": 1, "memory_bytes": 1, "tasks": 1}
+        node = {"address": "", "state": "ready", "role": "voter", "leader": False, "subnet": "10.0.0.0/24"}
+        node |= {"labels": {}, "capacity": room, "allocated": room, "applied_index": 1, "version": "1"}
+        self.nodes = [node | {"id": name, "name": name} for name in ["n1", "n2"]]
+        status = {"node": "n1", "role": "voter", "term": 1, "applied_index": 1, "commit_index": 1, "leader": "n1"}
+        status |= {"version": "1", "runtime": runtime, "apps": 1, "tasks_running": 1, "uptime_seconds": 1}
+        spec = {"name": "web", "image": "i", "command": ["mysql", "-pS3cret"]}
+        spec |= {"environment": {"DB_PASS": "S3cret", "DEBUG": "true"}}
+        spec |= {"resources": {"cpu_millis": 50, "memory_bytes": 1 << 30, "pids_max": 9}}
+        web = {"name": "web", "namespace": "shop", "version": 1, "image": "i", "ports": [], "release": 2}
+        web |= {"replicas": {"desired": 1, "running": 1, "ready": 1}, "created_at": THEN, "updated_at": THEN}
+        service = web | {"app": "web", "image_digest": "", "endpoint_mode": "vip", "endpoints": [], "spec": spec}
+        app = web | {"status": "running", "services": [service], "reason": CRASH}
+        pod = {"app": "web", "service": "web", "namespace": "shop", "replica": 1, "node": "n1", "task": "abcdef"}
+        task = web | pod | {"id": "abcdef", "state": "running", "ready": True, "restarts": 5}
+        counters = "network_received_bytes network_sent_bytes disk_read_bytes disk_written_bytes processes threads"
+        usage = pod | dict.fromkeys([*counters.split(), "memory_bytes", "memory_limit_bytes"], 1) | {"cpu_percent": 5}
+        alert = {"id": "a", "rule": "crash_loop", "kind": "app", "namespace": "shop", "name": "web"}
+        line = pod | {"at": THEN, "stream": "stdout", "text": "mysql -pS3cret"}
+        self.daemon = self.hivemind_stand_in({
+            "/v1/whoami": {"kind": "token", "name": "vera", "role": "viewer", "namespace": "shop"},
+            "/v1/status": status | {"conditions": []},
+            "/v1/nodes": items(*self.nodes),
+            "/v1/apps": items(app),
+            "/v1/apps/web": app,
+            "/v1/why/app/web": {"answer": "it crashes"},
+            "/v1/services": items(service),
+            "/v1/tasks": items(task | {"incidents": [{"at": THEN, "reason": CRASH}]}),
+            "/v1/stats": items(usage),
+            "/v1/alerts": items(alert | {"message": "it crashes", "since": THEN}),
+            "/v1/logs": json.dumps(line) + "\n",
+            "/v1/metrics/range": {"name": "x", "from": 0, "to": 1, "step": 10, "series": []},
+            "*": items(),
+        })  # fmt: skip
+
+    def test_alerts_are_merged_and_a_failed_source_is_an_error(self):
+        prometheus = self.stand_in({"*": {"data": {"alerts": [{"labels": {"alertname": "Slow"}, "state": "firing"}]}}})
+        self.env["HOPS_PROMETHEUS_URL"] = prometheus.url
+        self.nodes[1]["state"] = "down"
+        rows = [(row["name"], row["source"]) for row in self.json("metrics", "alerts")]
+        self.assertEqual(rows, [("Slow", "prometheus"), ("crash_loop", "hivemind"), ("node_down", "hivemind")])
+        prometheus.routes["*"] = HTML
+        run = self.run_hops("metrics", "alerts")
+        self.assertEqual(run.returncode, 1)
+        self.assertRegex(run.stdout + run.stderr, r"(?s)SOURCE.*crash_loop.*hivemind.*error: .*--source hivemind")
+        self.assertEqual(len(self.json("metrics", "alerts", "--source", "hivemind")), 2)
+        prometheus.routes["*"] = {"data": {"alerts": []}}
+        self.daemon.routes["/v1/alerts"] = (500, "broken")
+        run = self.run_hops("metrics", "alerts")
+        self.assertEqual((run.returncode > 0, run.stdout), (True, ""))
+
+    def test_status_reports_nodes_apps_and_alerts(self):
+        text = self.hops("status", "--check", "--timeout", 60)
+        self.assertRegex(text, r"Apps: 1 of 1 not healthy: web \(crash_loop\).*\nAlerts: 1 open")
+        self.nodes[1]["state"] = "down"
+        self.assertRegex(self.hops("status", "--timeout", 60), r"hivemind +unhealthy.*node n2 is down; 1 of 2")
+        self.daemon.routes["/v1/alerts"] = HANG
+        self.assertIn("Alerts: unknown", self.hops("status", "--timeout", 0.5))
+
+    def test_usage_shows_limits_and_can_avoid_prometheus(self):
+        self.env["HOPS_PROMETHEUS_URL"] = self.stand_in({"*": HTML}).url
+        for verb in [("cpu",), ("query", "x")]:
+            self.assertIn("--source hivemind", self.fails("metrics", *verb, code=1))
+        self.assertEqual(self.json("metrics", "query", "x", "--source", "hivemind"), [])
+        self.assertIn("5.0% (at its limit)", self.hops("metrics", "cpu", "--source", "hivemind"))
+        (row,) = self.json("metrics", "memory", "--source", "hivemind")
+        self.assertEqual((row["limit"], row["atLimit"]), (1 << 30, False))
+        self.fails("metrics", "cpu", "--source", "hivemind", "--url", self.env["HOPS_PROMETHEUS_URL"], code=2)
+
+    def test_the_values_of_secret_variables_are_masked_everywhere(self):
+        self.assertEqual(self.hops("cluster", "logs", "web.1"), "mysql -p********\n")
+        text = self.hops("cluster", "describe", "web")
+        self.assertNotIn("S3cret", text)
+        self.assertIn("DEBUG: true", text)
+        self.assertIn("see: hops cluster logs abcdef\n", text)
+
+    def test_pods_show_their_release_and_why_they_restart(self):
+        self.assertRegex(self.hops("cluster", "pods"), r"(?s)RELEASE.*running +5 +2 .*ago: exited with code 1")
+        self.assertIn("is an app, not a namespace", self.fails("cluster", "pods", "web", code=2))

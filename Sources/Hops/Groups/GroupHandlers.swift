@@ -34,6 +34,7 @@ public let groupHandlers: [Handler] = [
 
 public let jobHandlers: [Handler] = [
     Handler(JobOperations.list) { _, context in try context.store.jobs() },
+    Handler(JobOperations.runs) { try $1.store.jobRuns(name: $0.name) },
     Handler(JobOperations.status) { request, context in
         let runs = try context.store.jobRuns(name: request.name)
         if let run = runs.first(where: { $0.id == request.id ?? $0.id }) { return run }

@@ -23,6 +23,14 @@ public enum GroupOperations {
 public enum JobOperations {
     public static let list = Operation<Empty, [JobRun]>(.get, "/v1/jobs", "List the newest run of each job")
     public static let status = Operation<JobRequest, JobRun>(.get, "/v1/jobs/{name}", "Get a run of a job")
+    public static let runs = Operation<JobRunsRequest, [JobRun]>(
+        .get, "/v1/jobs/{name}/runs", "List the runs of a job, newest first")
+}
+
+public struct JobRunsRequest: Codable, Sendable {
+    public var name: String
+
+    public init(name: String) { self.name = name }
 }
 
 public struct CreateGroupRequest: Codable, Sendable {

@@ -6,7 +6,7 @@ internal import HopsModel
 internal import HopsTerminal
 
 struct ChartOption: ParsableArguments {
-    @Flag(inversion: .prefixedNo, help: "Draw charts (default: on a terminal).") var chart: Bool?
+    @Flag(inversion: .prefixedNo, help: "Draw or omit charts (default: draw them on a terminal).") var chart: Bool?
 
     func isDrawn(on output: Output) -> Bool { !output.isJSON && chart ?? (isatty(1) == 1) }
 }

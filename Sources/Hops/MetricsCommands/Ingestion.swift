@@ -22,6 +22,8 @@ struct Ingestion: ParsableCommand {
         var sinceSeconds, rowsWritten, bytesWritten: Int64
         var commits: [Commit]
         var jobs: [JobRun]
+        var failedRuns: Int
+        var lastFailure: JobRun?
         let source = "store"
     }
 
@@ -34,10 +36,13 @@ struct Ingestion: ParsableCommand {
         let jobs = try client.call(JobOperations.list, Empty()).filter {
             $0.name.hasBytePrefix(prefix) && !$0.name.dropFirst(prefix.count).contains(where: \.isNumber)
         }
+        let failures = try jobs.flatMap { try client.call(JobOperations.runs, JobRunsRequest(name: $0.name)) }.filter {
+            [.failed, .killed].contains($0.finalStatus) && $0.submissionTime.microseconds >= window.start * 1_000_000
+        }
         let report = Report(
             name: group.name, version: group.version, lastCommit: all.last, sinceSeconds: window.end - window.start,
             rowsWritten: commits.map(\.rows).reduce(0, &+), bytesWritten: commits.map(\.bytes).reduce(0, &+),
-            commits: commits, jobs: jobs)
+            commits: commits, jobs: jobs, failedRuns: failures.count, lastFailure: failures.max { $0.id < $1.id })
         guard !output.isJSON else { return try output.json(report) }
         func ago(_ time: Timestamp) -> String { age(since: time.microseconds / 1000) + " ago" }
         let written = [
@@ -47,6 +52,11 @@ struct Ingestion: ParsableCommand {
             ("Feature group", "\(group.name), version \(group.version)"),
             ("Last commit", all.last.map { "\($0.time) (\(ago($0.time))), \(counted($0.rows, "row"))" } ?? "never"),
             ("Last \(since)", written.joined(separator: ", ")),
+            ("Failed runs", "\(report.failedRuns) in the last \(since)"),
+            (
+                "Last failure",
+                report.lastFailure.map { "\(ago($0.submissionTime)), \($0.name): \($0.message ?? "killed")" }
+            ),
         ])
         if charts.isDrawn(on: output), !commits.isEmpty {
             let width = Chart.fullWidth

@@ -31,15 +31,14 @@ private struct Query: ParsableCommand {
     @Argument(help: "The query.") var promql: String
     @Option(help: .init("Query this much history, such as 1h (default: the current values).", valueName: "duration"))
     var since: String?
-    @Option(help: "Address of Prometheus (default: find it).") var url: String?
+    @OptionGroup var from: SourceOptions
     @OptionGroup var charts: ChartOption
     @OptionGroup var options: ClusterOptions
 
     func run() throws {
         guard !promql.trimmed.isEmpty else { throw HopsError(.invalid, "the query is empty") }
-        let (platform, output, range) = (try options.platform(url: url), options.output, try since.map(window))
-        let prometheus = try platform.find(.prometheus).map(Prometheus.init)
-        if prometheus == nil { try platform.fallBack(from: .prometheus, to: "Hivemind's metrics") }
+        let (platform, output, range) = (try options.platform(url: from.url), options.output, try since.map(window))
+        let prometheus = try from.prometheus(on: platform).map(Prometheus.init)
         let source = Value.text(prometheus == nil ? "hivemind" : "prometheus")
         let isDrawn = charts.isDrawn(on: output)
         let columns =
@@ -71,7 +70,9 @@ private struct Query: ParsableCommand {
                     }
                 }
             }
-            if let prometheus { return try prometheus.query(promql, over: range, each: print) }
+            if let prometheus {
+                return try platform.suggestingHivemind { try prometheus.query(promql, over: range, each: print) }
+            }
             for var series in try platform.history(promql, over: range ?? window(since: "30s")) {
                 if range == nil { series.points = series.points.suffix(1) }
                 try print(series)

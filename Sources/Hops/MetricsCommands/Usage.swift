@@ -32,6 +32,10 @@ enum Resource {
 
     func format(_ value: Double) -> String { self == .cpu ? "\((value * 10).rounded() / 10)%" : byteSize(value) }
 
+    func limit(in resources: Resources) -> Double? {
+        self == .cpu ? resources.cpuMillis.map { Double($0) / 10 } : resources.memoryBytes.map { Double($0) }
+    }
+
     /// The same measure from the metrics of cAdvisor, which Kubernetes has.
     func cadvisorQuery(_ matchers: String) -> String {
         self == .cpu
@@ -43,7 +47,7 @@ enum Resource {
 struct Usage: ParsableArguments {
     @Argument(help: "A pod, an app or a model deployment (default: all of the namespace).") var name: String?
     @Option(help: .init("How much history to show.", valueName: "duration")) var since = "15m"
-    @Option(help: "Address of Prometheus (default: find it).") var url: String?
+    @OptionGroup var from: SourceOptions
     @OptionGroup var charts: ChartOption
     @OptionGroup var options: ClusterOptions
 
@@ -54,29 +58,39 @@ struct Usage: ParsableArguments {
         /// Nil for a pod that has ended.
         var current: Double?
         var average, max: Double
+        var limit: Double?
+        var atLimit: Bool
         var points: Value
     }
 
     func print(_ resource: Resource) throws {
         guard name != "" else { throw HopsError(.invalid, "the name must not be empty") }
-        let (platform, window, output) = (try options.platform(url: url), try window(since: since), options.output)
+        let (platform, window, output) = (try options.platform(url: from.url), try window(since: since), options.output)
         let (all, source) = try series(of: resource, on: platform, over: window)
         let series = all.filter { !$0.finiteValues.isEmpty }.sorted { pod($0) < pod($1) }
+        // Without a cluster that responds, the limits are unknown.
+        let specs = (try? platform.specs()) ?? [:]
         let rows = series.map { series in
+            let spec = specs[series.labels["app"] ?? ""]?.first { $0.name == series.labels["service"] }
+            let limit = spec.flatMap { resource.limit(in: $0.resources) }
             let values = series.finiteValues
             let last = series.points.last.flatMap { $0.time >= Double(window.end - 2 * window.step) ? $0.value : nil }
+            // The samples of a throttled pod vary around its limit.
+            let atLimit = limit.map { last ?? 0 >= 0.9 * $0 } ?? false
             return Row(
                 pod: pod(series), namespace: series.labels["namespace"], task: series.labels["task"],
                 unit: resource.unit, current: last, average: values.reduce(0, +) / Double(values.count),
-                max: values.max() ?? 0, points: series.pointsJSON)
+                max: values.max() ?? 0, limit: limit, atLimit: atLimit, points: series.pointsJSON)
         }
         guard !output.isJSON else { return try output.list(rows, source: source, []) { _ in [] } }
         let isDrawn = charts.isDrawn(on: output)
         try output.table(
-            ["POD", "NOW", "AVERAGE", "MAX"] + (isDrawn ? ["LAST \(since)"] : []),
+            ["POD", "NOW", "AVERAGE", "MAX", "LIMIT"] + (isDrawn ? ["LAST \(since)"] : []),
             zip(rows, series).map { row, series in
-                [row.pod] + [row.current, row.average, row.max].map { $0.map(resource.format) ?? "-" }
-                    + (isDrawn ? [Chart(series, in: window, width: 30).sparkline] : [])
+                let numbers = [row.current, row.average, row.max].map { $0.map(resource.format) ?? "-" }
+                let limit = (row.limit.map(resource.format) ?? "-") + (row.atLimit ? " (at its limit)" : "")
+                let trend = isDrawn ? [Chart(series, in: window, width: 30).sparkline] : []
+                return [row.pod + (row.current == nil ? " (ended)" : "")] + numbers + [limit] + trend
             })
         guard isDrawn, series.count == 1 else { return }
         try output.line("\n" + Chart(series[0], in: window, width: Chart.fullWidth).drawing(format: resource.format))
@@ -85,7 +99,7 @@ struct Usage: ParsableArguments {
     private func series(
         of resource: Resource, on platform: Platform, over window: Window
     ) throws -> ([Series], source: String) {
-        let address = try platform.find(.prometheus)
+        let address = try from.prometheus(on: platform)
         let hasCluster = try address == nil ? platform.cluster != nil : platform.isClusterResponding()
         let namespace = hasCluster ? try platform.namespace() : options.namespace
         let workload = hasCluster ? try name.map(platform.workload) : nil
@@ -111,20 +125,22 @@ struct Usage: ParsableArguments {
                 "\(resource.metric){\(matchers(labels).joined(separator: ","))}",
                 resource.cadvisorQuery(pods.joined(separator: ",")),
             ] where found.isEmpty {
-                try Prometheus(address).query(query, over: window) {
-                    found.append($0)
-                    guard found.count <= 10_000 else {
-                        throw HopsError(.invalid, "there are more than 10000 pods", hint: "name an app or a namespace")
+                try platform.suggestingHivemind {
+                    try Prometheus(address).query(query, over: window) {
+                        found.append($0)
+                        guard found.count <= 10_000 else {
+                            throw HopsError(
+                                .invalid, "there are more than 10000 pods", hint: "name an app or a namespace")
+                        }
                     }
                 }
             }
+            let fallsBack = hasCluster && from.source == nil
             if found.isEmpty {
                 Output.note(
-                    "\(address.subject) has no such container metrics" + (hasCluster ? "; showing Hivemind's" : ""))
+                    "\(address.subject) has no such container metrics" + (fallsBack ? "; showing Hivemind's" : ""))
             }
-            guard found.isEmpty, hasCluster else { return (found, "prometheus") }
-        } else {
-            try platform.fallBack(from: .prometheus, to: "Hivemind's metrics")
+            guard found.isEmpty, fallsBack else { return (found, "prometheus") }
         }
         var series = try platform.history(resource.metric, target: workload?.target, over: window)
         // A pod that has just started has no history yet.

@@ -16,18 +16,32 @@ public enum Secrets {
     }
 
     public static func masked(_ value: String, named name: String) -> String {
-        isSecret(name: name) && !value.isEmpty ? mask : masked(value)
+        isSecret(name: name) && !["", "true", "false"].contains(value.lowercased()) ? mask : masked(value)
     }
 
     /// Masks the passwords of URLs and bearer tokens. Where the name suggests a credential, it also masks the values of
-    /// `NAME=VALUE`, `--NAME VALUE` and `"NAME": "VALUE"`.
+    /// `NAME=VALUE`, `--NAME VALUE` and `"NAME": "VALUE"`, also with escaped quotes. `true` and `false` stay.
     public static func masked(_ text: String) -> String {
         let bytes = Array(text.utf8)
         var (result, index, nameStart) = ([UInt8](), 0, 0)
         var name: String { String(decoding: bytes[nameStart..<index], as: UTF8.self) }
+        /// The length of a quote with the backslashes that escape it, or nil if there is none.
+        func quoteLength(at start: Int) -> Int? {
+            let end = bytes[start...].prefix(16).firstIndex { $0 != 92 }
+            return end.flatMap { bytes[$0] == 34 ? $0 - start + 1 : nil }
+        }
         func value(at start: Int) -> Range<Int> {
+            if let length = quoteLength(at: start), length > 1 {
+                var end = start + length
+                // A quote inside the value has more backslashes.
+                while end < bytes.count, bytes[end - 1] == 92 || quoteLength(at: end) != length { end += 1 }
+                return (start + length)..<end
+            }
             guard start < bytes.count, bytes[start] == 34 || bytes[start] == 39 else {
-                return start..<(bytes[start...].firstIndex { $0 <= 32 || $0 == 38 } ?? bytes.count)
+                let word = bytes[start...].prefix { $0 > 32 && $0 != 38 }
+                // A quote at the end of the word closes the text around it.
+                let last = word.lastIndex { !"\"';,)]}".utf8.contains($0) } ?? start
+                return start..<(word[last...].firstIndex { $0 == 34 || $0 == 39 } ?? word.endIndex)
             }
             var end = start + 1
             while end < bytes.count, bytes[end] != bytes[start] { end += bytes[end] == 92 ? 2 : 1 }
@@ -51,13 +65,15 @@ public enum Secrets {
                 bytes.dropFirst(index + 1).first != 45
             {
                 hidden = value(at: index + 1)
-            } else if byte == 34, bytes.dropFirst(index + 1).first == 58,
-                let quote = bytes[(index + 2)...].firstIndex(where: { $0 != 32 }), bytes[quote] == 34,
-                isSecret(name: name)
+            } else if index > nameStart, let length = quoteLength(at: index),
+                bytes.dropFirst(index + length).first == 58,
+                let quote = bytes[(index + length + 1)...].firstIndex(where: { $0 != 32 }),
+                quoteLength(at: quote) == length, isSecret(name: name)
             {
                 hidden = value(at: quote)
             }
-            if let hidden, !hidden.isEmpty {
+            if let hidden, !["", "true", "false"].contains(String(decoding: bytes[hidden], as: UTF8.self).lowercased())
+            {
                 result += bytes[index..<hidden.lowerBound] + mask.utf8
                 (index, nameStart) = (hidden.upperBound, hidden.upperBound)
                 continue

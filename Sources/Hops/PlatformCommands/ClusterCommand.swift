@@ -32,6 +32,7 @@ private struct ListPods: ParsableCommand {
         var name, namespace, app, service, status: String
         var ready = false
         var restarts = 0
+        var release: Int?
         var id, node, address, image, reason: String?
         var created: Model.Timestamp?
     }
@@ -43,7 +44,11 @@ private struct ListPods: ParsableCommand {
         var options = options
         options.namespace = name ?? options.namespace
         let platform = try options.platform()
-        let namespace = allNamespaces ? nil : try platform.namespace()
+        let namespace: String?
+        do { namespace = allNamespaces ? nil : try platform.namespace() } catch let error as HopsError {
+            if error.code == .denied { try rejectAppName() }
+            throw error
+        }
         let list = try platform.requireCluster().run { [all] client in
             try await Client(transport: client.transport, namespace: namespace)
                 .call(TaskAPI.list, query: [("all", all ? "true" : nil)], timeout: platform.timeout).value
@@ -51,22 +56,36 @@ private struct ListPods: ParsableCommand {
         var pods = list.items.map {
             Pod(
                 name: $0.podName, namespace: $0.namespace, app: $0.app, service: $0.service, status: $0.state,
-                ready: $0.ready, restarts: $0.restarts, id: $0.id.raw, node: $0.node, address: $0.address?.description,
-                image: $0.image, reason: $0.reason.map { Secrets.masked($0.message) }, created: $0.createdAt)
+                ready: $0.ready, restarts: $0.restarts, release: $0.release, id: $0.id.raw, node: $0.node,
+                address: $0.address?.description,
+                image: $0.image, reason: $0.explanation.map { Secrets.masked($0) }, created: $0.createdAt)
         }
         pods += (list.unplaced ?? []).map {
             Pod(
                 name: $0.app == $0.service ? $0.app : "\($0.app)/\($0.service)", namespace: $0.namespace, app: $0.app,
                 service: $0.service, status: "pending", reason: "\(counted($0.count, "replica")): \($0.reason.message)")
         }
+        if pods.isEmpty, let name {
+            try rejectAppName()
+            Output.note("namespace `\(name)` has no pods; `hops cluster pods -A` lists all namespaces")
+        }
         pods.sort { ($0.namespace, $0.app, $0.service) < ($1.namespace, $1.app, $1.service) }
-        let head = ["NAME", "NAMESPACE", "READY", "STATUS", "RESTARTS", "AGE", "NODE", "ID", "REASON"]
+        let head = ["NAME", "NAMESPACE", "READY", "STATUS", "RESTARTS", "RELEASE", "AGE", "NODE", "ID", "REASON"]
         try options.output.list(pods, head) {
             [
                 $0.name, $0.namespace, $0.ready ? "yes" : "no", $0.status, "\($0.restarts)",
+                $0.release.map(String.init) ?? "-",
                 $0.created.map { age(since: $0.milliseconds) } ?? "-", $0.node ?? "-", $0.id ?? "-", $0.reason ?? "",
             ]
         }
+    }
+
+    private func rejectAppName() throws {
+        guard let name, try options.platform().services().contains(where: { $0.app == name && $0.namespace != name })
+        else { return }
+        throw HopsError(
+            .invalid, "`\(name)` is an app, not a namespace",
+            hint: "run `hops cluster pods` or `hops cluster describe \(name)`")
     }
 }
 
@@ -121,6 +140,8 @@ private struct Logs: ParsableCommand {
         let start = try since.map { Model.Timestamp(milliseconds: max(0, now - min(try parseSeconds($0), now) * 1000)) }
         let platform = try options.platform()
         let (isShown, workload) = (try secrets.isShown(on: platform), try platform.workload(name))
+        let masker =
+            isShown ? nil : Masker(for: try Value(json: Array(JSON.encode(platform.specs()[workload.app] ?? []))))
         let query: Client.Query = [
             (workload.task == nil ? "target" : "task", workload.target), ("tail", tail.map(String.init)),
             ("since", start?.description), ("follow", follow ? "true" : nil),
@@ -132,7 +153,7 @@ private struct Logs: ParsableCommand {
             try await client.logs(app: nil, query, timeout: follow ? nil : .seconds(3600), pause: flush) { line, _ in
                 if let failure { throw failure }
                 if let notice = line.notice { return Output.note(notice) }
-                let text = isShown ? line.text : Secrets.masked(line.text)
+                let text = masker?.masked(line.text) ?? line.text
                 if isJSON {
                     let item = ["pod": line.name, "time": "\(line.at)", "stream": "\(line.stream)", "text": text]
                     let json = Value.object(item.sorted { $0.key < $1.key }.map { .init($0.key, .text($0.value)) }).json

@@ -26,8 +26,10 @@ struct Describe: ParsableCommand {
     func run() throws {
         let platform = try options.platform()
         let isShown = try secrets.isShown(on: platform)
-        let description = try describe(on: platform)
-        let shown = isShown ? description : Secrets.masked(withoutValues(description))
+        let description = try describe(on: platform).mappingText { text, name in
+            ["hint", "why"].contains(name) ? withHopsCommands(text) : text
+        }
+        let shown = isShown ? description : Masker(for: description).masked(withoutValues(description))
         guard !options.global.json else { return try options.output.json(shown) }
         try options.output.line(outline(shown).map(\.printable).joined(separator: "\n"))
     }
@@ -76,7 +78,8 @@ struct Describe: ParsableCommand {
 /// Masks the values of variables, headers and configs. Their names do not show which of them are secret.
 private func withoutValues(_ value: Value, isSensitive: Bool = false) -> Value {
     switch value {
-    case .text(let text): isSensitive && !text.isEmpty ? .text(Secrets.mask) : value
+    case .text(let text):
+        isSensitive && !["", "true", "false"].contains(text.lowercased()) ? .text(Secrets.mask) : value
     case .list(let values): .list(values.map { withoutValues($0, isSensitive: isSensitive) })
     case .object(let members):
         .object(

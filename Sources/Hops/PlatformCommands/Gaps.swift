@@ -27,7 +27,14 @@ public func printGaps(of features: any PlatformFeatures.Type, _ global: GlobalOp
     }
     try report.compareServices(on: platform, nouns: features.root.configuration.subcommands.map { $0._commandName })
     guard !global.json else { return try global.output.json(report) }
-    try global.output.details([("Version", hopsVersion), ("Compared with", report.checked.joined(separator: ", "))])
+    let missing = report.gaps.count { $0.gap == "missing" }
+    let verdict =
+        missing > 0
+        ? "incompatible: hops misses \(counted(missing, "operation"))"
+        : "compatible: hops misses nothing" + (report.gaps.isEmpty ? "" : "; the rows below need no action")
+    try global.output.details([
+        ("Result", verdict), ("Version", hopsVersion), ("Compared with", report.checked.joined(separator: ", ")),
+    ])
     try global.output.line("")
     try global.output.table(
         ["SOURCE", "GAP", "NAME", "DETAIL"], report.gaps.map { [$0.source, $0.gap, $0.name, $0.detail] })
@@ -122,7 +129,7 @@ private let hivemindEndpoints: KeyValuePairs<String, [EndpointDescription]> = [
         TaskAPI.list.description, SessionAPI.create.description, SessionAPI.output.description,
         SessionAPI.writeInput.description,
     ],
-    "`hops status`": [SystemAPI.status.description],
+    "`hops status`": [SystemAPI.status.description, NodeAPI.list.description, AppAPI.list.description],
     "`hops cluster`": [
         TaskAPI.logs.description, TaskAPI.get.description, AppAPI.get.description, AppAPI.restart.description,
         ServiceAPI.get.description, SystemAPI.why.description, JobAPI.list.description, OperationAPI.get.description,

@@ -21,21 +21,25 @@ public struct StatusCommand<Features: PlatformFeatures>: ParsableCommand {
     public static var configuration: CommandConfiguration {
         CommandConfiguration(
             commandName: "status", abstract: "[internal] Show the mode, and the health of each service that is found.",
-            discussion: "It probes all services concurrently and ends within 3 s, unless you give --timeout.")
+            discussion: "It also reports nodes that are down, apps that are not healthy, and open alerts.")
     }
     @Flag(help: "Exit with code 1 if a service is not healthy.") var check = false
-    @OptionGroup var options: ClusterOptions
+    @Option(name: .shortAndLong, help: .init("Namespace (HIVEMIND_NAMESPACE).", valueName: "name"))
+    var namespace: String?
+    @Option(help: .init("How long to wait for all replies (default: it ends within 3 s).", valueName: "duration"))
+    var timeout: String?
+    @OptionGroup var global: GlobalOptions
 
     public init() {}
 
     public func run() throws {
         // The rest of the 3 s is for starting and printing.
-        let limit = options.limit.timeout == nil ? .milliseconds(2200) : try options.limit.duration()
+        let limit = try timeout.map { try TimeoutOption.parse(["--timeout", $0]).duration() } ?? .milliseconds(2200)
         let survey = Survey(
-            platform: try Platform(options.global, timeout: limit, namespace: options.namespace),
+            platform: try Platform(global, timeout: limit, namespace: namespace),
             deadline: .now + limit, probes: Features.probes)
         let report = survey.run()
-        if options.global.json { try options.output.json(report) } else { try report.print(on: options.output) }
+        if global.json { try global.output.json(report) } else { try report.print(on: global.output) }
         // `exit` would unload libraries that the unfinished probes still use.
         _exit(check && !report.healthy ? 1 : 0)
     }
@@ -65,12 +69,15 @@ private struct Report: Encodable {
     var project: String
     var healthy: Bool
     var services: [Health]
+    var cluster: Overview?
 
     func print(on output: Output) throws {
-        try output.details([
-            ("Internal mode", internalMode ? "active" : "inactive"), (internalMode ? "Detected by" : "Reason", reason),
-            ("Identity", identity.map { "\($0) (\(role ?? ""))" }), ("Namespace", namespace), ("Project", project),
-        ])
+        try output.details(
+            [
+                ("Internal mode", internalMode ? "active" : "inactive"),
+                (internalMode ? "Detected by" : "Reason", reason),
+                ("Identity", identity.map { "\($0) (\(role ?? ""))" }), ("Namespace", namespace), ("Project", project),
+            ] + (cluster?.lines ?? []))
         try output.line("")
         try output.table(
             ["SERVICE", "STATUS", "LATENCY", "ADDRESS", "FOUND BY", "DETAIL"],
@@ -93,8 +100,14 @@ private struct Survey: Sendable {
     func run() -> Report {
         var checks: [@Sendable () -> Health?] = [hivemind, store]
         for kind in ServiceKind.allCases { checks.append { check(kind) } }
-        let rows = concurrently(checks, within: remaining + .milliseconds(100)) { $0() }.compactMap { try? $0?.get() }
+        var tasks: [@Sendable () -> (row: Health?, overview: Overview?)] = [{ (nil, overview()) }]
+        for check in checks { tasks.append { (check(), nil) } }
+        let results = concurrently(tasks, within: remaining + .milliseconds(100)) { $0() }.compactMap { try? $0?.get() }
+        var rows = results.compactMap(\.row)
         let identity = try? concurrently([0], within: .milliseconds(100)) { _ in try platform.identity() }[0]?.get()
+        for index in rows.indices where rows[index].address == "hivemind://" {
+            rows[index].address = "hivemind://" + (identity?.namespace ?? "")
+        }
         let (isActive, reason) =
             if Container.hasIdentity, identity != nil {
                 (true, "the task's identity")
@@ -107,11 +120,17 @@ private struct Survey: Sendable {
             } else {
                 (false, "not in a container of the platform; `hops terminal` starts one")
             }
+        let late = Overview(failure: HopsError(.timedOut, "no reply in time"))
         return Report(
             internalMode: isActive, reason: reason, identity: identity?.name, role: identity?.role,
             namespace: identity.flatMap { _ in try? platform.namespace() },
             project: platform.settings.project ?? "default", healthy: rows.allSatisfy { $0.status == "healthy" },
-            services: rows)
+            services: rows, cluster: platform.cluster == nil ? nil : results.compactMap(\.overview).first ?? late)
+    }
+
+    private func overview() -> Overview? {
+        guard platform.cluster != nil else { return nil }
+        do { return try Overview(of: platform) } catch { return Overview(failure: error) }
     }
 
     @Sendable private func hivemind() -> Health? {
@@ -119,9 +138,15 @@ private struct Survey: Sendable {
         let address = cluster.address.socket ?? cluster.address.context.map { "context \($0)" }
         return measure(Health(service: "hivemind", address: address)) {
             let status = try cluster.call(SystemAPI.status, timeout: remaining)
+            guard status.leader != nil else { throw HopsError(.failed, "node \(status.node) has no leader") }
             // If this fails, the services in the cluster are missing from the report.
             _ = (try platform.services(), try platform.externalServices())
-            guard status.leader != nil else { throw HopsError(.failed, "node \(status.node) has no leader") }
+            let nodes = try cluster.call(NodeAPI.list, timeout: remaining).items
+            let lost = nodes.filter { ["down", "suspect"].contains($0.state) }
+            guard lost.isEmpty else {
+                let names = lost.prefix(10).map { "node \($0.name) is \($0.state)" }.joined(separator: ", ")
+                throw HopsError(.failed, "\(names); \(nodes.count - lost.count) of \(nodes.count) nodes respond")
+            }
             return (["version \(status.version) on node \(status.node)"] + status.conditions).joined(separator: "; ")
         }
     }

@@ -4,7 +4,7 @@ internal import ByteText
 internal import HopsCluster
 internal import HopsModel
 public import HopsPlatform
-internal import Model
+public import Model
 
 /// An app, one of its services, or one task.
 public struct Workload: Sendable {
@@ -28,6 +28,14 @@ public struct Workload: Sendable {
 }
 
 extension Platform {
+    /// The specs of the services of each app and job in the namespace. The key of a job is its ID.
+    public func specs() throws -> [String: [ServiceSpec]] {
+        let namespace = try namespace()
+        let jobs = try requireCluster().call(JobAPI.list, timeout: timeout).items.filter { $0.namespace == namespace }
+        let pairs = try services().map { ($0.app, [$0.spec]) } + jobs.map { ($0.id, [$0.spec.service]) }
+        return Dictionary(pairs, uniquingKeysWith: +)
+    }
+
     /// Finds an app, `APP/SERVICE`, a service, a model deployment, a job, or a pod by its name or ID.
     public func workload(_ text: String) throws -> Workload {
         let cluster = try requireCluster()
@@ -72,5 +80,18 @@ extension Platform {
 extension TaskView {
     /// Such as `web.2`.
     var podName: String { AppLogLine.name(app: app, service: service, replica: replica, task: id) }
+
+    /// Why it is in its state, or else why it last restarted.
+    var explanation: String? {
+        let failure = incidents?.first.map {
+            "last failure \(age(since: $0.at.milliseconds)) ago: \($0.reason.message)"
+        }
+        // Hivemind also says "replaced by release 2" of the pods of release 2 when it rolls that release back.
+        if reason?.code == .replaced, reason?.message.hasByteSuffix(" release \(release)") == true {
+            return failure ?? "stopped during the rollout of its release"
+        }
+        return reason?.message ?? failure
+    }
+
     fileprivate var workload: Workload { Workload(app: app, service: service, task: id.raw, replica: replica) }
 }

@@ -64,7 +64,7 @@ final class TemporaryContainer: Sendable {
     /// Nil if a signal came first.
     private func runningTask() throws -> String? {
         var task: String?
-        try cluster.poll("the terminal's container", timeout: .seconds(100), hint: "run `hivemind node ls`") {
+        try cluster.poll("the terminal's container", timeout: .seconds(100), hint: "run `hops status`") {
             if let rollout = try cluster.call(AppAPI.get, spec.name).rollout, rollout.state == .failed {
                 throw HopsError(
                     .failed,
@@ -118,7 +118,7 @@ final class TemporaryContainer: Sendable {
                 return 128 + SIGPIPE
             }
             guard let code else {
-                throw HopsError(.unreachable, "lost the connection to the terminal", hint: "run `hivemind node ls`")
+                throw HopsError(.unreachable, "lost the connection to the terminal", hint: "run `hops status`")
             }
             return code
         }
