@@ -469,15 +469,18 @@ let targets: [Target] = [
             "HopsViews",
         ]),
     module(
+        "HopsRemote", "Sources/Hops/Remote",
+        uses: ["ByteText", "HTTPClient", "HopsCluster", "HopsFiles", "HopsModel", "Model"]),
+    module(
         "HopsDataServiceCommands", "Sources/Hops/DataServiceCommands",
-        uses: ["HopsDataServices", "HopsFileSystems", "HopsModel", "HopsPlatform", "HopsTerminal", "ArgumentParser"]),
+        uses: [
+            "HopsDataServices", "HopsFileSystems", "HopsModel", "HopsPlatform", "HopsRemote", "HopsTerminal",
+            "ArgumentParser",
+        ]),
     module(
         "HopsDatasets", "Sources/Hops/Datasets",
         uses: ["ByteText", "HopsFiles", "HopsJoins", "HopsModel", "HopsStorage", "HopsTransformations", "HopsViews"]),
     module("HopsDeployments", "Sources/Hops/Deployments", uses: ["HopsModel", "HopsRegistry", "HopsStorage"]),
-    module(
-        "HopsRemote", "Sources/Hops/Remote",
-        uses: ["ByteText", "HTTPClient", "HopsCluster", "HopsFiles", "HopsModel", "Model"]),
     module(
         "HopsServing", "Sources/Hops/Serving",
         uses: [
@@ -531,7 +534,7 @@ let targets: [Target] = [
         "HopsRonDBCommands", "Sources/Hops/RonDBCommands",
         uses: [
             "ByteText", "HopsDatabases", "HopsFiles", "HopsLibraries", "HopsModel", "HopsMySQL", "HopsOnlineTables",
-            "HopsPlatform", "HopsRonDB", "HopsTerminal", "HopsURLs", "ArgumentParser",
+            "HopsPlatform", "HopsRemote", "HopsRonDB", "HopsTerminal", "HopsURLs", "ArgumentParser",
         ]),
     module(
         "HopsHTTPServer", "Sources/Hops/HTTPServer", optimized: true, imports: .loose,

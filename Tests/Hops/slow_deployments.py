@@ -24,7 +24,11 @@ class AppTest(ClusterTest):
         self.assertEqual((spec["resources"]["cpu_millis"], spec["resources"]["memory_bytes"]), (500, 256 << 20))
 
         with traffic(f"http://{self.cluster.nodes[0]['address']}:8500/v1/models/sumup:predict") as outcomes:
-            self.assertRegex(self.fails("deployment", "update", "sumup", "--version", 2), "rolled back.*ValueError")
+            errors = self.fails("deployment", "update", "sumup", "--version", 2)
+            self.assertRegex(errors, "rolled back: cannot load model.*ValueError")
+            self.assertIn("the last update was rolled back", self.hops("deployment", "status", "sumup"))
+            logs = self.hops("deployment", "logs", "sumup", "--tail", 100_000)
+            self.assertRegex(logs, r"\(ended\) \| .*cannot load model")
             self.assertRegex(self.fails("deployment", "update", "sumup", "--version", 3), "rolled back.*input example")
             self.assertEqual(self.json("deployment", "status", "sumup")["modelVersion"], 1)
             self.hops("deployment", "update", "sumup", "--version", 4)

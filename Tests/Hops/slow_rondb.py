@@ -54,6 +54,13 @@ class MariaDBTest(ServiceTest):
         self.assertIn("not part of an NDB cluster", status["missing"][0])
         self.assertIn("Health: healthy", self.hops("rondb", "status", env={"HOPS_RONDB_USER": "reader"}))
 
+    def test_a_plain_server_is_no_fault_and_a_missing_database_has_a_hint(self):
+        result = self.run_hops("rondb", "status")
+        self.assertEqual(result.stderr, "")
+        self.assertRegex(result.stdout, "NDB cluster: +no")
+        url = f"mysql://127.0.0.1:{self.server.port}"
+        self.assertIn("--source store", self.fails("rondb", "query", "SELECT * FROM sales_1", "--url", url))
+
     def test_status_reads_tables_like_those_of_ndbinfo(self):
         self.addCleanup(self.server.sql, "DROP DATABASE ndbinfo")
         self.server.sql("""CREATE DATABASE ndbinfo; USE ndbinfo;
@@ -199,7 +206,7 @@ class MariaDBTest(ServiceTest):
 
     def test_logins_and_tls(self):
         errors = self.fails("rondb", "status", env={"HOPS_RONDB_PASSWORD": "hunter2"}, code=4)
-        self.assertRegex(errors, r"\Aerror: .*Access denied.*\nhint: .*HOPS_RONDB_PASSWORD\n\Z")
+        self.assertRegex(errors, r"\Aerror: .*Access denied.*\nhint: .*hops terminal.*HOPS_RONDB_PASSWORD\n\Z")
         self.fails("rondb", "query", "SELECT * FROM mysql.user", env={"HOPS_RONDB_USER": "reader"}, code=5)
         self.fails("rondb", "query", "SELECT 1", "--database=absent", code=6)
         url = f"--url=mysql://localhost:{self.server.port}"

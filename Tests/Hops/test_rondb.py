@@ -67,6 +67,13 @@ class OtherServersTest(ServiceTest):
                 self.assertRegex(errors, rf"\Aerror: .*{words}.*\nhint: .*\n\Z")
                 self.assertNotIn("hunter2", errors)
 
+    def test_source_chooses_between_the_server_and_the_store(self):
+        self.fails("rondb", "status", "--source=mysql", code=3)
+        self.env["HOPS_RONDB_URL"] = url = f"mysql://127.0.0.1:{self.closed_port()}"
+        self.assertEqual(self.json("rondb", "query", "SELECT 1 AS n", "--source=store"), [{"n": 1}])
+        self.assertEqual(self.json("rondb", "status", "--source=store")["source"], "store")
+        self.fails("rondb", "status", "--source=store", "--url", url, code=2)
+
     def test_bad_arguments(self):
         for words in (
             [" ;"],

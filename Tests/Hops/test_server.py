@@ -4,6 +4,7 @@
 import http.client
 import http.server
 import json
+import re
 import shutil
 import signal
 import socket
@@ -79,12 +80,36 @@ class APITests(ServerTest):
 
         def run(*options):
             results = (self.run_hops(*words, *options, stdin='{"id": -1}') for words in script)
-            return [(result.returncode, result.stdout, result.stderr) for result in results]
+            timeless = re.compile(r"(?m)(SUCCEEDED|FAILED) +\d{4}-.*$")
+            return [(result.returncode, timeless.sub(r"\1", result.stdout), result.stderr) for result in results]
 
         local = run("--store", self.directory / "local")
         self.assertEqual([code for code, _, _ in local], [0, 0, 6, 0, 0, 0, 0, 0, 2, 6, 6, 6, 6])
         self.assertEqual(run("--host", self.serve().url), local)
         self.assertEqual(self.transfers(), [])
+
+    def test_no_command_hangs_on_a_stopped_server(self):
+        self.use().send_signal(signal.SIGSTOP)
+        unlimited = [["fg", "list"], ["deployment", "status", "m"], ["hdfs", "ls"], ["rondb", "query", "SELECT 1"]]
+        limited = [["hdfs", "status"], ["hdfs", "du"], ["rondb", "status"], ["rondb", "query", "SELECT 1"]]
+        commands = [(self.start(*words), "10s") for words in unlimited]
+        commands += [(self.start(*words, "--timeout=1s"), "the timeout") for words in limited]
+        for process, limit in commands:
+            _, errors = process.communicate(timeout=100)
+            self.assertEqual(process.returncode, 10, errors)
+            self.assertRegex(errors, rf"(?m)^error: the feature store at .* did not respond within {limit}$")
+
+    def test_a_slow_operation_of_a_healthy_server_has_no_limit(self):
+        self.use()
+        self.assertEqual(len(self.json("rondb", "query", "SELECT sleep_ms(13000)")), 1)
+
+    def test_job_list_shows_the_newest_run(self):
+        self.use()
+        self.hops("fg", "create", "g", "--primary-key=id", "--features=id:bigint")
+        self.insert("g", {"id": 1})
+        self.assertRegex(self.hops("job", "list"), r"NAME +TYPE +CREATOR +STATUS +SUBMITTED\n.*\n.* SUCCEEDED +\d{4}-")
+        self.fails("fg", "insert", "g", stdin='{"id": "text"}')
+        self.assertIn(" FAILED ", self.hops("job", "list"))
 
     def test_openapi_is_valid_and_describes_the_replies(self):
         self.use()

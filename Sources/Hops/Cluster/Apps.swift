@@ -36,12 +36,20 @@ extension Cluster {
         }
         guard rollout.state == .failed || rollout.state == .rolledBack else { return try call(AppAPI.get, app.name) }
         // The reason is still useful if the log cannot be read.
-        let lines = (try? logs(app: app.name, task: rollout.failedTask.map { "\($0)" }, tail: 3)) ?? []
+        let lines = (try? logs(app: app.name, task: rollout.failedTask.map { "\($0)" }, tail: 20)) ?? []
         let outcome = rollout.state == .failed ? "failed to start" : "was rolled back"
-        let log = lines.isEmpty ? "" : "; its log ends with: " + lines.map(\.text).joined(separator: " | ")
+        let reason = rollout.reason?.message ?? "no reason is known"
+        let log = lines.isEmpty ? "" : "; its log ends with: " + lines.suffix(3).map(\.text).joined(separator: " | ")
+        let cause = lines.compactMap { Self.errorMessage(in: $0.text) }.last.map { "\($0) (\(reason))" } ?? reason + log
         throw HopsError(
-            .failed, "app `\(app.name)` \(outcome): \(rollout.reason?.message ?? "no reason is known")\(log)",
+            .failed, "app `\(app.name)` \(outcome): \(cause)",
             hint: rollout.reason?.hint ?? "run `hivemind why \(app.name)`")
+    }
+
+    /// The rest of a line of the form `error: ...` or `TIME error: ...`.
+    private static func errorMessage(in line: String) -> String? {
+        let starts = [line] + line.splitBytes(at: " ", maxSplits: 1).dropFirst()
+        return starts.first { $0.hasBytePrefix("error: ") }.map { String($0.dropFirst("error: ".count)) }
     }
 
     /// Grants or revokes the store's use of the API, which it needs to reach Spark. A change restarts the store.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
+internal import ByteText
 internal import Dispatch
 internal import HTTPClient
 internal import HopsModel
@@ -32,11 +33,19 @@ func translated(_ error: any Error) -> any Error {
             return HopsError(.unreachable, reason, hint: error.hint)
         }
         let isUnreachable = [.connectionLost, .tls].contains(error.code)
+        // The private socket of a port forward means nothing to the user.
+        let plain = error.code == .timeout ? "it did not respond in time" : "the connection was closed"
+        let message = error.message.containsBytes("socket /proc/self/fd/") ? plain : error.message
         return HopsError(
-            error.code == .timeout ? .timedOut : isUnreachable ? .unreachable : .failed, error.message, hint: error.hint
-        )
+            error.code == .timeout ? .timedOut : isUnreachable ? .unreachable : .failed, message, hint: error.hint)
     }
     guard let error = error as? CLIError else { return error }
+    // A node passes on SwiftNIO's description when it cannot connect to another node.
+    if ["SingleConnectionFailure", "NIOConnectionError"].contains(where: { error.message.containsBytes($0) }) {
+        return HopsError(
+            .unreachable, "a node of the cluster accepts no connection",
+            hint: "try again in a moment; `hops cluster pods` shows the state of the pods")
+    }
     let codes: [CLIExitStatus: HopsError.Code] = [
         .usage: .invalid, .connection: .unreachable, .authentication: .unauthenticated, .permission: .denied,
         .notFound: .notFound, .conflict: .conflict, .timeout: .timedOut,

@@ -3,6 +3,7 @@ public import ArgumentParser
 internal import HopsFileSystems
 internal import HopsModel
 internal import HopsPlatform
+internal import HopsRemote
 internal import HopsTerminal
 
 public struct HDFSCommand: ParsableCommand {
@@ -51,7 +52,7 @@ struct HDFSShowStatus: ParsableCommand {
 
     private func showStore() throws {
         Platform.fallback(from: .hdfs, to: "the store's files")
-        let status = try global.client().call(StorageOperations.status, Empty())
+        let status = try storeClient(global, service).call(StorageOperations.status, Empty())
         if global.json { return try global.output.json(Value(encoding: status).adding("source", .text("store"))) }
         try global.output.details([
             ("Capacity", status.capacity.sizeText), ("Used", status.used.sizeText),
@@ -107,8 +108,12 @@ struct HDFSUsage: ParsableCommand {
     }
 }
 
+private func storeClient(_ global: GlobalOptions, _ service: ServiceOptions) throws -> any StoreClient {
+    try global.client().waiting(atMost: service.limit.timeout == nil ? nil : service.duration())
+}
+
 private func fileSystem(_ global: GlobalOptions, _ service: ServiceOptions) throws -> (any FileSystem, source: String) {
     if let address = try Platform(global, service).find(.hdfs) { return (try WebHDFS(address), "hdfs") }
     Platform.fallback(from: .hdfs, to: "the store's files")
-    return (StoreFiles(try global.client()), "store")
+    return (StoreFiles(try storeClient(global, service)), "store")
 }

@@ -14,12 +14,17 @@ public struct JobCommand: ParsableCommand {
 }
 
 struct JobList: ParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "list", abstract: "List jobs.")
+    static let configuration = CommandConfiguration(
+        commandName: "list", abstract: "List jobs, each with its newest run.")
     @OptionGroup var global: GlobalOptions
 
     func run() throws {
         let jobs = try global.client().call(JobOperations.list, Empty())
-        try global.output.list(jobs, ["NAME", "TYPE", "CREATOR"]) { [$0.name, $0.type, $0.creator] }
+        try global.output.list(jobs, ["NAME", "TYPE", "CREATOR", "STATUS", "SUBMITTED"]) {
+            let status = $0.state == .running ? $0.state.rawValue : $0.finalStatus.rawValue
+            let time = $0.submissionTime.microseconds
+            return [$0.name, $0.type, $0.creator, status, "\(Timestamp(microseconds: time - time % 1_000_000))"]
+        }
     }
 }
 

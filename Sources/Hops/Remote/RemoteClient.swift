@@ -13,6 +13,9 @@ public struct RemoteClient: StoreClient {
     private static let waitSeconds = 20
 
     public var project: String?
+    /// The limit for a whole operation. Without one, the client waits as long as the server answers health checks.
+    fileprivate var replyTimeout: Duration?
+    private let watchdog: Watchdog
     private let host: String
     private let base: String
     private let apiKey: String?
@@ -31,6 +34,7 @@ public struct RemoteClient: StoreClient {
         } else {
             (base, forward, self.apiKey) = (try Self.baseURL(host), nil, apiKey)
         }
+        watchdog = Watchdog(base: base, socket: forward?.socketPath)
     }
 
     public func call<Request, Reply>(_ operation: Operation<Request, Reply>, _ request: Request) throws -> Reply {
@@ -42,8 +46,9 @@ public struct RemoteClient: StoreClient {
         var first = makeRequest(operation, request)
         first.headers["Prefer"] = "respond-async, wait=\(Self.waitSeconds)"
         first.limits.total = timeout
-        var (status, reply) = try send(first)
-        while status == 202 { (status, reply) = try poll(reply.decode()) }
+        let deadline = replyTimeout.map { ContinuousClock.now + $0 }
+        var (status, reply) = try send(first, until: deadline)
+        while status == 202 { (status, reply) = try poll(reply.decode(), until: deadline) }
         return reply
     }
 
@@ -79,22 +84,23 @@ public struct RemoteClient: StoreClient {
         }) { try receive(bytes) }
     }
 
-    private func poll(_ run: PendingRun) throws -> (status: Int, reply: Value) {
+    private func poll(_ run: PendingRun, until deadline: ContinuousClock.Instant?) throws -> (status: Int, reply: Value)
+    {
         let request = makeRequest(
             ServerOperations.run.info, try Value(encoding: RunRequest(id: run.id, wait: Self.waitSeconds)))
         var attemptsLeft = 10
         while true {
             var response: HTTPResponse?
             do {
-                let received = try explained { try await http.send(request) }
+                let received = try explained(until: deadline) { try await http.send(request) }
                 response = received
                 return try reply(in: received)
-            } catch var error as HopsError where error.code == .unreachable {
+            } catch var error as HopsError where [.unreachable, .timedOut].contains(error.code) {
                 // An error from the server is the outcome of the operation, so another attempt would not change it.
                 if let response, (try? Value(json: response.body).decode(HopsError.self)) != nil { throw error }
                 attemptsLeft -= 1
                 error.hint = run.job.map { "run `hops job status \($0.name)` to see how the job ended" } ?? error.hint
-                guard attemptsLeft > 0 else { throw error }
+                guard attemptsLeft > 0, error.code == .unreachable else { throw error }
                 sleep(1)
             }
         }
@@ -127,8 +133,10 @@ public struct RemoteClient: StoreClient {
         return http
     }
 
-    private func send(_ request: HTTPRequest) throws -> (status: Int, reply: Value) {
-        try reply(in: explained { try await http.send(request) })
+    private func send(_ request: HTTPRequest, until deadline: ContinuousClock.Instant? = nil) throws -> (
+        status: Int, reply: Value
+    ) {
+        try reply(in: explained(until: deadline) { try await http.send(request) })
     }
 
     private func reply(in response: HTTPResponse) throws -> (status: Int, reply: Value) {
@@ -146,8 +154,17 @@ public struct RemoteClient: StoreClient {
             hint: "check the address in --host, HOPS_HOST or ~/.hops/config")
     }
 
-    private func explained<Result: Sendable>(_ work: @escaping @Sendable () async throws -> Result) throws -> Result {
-        do { return try blocking(work) } catch let error as HopsError {
+    private func explained<Result: Sendable>(
+        until deadline: ContinuousClock.Instant? = nil, _ work: @escaping @Sendable () async throws -> Result
+    ) throws -> Result {
+        do { return try blocking { try await watchdog.run(until: deadline, work) } } catch is Watchdog.Expired {
+            let limit = deadline == nil ? "\(Watchdog.healthTimeout.components.seconds)s" : "the timeout"
+            throw HopsError(
+                .timedOut, "the feature store at `\(host)` did not respond within \(limit)",
+                hint: deadline == nil
+                    ? "check the server with `hops status`; it may still finish the operation"
+                    : "check the server with `hops status`, or set a longer --timeout")
+        } catch let error as HopsError {
             if let cause = forward?.takeFailure() {
                 throw HopsError(
                     [.notFound, .conflict, .failed].contains(cause.code) ? .unreachable : cause.code,
@@ -171,5 +188,14 @@ public struct RemoteClient: StoreClient {
             url.utf8.allSatisfy({ $0 > 32 && $0 < 127 && !"?#@".utf8.contains($0) })
         else { throw HopsError(.invalid, "invalid host `\(host)`", hint: "write it as http://127.0.0.1:8080") }
         return url
+    }
+}
+
+extension StoreClient {
+    /// A client that waits this long for each operation of a server. It changes nothing for a local store.
+    public func waiting(atMost timeout: Duration?) -> any StoreClient {
+        guard var client = self as? RemoteClient else { return self }
+        client.replyTimeout = timeout
+        return client
     }
 }

@@ -68,6 +68,9 @@ public struct ServerStatus: Encodable, Sendable {
 
     private static let system = "('information_schema', 'mysql', 'performance_schema', 'sys', 'ndbinfo')"
 
+    /// The entry of `missing` for an ordinary MySQL server. It is not a fault.
+    public static let withoutNDB = "data nodes: the server is not part of an NDB cluster"
+
     private mutating func readDataNodes(_ connection: MySQLConnection) throws {
         let engines = try connection.rows("SHOW ENGINES")
         let hasNDB = engines.contains { $0.text(0)?.lowercased() == "ndbcluster" && $0.text(1) != "NO" }
@@ -77,7 +80,7 @@ public struct ServerStatus: Encodable, Sendable {
         {
             if hasNDB, error.code == .invalid { health = "degraded" }
             return missing.append(
-                "data nodes: " + (hasNDB ? error.message : "the server is not part of an NDB cluster"))
+                hasNDB ? "data nodes: \(error.message)" : Self.withoutNDB)
         }
         let configured = try optionalRows(
             "stopped data nodes", connection,
@@ -95,7 +98,7 @@ public struct ServerStatus: Encodable, Sendable {
         }
         // MySQL 8 has the tables of ndbinfo also when the engine is off. They are empty then.
         guard hasNDB || !nodes.isEmpty else {
-            return missing = ["data nodes: the server is not part of an NDB cluster"]
+            return missing = [Self.withoutNDB]
         }
         dataNodes = nodes
         if nodes.isEmpty || nodes.contains(where: { $0.status != "STARTED" }) { health = "degraded" }

@@ -34,11 +34,17 @@ func withConnection<Reply>(
     } catch let error as HopsError {
         if [.unreachable, .failed].contains(error.code), let cause = address.forwardingFailure() { throw cause }
         let hints: [HopsError.Code: String] = [
-            .unauthenticated: "set HOPS_RONDB_USER and HOPS_RONDB_PASSWORD",
+            .unauthenticated: "create the Hivemind secrets rondb-user and rondb-password and use `hops terminal`, "
+                + "or set HOPS_RONDB_USER and HOPS_RONDB_PASSWORD",
             .unreachable: "check the address with `hops config services`",
             .timedOut: (allowsWrites ? "the server may still finish the statement; check its effect, and " : "")
                 + "set a longer --timeout",
         ]
+        if error.message.containsBytes("No database selected") {
+            throw HopsError(
+                error.code, address.redacted(error.message),
+                hint: "give --database, or query the store's online tables with --source store")
+        }
         let isWrite = error.code == .invalid && error.message.containsBytes("READ ONLY")
         let hint = isWrite ? "add --confirm to run the statement" : error.hint ?? hints[error.code]
         throw HopsError(error.code, address.redacted(error.message), hint: hint)

@@ -3,6 +3,7 @@ public import ArgumentParser
 internal import HopsModel
 internal import HopsOnlineTables
 internal import HopsPlatform
+internal import HopsRemote
 internal import HopsRonDB
 internal import HopsTerminal
 
@@ -11,11 +12,33 @@ public struct RonDBCommand: ParsableCommand {
         commandName: "rondb", abstract: "[internal] Inspect and query RonDB, MySQL or the online store.",
         discussion: """
             The address is mysql://[USER@]HOST[:PORT][/DATABASE][?sslmode=MODE], and the password is in \
-            HOPS_RONDB_PASSWORD. If there is no such server, the verbs use the online tables of the store.
+            HOPS_RONDB_PASSWORD. If there is no such server, or with --source store, the verbs use the online \
+            tables of the store.
             """,
         subcommands: [RonDBStatus.self, RonDBQuery.self])
 
     public init() {}
+}
+
+struct SourceOption: ParsableArguments {
+    enum Source: String, ExpressibleByArgument, CaseIterable { case mysql, store }
+
+    @Option(help: "Use the MySQL server or the store's online tables (default: the server, if one is found).")
+    var source: Source?
+
+    /// - Returns: nil for the store's online tables.
+    func server(url: String?, on platform: () throws -> Platform) throws -> ServiceAddress? {
+        switch source {
+        case .mysql: return try platform().require(.rondb)
+        case .store:
+            guard url == nil else { throw HopsError(.invalid, "give either --url or --source store, not both") }
+            return nil
+        case nil:
+            let address = try platform().find(.rondb)
+            if address == nil { Platform.fallback(from: .rondb, to: "the store's online tables") }
+            return address
+        }
+    }
 }
 
 struct RonDBStatus: ParsableCommand {
@@ -23,10 +46,13 @@ struct RonDBStatus: ParsableCommand {
         commandName: "status", abstract: "[internal] Show the server's health, data nodes and free memory.")
     @OptionGroup var global: GlobalOptions
     @OptionGroup var service: ServiceOptions
+    @OptionGroup var source: SourceOption
 
     func run() throws {
         let output = global.output
-        guard let address = try Platform(global, service).find(.rondb) else { return try printOnlineStore() }
+        guard let address = try source.server(url: service.url, on: { try Platform(global, service) }) else {
+            return try printOnlineStore()
+        }
         let status = try withConnection(to: address) { try ServerStatus($0, address: address.description) }
         if output.isJSON { return try output.json(status) }
         try output.details([
@@ -34,6 +60,7 @@ struct RonDBStatus: ParsableCommand {
             ("Uptime", status.uptimeSeconds.map(duration)),
             ("Connections", status.connections.map { "\($0) of \(status.maxConnections ?? 0)" }),
             ("Read-only", status.readOnly ? "yes" : "no"), ("TLS", status.tls ? "yes" : "no"),
+            ("NDB cluster", status.missing.contains(ServerStatus.withoutNDB) ? "no" : nil),
         ])
         if let nodes = status.dataNodes {
             try output.line("\nData nodes:")
@@ -46,13 +73,13 @@ struct RonDBStatus: ParsableCommand {
         try output.list(status.databases, ["NAME", "TABLES", "ROWS (ESTIMATE)", "SIZE"]) {
             [$0.name, "\($0.tables)", "\($0.rows)", byteSize(Double($0.sizeBytes))]
         }
-        for gap in status.missing { Output.note("missing \(gap)") }
+        for gap in status.missing where gap != ServerStatus.withoutNDB { Output.note("cannot show \(gap)") }
     }
 
     private func printOnlineStore() throws {
         let output = global.output
-        Platform.fallback(from: .rondb, to: "the store's online tables")
-        let status = try global.client().call(OnlineTableOperations.status, Empty())
+        let client = try global.client().waiting(atMost: service.limit.timeout == nil ? nil : service.duration())
+        let status = try client.call(OnlineTableOperations.status, Empty())
         if output.isJSON { return try output.json(Value(encoding: status).adding("source", .text("store"))) }
         try output.details([("Online store", status.engine), ("Project", status.project)])
         try output.line("")

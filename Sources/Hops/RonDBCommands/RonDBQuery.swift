@@ -6,6 +6,7 @@ internal import HopsModel
 internal import HopsMySQL
 internal import HopsOnlineTables
 internal import HopsPlatform
+internal import HopsRemote
 internal import HopsRonDB
 internal import HopsTerminal
 
@@ -23,13 +24,14 @@ struct RonDBQuery: ParsableCommand {
         help: .init(
             "Limit for the statement and its output, such as 5m (default: 30s without a row).", valueName: "duration"))
     var timeout: String?
+    @OptionGroup var source: SourceOption
     @OptionGroup var global: GlobalOptions
 
     func run() throws {
         let (statement, format) = (try bareQuery(sql), try format())
         let limit = try TimeoutOption.parse(["--timeout=\(timeout ?? "1h")"]).duration()
-        let platform = try Platform(global, url: url, timeout: min(limit, ServiceOptions.defaultTimeout))
-        guard var address = try platform.find(.rondb) else {
+        let platform = { try Platform(global, url: url, timeout: min(limit, ServiceOptions.defaultTimeout)) }
+        guard var address = try source.server(url: url, on: platform) else {
             return try queryOnlineTables(statement, format: format, seconds: timeout == nil ? 120 : wholeSeconds(limit))
         }
         address.timeout = limit
@@ -98,11 +100,11 @@ struct RonDBQuery: ParsableCommand {
     private func queryOnlineTables(_ statement: String, format: RowPrinter.Format, seconds: Int) throws {
         guard database == nil else {
             throw HopsError(
-                .invalid, "--database needs a MySQL server, and none was found",
+                .invalid, "--database needs a MySQL server",
                 hint: "give --url, or choose the online tables of a project with --project")
         }
-        Platform.fallback(from: .rondb, to: "the store's online tables")
-        let client = try global.client()
+        // The extra second lets a healthy server report the timeout itself.
+        let client = try global.client().waiting(atMost: timeout == nil ? nil : .seconds(seconds + 1))
         let request = OnlineQuery(
             sql: withStandardQuotes(statement), format: format == .csv ? .csv : nil, timeoutSeconds: Int64(seconds))
         let result = try client.call(OnlineTableOperations.query, request)

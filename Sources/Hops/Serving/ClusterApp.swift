@@ -31,9 +31,15 @@ struct ClusterApp: Runtime {
             case .stopped, .completed, .deleting: .stopped
             case .asleep: .idle
             case .deploying: view.replicas.ready > 0 && view.release > 1 ? .updating : .starting
+            case .degraded where view.replicas.ready == 0 && Self.isStarting(view.reason): .starting
             case .running, .degraded, .failed: view.replicas.ready > 0 ? .running : .failed
             }
         let labels = service.labels
+        var messages = [view.reason?.message]
+        if let rollout = view.rollout, rollout.state == .rolledBack {
+            messages.append("the last update was rolled back: \(rollout.reason?.message ?? "no reason is known")")
+        }
+        let message = messages.compactMap { $0 }.joined(separator: "; ")
         return LiveState(
             status: status, revision: labels["hops.revision"].flatMap { Int($0) },
             model: labels["hops.model"].map {
@@ -41,7 +47,12 @@ struct ClusterApp: Runtime {
             },
             requested: service.replicas, requiresKey: labels["hops.requires-key"] == "true", ready: view.replicas.ready,
             address: "http://\(app):\(Self.port)", app: app,
-            message: view.reason?.message)
+            message: message.isEmpty ? nil : message)
+    }
+
+    /// A task that is being created has no reason yet.
+    private static func isStarting(_ reason: Reason?) -> Bool {
+        reason?.message.hasBytePrefix(HealthCheck.unansweredText) ?? true
     }
 
     func apply(_ deployment: Deployment, replacing previous: DeploymentSpec?, timeoutSeconds: Int64) throws {
@@ -147,13 +158,29 @@ struct ClusterApp: Runtime {
                 return try cluster.request(request, app: app, service: service.name, port: Self.port)
             } catch let error as HopsError where attempt < 5 && ![.denied, .timedOut].contains(error.code) {
                 attempt += 1
+            } catch let error as HopsError where error.code == .denied {
+                throw HopsError(
+                    .denied, "cannot send a prediction request through Hivemind: \(error.message)",
+                    hint: "use an operator's token or terminal, or POST to http://\(app):\(Self.port)\(request.url) "
+                        + "from a container")
+            } catch let error as HopsError where error.code == .unreachable {
+                throw HopsError(.unreachable, "cannot reach deployment `\(name)`: \(error.message)", hint: error.hint)
             }
         }
     }
 
-    func logs(tail: Int) throws -> [String] {
-        guard try find() != nil else { return [] }
-        return try cluster.logs(app: app, tail: tail).map { $0.notice ?? $0.text }
+    func logs(tail: Int) throws -> [LogLine] {
+        guard let (view, _) = try find() else { return [] }
+        let lines = try cluster.logs(app: app, tail: tail)
+        let tasks = try cluster.call(TaskAPI.list, query: [("app", app)]).items
+        let live = Set(
+            tasks.filter { $0.namespace == view.namespace && !["stopped", "failed"].contains($0.state) }.map(\.id))
+        // After a rollback, the last lines can all be those of the instance that failed.
+        let hasSeveral = live.union(lines.filter { $0.notice == nil }.map(\.task)).count > 1
+        return lines.map { line in
+            guard hasSeveral, line.notice == nil else { return LogLine(text: line.notice ?? line.text) }
+            return LogLine(instance: line.task.raw + (live.contains(line.task) ? "" : " (ended)"), text: line.text)
+        }
     }
 
     /// An app of the same name without our labels was not created by hops.

@@ -127,8 +127,8 @@ public struct Deployments {
     /// - Parameter ofTransformer: nil for the lines of both components.
     public func logs(_ name: String, tail: Int, ofTransformer: Bool?) throws -> [String] {
         let lines = try runtime(named: name).logs(tail: ofTransformer == nil ? tail : max(tail, 10_000))
-        return lines.filter { line in ofTransformer.map { $0 == line.hasBytePrefix("[transformer] ") } ?? true }
-            .suffix(tail)
+        return lines.filter { line in ofTransformer.map { $0 == line.text.hasBytePrefix("[transformer] ") } ?? true }
+            .suffix(tail).map { line in line.instance.map { "\($0) | \(line.text)" } ?? line.text }
     }
 
     /// Never empty. The oldest revision comes first.

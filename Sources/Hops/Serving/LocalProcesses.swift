@@ -93,7 +93,7 @@ struct LocalProcesses: Runtime {
             return !isAlive || outcome?.revision != nil
         }
         guard outcome == nil || outcome?.error != nil else { return }
-        let reason = try outcome?.error ?? logs(tail: 1).last ?? "the supervisor exited"
+        let reason = try outcome?.error ?? logs(tail: 1).last?.text ?? "the supervisor exited"
         throw HopsError(
             .failed,
             "deployment `\(name)` \(outcome?.revision == nil ? "failed to start" : "was rolled back"): \(reason)",
@@ -122,7 +122,7 @@ struct LocalProcesses: Runtime {
         return try blocking { [local] in try await HTTPClient(userAgent: "hops/\(hopsVersion)").send(local) }
     }
 
-    func logs(tail: Int) throws -> [String] {
+    func logs(tail: Int) throws -> [LogLine] {
         var (lines, splitter) = ([String](), LineSplitter())
         for path in [directory + "/log.1", directory + "/log"] where Files.exists(path) {
             try Files.read(path) { chunk in
@@ -130,7 +130,7 @@ struct LocalProcesses: Runtime {
                 if lines.count / 2 > tail { lines = lines.suffix(tail) }
             }
         }
-        return lines.suffix(tail)
+        return lines.suffix(tail).map { LogLine(text: $0) }
     }
 
     private func startSupervisor(python: String) throws {

@@ -13,7 +13,13 @@ protocol Runtime {
     func delete() throws
     /// - Parameter request: its `url` is only the path.
     func send(_ request: HTTPRequest) throws -> HTTPResponse
-    func logs(tail: Int) throws -> [String]
+    func logs(tail: Int) throws -> [LogLine]
+}
+
+struct LogLine {
+    /// Nil if there is only one instance, or if the instances share a log.
+    var instance: String?
+    var text: String
 }
 
 public enum DeploymentStatus: String, Codable, Sendable {
