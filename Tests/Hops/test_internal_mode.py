@@ -251,8 +251,11 @@ class ClusterStandInTest(ServiceTest):
         self.assertEqual((run.returncode > 0, run.stdout), (True, ""))
 
     def test_status_reports_nodes_apps_and_alerts(self):
-        text = self.hops("status", "--check", "--timeout", 60)
-        self.assertRegex(text, r"Apps: 1 of 1 not healthy: web \(crash_loop\).*\nAlerts: 1 open")
+        run = self.run_hops("status", "--check", "--timeout", 60)
+        self.assertEqual(run.returncode, 1)
+        self.assertRegex(run.stdout, r"Apps: 1 of 1 not healthy: web \(crash_loop\).*\nAlerts: 1 open")
+        self.daemon.routes["/v1/alerts"] = items()
+        self.assertIn("Apps: 1, none is failing", self.hops("status", "--check", "--timeout", 60))
         self.nodes[1]["state"] = "down"
         self.assertRegex(self.hops("status", "--timeout", 60), r"hivemind +unhealthy.*node n2 is down; 1 of 2")
         self.daemon.routes["/v1/alerts"] = HANG

@@ -23,7 +23,7 @@ public struct StatusCommand<Features: PlatformFeatures>: ParsableCommand {
             commandName: "status", abstract: "[internal] Show the mode, and the health of each service that is found.",
             discussion: "It also reports nodes that are down, apps that are not healthy, and open alerts.")
     }
-    @Flag(help: "Exit with code 1 if a service is not healthy.") var check = false
+    @Flag(help: "Exit with code 1 if a service or an app is not healthy.") var check = false
     @Option(name: .shortAndLong, help: .init("Namespace (HIVEMIND_NAMESPACE).", valueName: "name"))
     var namespace: String?
     @Option(help: .init("How long to wait for all replies (default: it ends within 3 s).", valueName: "duration"))
@@ -121,11 +121,14 @@ private struct Survey: Sendable {
                 (false, "not in a container of the platform; `hops terminal` starts one")
             }
         let late = Overview(failure: HopsError(.timedOut, "no reply in time"))
+        let cluster = platform.cluster == nil ? nil : results.compactMap(\.overview).first ?? late
+        let isHealthy =
+            rows.allSatisfy { $0.status == "healthy" } && (cluster == nil || cluster?.unhealthyApps?.isEmpty == true)
         return Report(
             internalMode: isActive, reason: reason, identity: identity?.name, role: identity?.role,
             namespace: identity.flatMap { _ in try? platform.namespace() },
-            project: platform.settings.project ?? "default", healthy: rows.allSatisfy { $0.status == "healthy" },
-            services: rows, cluster: platform.cluster == nil ? nil : results.compactMap(\.overview).first ?? late)
+            project: platform.settings.project ?? "default", healthy: isHealthy,
+            services: rows, cluster: cluster)
     }
 
     private func overview() -> Overview? {
