@@ -214,7 +214,9 @@ class VerbsTest(InternalTest):
         self.deploy("web", "trap exit TERM; while sleep 0.5; do :; done")
         self.hivemind("route", "add", "shop.test", "--app", "web", "--port", 80)
         self.addCleanup(self.hivemind, "route", "delete", "shop.test", "--yes")
+        # The route is listed even before its certificate is issued.
         node, route = self.json("certs", "status")
+        wait_until(lambda: self.json("certs", "status")[1]["status"] == "valid", "the route has a certificate")
         self.assertEqual((node["kind"], node["status"], route["name"]), ("node", "valid", "shop.test"))
         self.fails("certs", "renew", code=2)
         self.fails("certs", "renew", "missing", "--confirm", code=6)

@@ -63,7 +63,7 @@ private struct CertsStatus: ParsableCommand {
         }
         var domains: Set<String> = []
         for route in try cluster.call(RouteAPI.list, timeout: platform.timeout).items
-        where route.namespace == namespace && route.certificateSource != nil && domains.insert(route.domain).inserted {
+        where route.namespace == namespace && route.spec.https != .off && domains.insert(route.domain).inserted {
             certificates.append(
                 Certificate(
                     kind: "route", name: route.domain, issuer: route.certificateSource,

@@ -30,8 +30,8 @@ public func printGaps(of features: any PlatformFeatures.Type, _ global: GlobalOp
     let missing = report.gaps.count { $0.gap == "missing" }
     let verdict =
         missing > 0
-        ? "incompatible: hops misses \(counted(missing, "operation"))"
-        : "compatible: hops misses nothing" + (report.gaps.isEmpty ? "" : "; the rows below need no action")
+        ? "incompatible: the cluster or the store lacks \(counted(missing, "operation"))"
+        : "compatible: nothing is missing" + (report.gaps.isEmpty ? "" : "; the rows below need no action")
     try global.output.details([
         ("Result", verdict), ("Version", hopsVersion), ("Compared with", report.checked.joined(separator: ", ")),
     ])
