@@ -63,7 +63,7 @@ class PrometheusTest(InternalTest, ServiceTest):
         self.assertEqual(usage("memory", "web.2"), both[1:])
         self.assertRegex(self.hops("metrics", "memory", "web.1", "--chart"), r"(?s)web.1 +[\d.]+ [KM]iB.*└─")
         self.assertRegex(self.hops("metrics", "query", "up"), r'up\{instance="[\d.:]+", job="hivemind"\} +1\n')
-        self.assertGreater(len(self.json("metrics", "query", "up[1m]")), 1)
+        wait_until(lambda: len(self.json("metrics", "query", "up[1m]")) > 1, "Prometheus has scraped twice")
         self.assertEqual(self.json("metrics", "query", "vector(2)", "--since", "1h")[0]["points"][-1][1], 2)
         self.assertEqual(self.json("metrics", "query", "nothing"), [])
         self.assertIn("parse error", self.fails("metrics", "query", "sum(", code=2))
