@@ -3,7 +3,7 @@ package import Model
 
 /// Decides the next step of a rollout from its stored state and the time, so a restarted hub simply decides again.
 package enum RolloutPlan {
-    /// What the decision needs to know about a rollout's commands.
+    /// A summary of the commands of a rollout, as input for the decision.
     package struct Progress: Sendable {
         /// The open or failed states that at least one command is in.
         var states: Set<CommandState>

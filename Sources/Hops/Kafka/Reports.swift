@@ -35,7 +35,7 @@ public struct TopicReport: Encodable, Sendable {
     public var partitions: [Partition]
     public var config: [Setting]?
     public var consumerGroups: [Group]?
-    /// What the cluster did not report, and why.
+    /// The details that the cluster did not report, each with the reason.
     public var missing: [String]
 }
 
@@ -53,10 +53,10 @@ public struct LagReport: Encodable, Sendable {
     public var group: String
     public var state: String?
     public var members: Int?
-    /// Of the partitions that have a committed offset. Nil if there are none, or if a watermark is missing.
+    /// The total lag of the partitions with a committed offset. Nil if there are none, or a watermark is missing.
     public var totalLag: Int64?
     public var partitions: [Partition]
-    /// What the cluster did not report, and why.
+    /// The details that the cluster did not report, each with the reason.
     public var missing: [String]
 }
 

@@ -9,7 +9,7 @@ public import HopsPlatform
 internal import HopsRemote
 internal import HopsTerminal
 
-/// What the program consists of. The executable supplies it, because only it imports all modules.
+/// The parts of the program. The executable supplies them, because only it imports all modules.
 public protocol PlatformFeatures: SendableMetatype {
     static var probes: [ServiceKind: ServiceProbe] { get }
     static var root: any ParsableCommand.Type { get }

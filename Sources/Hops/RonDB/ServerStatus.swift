@@ -37,7 +37,7 @@ public struct ServerStatus: Encodable, Sendable {
     /// Nil without `ndbinfo`.
     public var dataNodes: [DataNode]?
     public var databases: [Database] = []
-    /// What the server did not report, and why.
+    /// The details that the server did not report, each with the reason.
     public var missing: [String] = []
 
     public init(_ connection: MySQLConnection, address: String) throws {
