@@ -54,9 +54,9 @@ package struct RouteMapping: Sendable {
             return say(.refused, Self.key, "expected a map, such as `routes:` followed by a list", at: extra.place)
         }
         for (key, value) in map.entries {
-            if ReleaseMapping.keys.contains(key) { continue }
+            if key != "routes", ExtensionKeys.service.contains(key) { continue }
             guard key == "routes" else {
-                let known = (["routes"] + ReleaseMapping.keys).map { "`\($0)`" }.joined(separator: ", ")
+                let known = ExtensionKeys.service.map { "`\($0)`" }.joined(separator: ", ")
                 say(.refused, "\(Self.key).\(key)", "unknown key; valid keys are \(known)", at: value.place)
                 continue
             }

@@ -1,0 +1,10 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The keys of `x-hivemind`. Each mapping reads its own keys, and `RouteMapping` rejects all others.
+enum ExtensionKeys {
+    static let service: [String] = [
+        ["routes"],
+        ReleaseMapping.keys,
+        ["database"],
+    ].flatMap { (keys: [String]) -> [String] in keys }
+}
