@@ -34,6 +34,7 @@ import Testing
         #expect(named.count > 8)
         named.formUnion([DiskFilling.rule, ClockDifferences.rule, AlertRule.fleetSilent.rawValue])
         named.insert(AlertRule.secretStale.rawValue)
+        named.formUnion([AlertRule.sourceFailed, .sourceDrift].map(\.rawValue))
         named.formUnion([AlertRule.imageVulnerable, .scanFailed, .scanOutdated].map(\.rawValue))
         #expect(named == Set(AlertRule.allCases.map(\.rawValue)))
     }

@@ -24,6 +24,8 @@ public struct ReleaseView: Hashable, Codable, Sendable {
     public var rest: RolloutView.Rest?
     /// Who asked for it, as in the audit; nil when that is not known.
     public var author: String?
+    /// The git commit that the release was deployed from.
+    public var commit: String?
     public var createdAt: Timestamp
     public var endedAt: Timestamp?
     /// As they were deployed; left out unless asked for with `?specs=true`, as they hold the environment.
