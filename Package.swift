@@ -128,6 +128,7 @@ let targets: [Target] = [
     module("SecretSourceAPI", "Sources/CLI/SecretSourceAPI", uses: ["APIModel", "Model"]),
     module("ProfileAPI", "Sources/CLI/ProfileAPI", uses: ["APIModel", "Model"]),
     module("SizingAPI", "Sources/CLI/SizingAPI", uses: ["APIModel", "Model"]),
+    module("StandbyAPI", "Sources/CLI/StandbyAPI", uses: ["APIModel", "Model"]),
     module("JSONSchema", "Sources/CLI/JSONSchema", optimized: true, uses: ["JSONTree", "Model", "Spelling"]),
     module("ResourceAPI", "Sources/CLI/ResourceAPI", uses: ["APIModel", "JSONSchema", "JSONTree", "Model"]),
     module("ComplianceAPI", "Sources/CLI/ComplianceAPI", uses: ["APIModel", "Model"]),

@@ -32,6 +32,7 @@ import Testing
             for match in text.matches(of: /(?:rule: |[^a-zA-Z]alert\(\s*)"([a-z_]+)"/) { named.insert(String(match.1)) }
         }
         #expect(named.count > 8)
+        named.insert(AlertRule.standbyStale.rawValue)
         named.formUnion([DiskFilling.rule, ClockDifferences.rule, AlertRule.fleetSilent.rawValue])
         named.insert(AlertRule.secretStale.rawValue)
         named.formUnion([AlertRule.sourceFailed, .sourceDrift].map(\.rawValue))

@@ -43,6 +43,14 @@ extension NodeBackend {
         metric(
             "process_cpu_seconds_total", "counter", "CPU time of the daemon in seconds.", [("", "\(usage.cpuSeconds)")])
         metric("process_threads", "gauge", "Number of threads of the daemon.", [("", "\(usage.threads)")])
+        if let all = try? await standbys.all(), !all.isEmpty {
+            metric(
+                "hivemind_volume_standby_age_seconds", "gauge", "Age of a volume's standby copy; +Inf without a copy.",
+                all.sorted { $0.key < $1.key }.map { key, status in
+                    let age: String = status.ageSeconds.map { "\($0)" } ?? "+Inf"
+                    return ("{namespace=\"\(key.namespace)\",volume=\"\(key.name)\"}", age)
+                })
+        }
         if let tick = history.latest { text += MetricText.text(tick, node: identity.name) }
         return text
     }

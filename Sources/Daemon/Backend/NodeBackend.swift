@@ -54,6 +54,7 @@ package final class NodeBackend: Sendable {
     let readModel: ServedModelReader
     package let sessions = OpenSessions()
     let sharedReads = SharedReads()
+    package let standbys = StandbyReports()
     package let log: Logger
     /// For reads of a few rows.
     let reader: StateReader

@@ -61,6 +61,7 @@ extension NodeBackend {
             for fact in found { facts[fact.key] = fact }
         }
         let (found, now) = (facts, Clock.now())
+        let statuses: [ObjectKey: StandbyStatus] = try await standbys.all()
         return try await state.read { state in
             let copies = try state.oldCopies(), backedUp = try state.volumesWithBackups()
             return try rows.map { row in
@@ -72,6 +73,7 @@ extension NodeBackend {
                     usedBy: row.users.filter { !over.contains(ObjectKey(namespace: row.key.namespace, name: $0)) },
                     createdAt: row.createdAt)
                 view.oldCopyOf = copies.first { $0.volume == row.key }?.directory.name
+                view.standby = statuses[row.key]
                 view.lost = try loss.map { try VolumeRecovery.reason($0, in: state, now: now) }
                 if backedUp.contains(row.key) {
                     // `node remove` shows this time, so a backup that outlives the node comes first.

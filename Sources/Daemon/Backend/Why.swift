@@ -104,6 +104,9 @@ extension NodeBackend {
             items += (obstacles[node] ?? []).map { WhyView.Item(about: "node \(name)", reason: $0) }
         }
         items += try await namesAndClocks(of: Set(homes.keys), app: key)
+        items += try await standbyFaults { volume, _ in
+            volume.key.namespace == key.namespace && volume.users.contains(key.name)
+        }
         items += WhyApp.taken(publisher.refusedPorts, of: app, on: identity.name)
         for (node, ports) in await portsTakenElsewhere(among: WhyApp.published(app)) {
             items += WhyApp.taken(ports, of: app, on: node)
@@ -272,6 +275,7 @@ extension NodeBackend {
         if let row {
             let mounted = row.ownSpec.volumes(of: [Int]()).map { ObjectKey(namespace: row.app.namespace, name: $0) }
             items += try await state.read { try Self.lostVolumes($0) { mounted.contains($0.key) } }
+            items += try await standbyFaults { volume, _ in mounted.contains(volume.key) }
         }
         items += (await obstacles(of: [node.id])[node.id] ?? []).map {
             WhyView.Item(about: "traffic on node \(node.name)", reason: $0)
@@ -298,6 +302,7 @@ extension NodeBackend {
         }
         items += gone.map { Self.item($0, on: node.name) }
         items += try await state.read { try Self.lostVolumes($0) { $0.node == node.id } }
+        items += try await standbyFaults { $0.node == node.id || $1.node == node.name }
         items += try await namesAndClocks(of: [node.id], app: nil)
         guard node.availability == .drained else {
             return WhyView(kind: "node", name: node.name, answer: answer, items: items)

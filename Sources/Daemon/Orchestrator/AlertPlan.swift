@@ -46,7 +46,8 @@ public struct AlertPlan: Sendable {
             lastSeen[alert.id] = now
             if let old = lasting[alert.id] {
                 // Other words for the same trouble are not worth a change each second.
-                let isAged = alert.rule == "volume_lost" && old.message != alert.message && isAgeRefreshDue
+                let hasAge = ["volume_lost", "standby_stale"].contains(alert.rule)
+                let isAged = hasAge && old.message != alert.message && isAgeRefreshDue
                 if old.hint != alert.hint || isAged { change.present.append(alert) }
             } else if now - since >= patience(of: alert) {
                 change.present.append(alert)

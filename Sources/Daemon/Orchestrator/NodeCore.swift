@@ -190,8 +190,10 @@ public struct NodeCore {
             try catchUp(now: now, &effects)
         case .confirmed(true): reconciler.heldVolumes = []
         case .confirmed(false):
-            // Only volumes with backups are held, so that other apps start without a quorum.
-            reconciler.heldVolumes = try state.read { try $0.nodes().count > 1 ? $0.volumesWithBackups() : [] }
+            // Only volumes with backups or a standby are held, so that other apps start without a quorum.
+            reconciler.heldVolumes = try state.read {
+                try $0.nodes().count > 1 ? $0.volumesWithBackups().union($0.volumesWithStandbys()) : []
+            }
         case .accepted(let accepted): try self.accepted(accepted, now: now)
         case .refused(let refused): ended(refused.token, nil, now: now)
         case .observed(let observation):

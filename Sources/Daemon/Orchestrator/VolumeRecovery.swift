@@ -8,7 +8,7 @@ public enum VolumeRecovery {
     /// `hivemind volume VERB NAME FLAGS`, with the namespace unless it is the default one.
     public static func command(_ verb: String, _ key: ObjectKey, _ flags: String) -> String {
         let scope = key.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(key.namespace)"
-        return "hivemind volume \(verb) \(key.name) \(flags)\(scope)"
+        return "hivemind volume \(verb) \(key.name)\(flags.isEmpty ? "" : " ")\(flags)\(scope)"
     }
 
     /// Names the node, the age of the latest backup and the command that brings the volume back.
@@ -16,7 +16,10 @@ public enum VolumeRecovery {
         let key = lost.volume.key
         let fact =
             "volume `\(key)` is on node `\(lost.nodeName)`, which \(lost.isNodeRemoved ? "was removed" : "is down")"
-        let wait = lost.isNodeRemoved ? "" : "start that node, or "
+        var wait = lost.isNodeRemoved ? "" : "start that node, or "
+        if try state.record(FeatureRecord.standbyKind, FeatureRecord.standbyName(of: key)) != nil {
+            wait += "use its standby: \(command("failover", key, "")); or "
+        }
         let backups = try state.knownBackups(of: key)
         // A directory of the lost node can be read only if it is a share, so other backups come first.
         guard let latest = backups.first(where: { $0.isRemote || $0.node != lost.nodeName }) ?? backups.first else {

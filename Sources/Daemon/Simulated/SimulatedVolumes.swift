@@ -120,7 +120,8 @@ package final class SimulatedVolumes: VolumeDriver {
         try await pool.runIfActive { [directory] in
             guard FileManager.default.fileExists(atPath: directory) else { return [] }
             var keys: [ObjectKey] = []
-            for namespace in try FileManager.default.contentsOfDirectory(atPath: directory) {
+            for namespace in try FileManager.default.contentsOfDirectory(atPath: directory)
+            where !namespace.hasPrefix(".") {
                 for name in try FileManager.default.contentsOfDirectory(atPath: "\(directory)/\(namespace)")
                 where !name.hasPrefix(".") {
                     keys.append(ObjectKey(namespace: namespace, name: name))

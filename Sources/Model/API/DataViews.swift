@@ -25,6 +25,8 @@ public struct VolumeView: Hashable, Codable, Sendable {
     public var lastBackupAt: Timestamp?
     /// Set for an old copy: the volume that was restored on another node, or that was here before the node left its cluster.
     public var oldCopyOf: String?
+    /// Set if another node keeps a copy of the volume.
+    public var standby: StandbyStatus?
 
     public init(
         name: String, namespace: String, driver: String, node: String, path: String, sizeBytes: Int64,
@@ -44,7 +46,7 @@ public struct VolumeView: Hashable, Codable, Sendable {
 
     private enum CodingKeys: String, CodingKey {
         case name, namespace, driver, node, path, sizeBytes, usedBytes, usedBy, createdAt, proof
-        case lost, lastBackupAt, oldCopyOf
+        case lost, lastBackupAt, oldCopyOf, standby
     }
 
     /// Absent values are written as null: every name of 0.1.0 is always there.
@@ -63,6 +65,7 @@ public struct VolumeView: Hashable, Codable, Sendable {
         try container.encodeIfPresent(lost, forKey: .lost)
         try container.encodeIfPresent(lastBackupAt, forKey: .lastBackupAt)
         try container.encodeIfPresent(oldCopyOf, forKey: .oldCopyOf)
+        try container.encodeIfPresent(standby, forKey: .standby)
     }
 }
 

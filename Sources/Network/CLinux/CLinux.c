@@ -3,6 +3,9 @@
 #include "CLinux.h"
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
+#include <sys/ioctl.h>
+#include <sys/vfs.h>
 #include <link.h>
 #include <malloc.h>
 #include <netinet/in.h>
@@ -233,4 +236,22 @@ void hm_send_datagrams(int socket, const hm_datagram *datagrams, int count) {
         int sent = sendmmsg(socket, batch.messages + at, count - at, MSG_DONTWAIT);
         at += sent > 0 ? sent : 1;
     }
+}
+
+int hm_clone_file(int source, int target) {
+    // FICLONE. Its header, <linux/fs.h>, conflicts with <sys/mount.h>.
+    return ioctl(target, _IOW(0x94, 9, int), source) == 0 ? 0 : -errno;
+}
+
+int hm_punch_hole(int fd, long long offset, long long length) {
+    return fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, offset, length) == 0 ? 0 : -errno;
+}
+
+int hm_track_writes(int fd) {
+    struct statfs system;
+    if (fstatfs(fd, &system) != 0) return -errno;
+    unsigned int type = (unsigned int)system.f_type;
+    if (type != EXT4_SUPER_MAGIC && type != XFS_SUPER_MAGIC && type != BTRFS_SUPER_MAGIC) return -ENOTSUP;
+    unsigned int flags = SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
+    return sync_file_range(fd, 0, 0, flags) == 0 ? 0 : -errno;
 }

@@ -25,6 +25,7 @@ extension StateMachine {
                     try StateMachine.write(ConfigurationPoint(index: 0, membership: Membership(voters: [])), db)
                 }
                 let before = try QuietObject.all(in: db)
+                let records: [DryRunView.Item] = try QuietObject.records(in: change, StateView(db: db))
                 applier.begin(index: meta.appliedIndex + 2, now: max(now, meta.logTime))
                 if case .refused(let problem) = try applier.applyWithinQuota(change) { throw problem }
                 try applier.endDeletions()
@@ -32,7 +33,7 @@ extension StateMachine {
                     QuietObject(kind: event.kind.rawValue, namespace: event.namespace, name: event.name)
                         .item(event.change)
                 }
-                items += QuietObject.changes(from: before, to: try QuietObject.all(in: db))
+                items += QuietObject.changes(from: before, to: try QuietObject.all(in: db)) + records
                 return .rollback
             }
             return items
@@ -105,6 +106,20 @@ private struct QuietObject: Hashable {
         return changed.sorted { $0.order < $1.order }.map { object in
             if before[object] == nil { return object.item(.created) }
             return object.item(after[object] == nil ? .deleted : .updated)
+        }
+    }
+
+    /// The feature records that a change writes, without events. A name of two parts is `NAMESPACE/NAME`.
+    static func records(in change: Change, _ view: StateView) throws -> [DryRunView.Item] {
+        guard case .changeRecords(let records) = change else { return [] }
+        return try records.items.compactMap { (item: ChangeRecords.Item) -> DryRunView.Item? in
+            let old: FeatureRecord? = try view.record(item.kind, item.name)
+            guard item.kind != "event", old?.value != item.value || old?.sealed != item.sealed else { return nil }
+            let parts: [String] = item.name.split(separator: "/").map { String($0) }
+            let object: QuietObject = QuietObject(
+                kind: item.kind.split(separator: "_").joined(separator: "-"),
+                namespace: parts.count == 2 ? parts[0] : "", name: parts.count == 2 ? parts[1] : item.name)
+            return object.item(old == nil ? .created : item.value == nil ? .deleted : .updated)
         }
     }
 

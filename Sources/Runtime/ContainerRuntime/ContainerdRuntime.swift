@@ -68,6 +68,7 @@ public final class ContainerdRuntime: Runtime {
     let host: HostFacts
     let files: TaskFiles
     let groups: ContainerGroups
+    let execGate = ExecGate()
     /// Secrets and configs of containers.
     let memory: MemoryFiles
     let nfs: NFSMounts

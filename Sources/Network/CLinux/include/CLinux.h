@@ -15,6 +15,16 @@ void hm_trim_memory(void);
 size_t hm_release_program_pages(void);
 /// Writes everything to the disk that the file system of `fd` has in memory. 0 or -errno.
 int hm_sync_filesystem(int fd);
+
+/// Makes `target` share all blocks of `source` (a reflink). 0 or -errno.
+int hm_clone_file(int source, int target);
+
+/// Frees a range of a file, which then reads as zeros. 0 or -errno.
+int hm_punch_hole(int fd, long long offset, long long length);
+
+/// Writes a file's dirty pages back, so that the next write through a memory mapping updates its ctime. 0 or -errno;
+/// -ENOTSUP on a file system that is not known to behave so.
+int hm_track_writes(int fd);
 /// Gives two files or directories of `directory` each other's name, in one step. 0 or -errno.
 int hm_exchange_names(int directory, const char *one, const char *other);
 /// O_PATH, which Swift does not see.

@@ -37,6 +37,7 @@ extension Applier {
                         hint: "delete those that you no longer need"))
             }
         }
+        if let takeover = change.takeover, let problem = try takeOverVolumes(takeover) { return .refused(problem) }
         for item in change.items { try write(item) }
         for (kind, count) in change.keepNewest {
             try db.run(

@@ -32,6 +32,20 @@ extension Applier {
         return .done(.changed)
     }
 
+    /// Changes nothing unless all volumes can go.
+    func takeOverVolumes(_ takeover: VolumeTakeover) throws -> Problem? {
+        let steps: [RestoreVolume] = takeover.volumes.map {
+            RestoreVolume(volume: $0, node: takeover.to, step: .commit)
+        }
+        for step in steps {
+            guard let volume = try StateView(db: db).volume(step.volume), volume.node == takeover.from, !volume.deleting
+            else { return Problem(.conflict, "volume `\(step.volume)` was moved or deleted during the failover") }
+            if let problem = try refusal(ofRestoring: step) { return problem }
+        }
+        for step in steps { _ = try commit(step, origin: " from its standby") }
+        return nil
+    }
+
     private func endRestore(_ change: RestoreVolume) throws {
         try db.run(
             "DELETE FROM volume_restores WHERE namespace = ? AND volume = ? AND node = ?",
@@ -63,7 +77,7 @@ extension Applier {
                 + "node remove \(name)")
     }
 
-    private func commit(_ change: RestoreVolume) throws -> Problem? {
+    private func commit(_ change: RestoreVolume, origin: String = "") throws -> Problem? {
         let (key, view) = (change.volume, StateView(db: db))
         if let volume = try view.volume(key) {
             if let loss = try view.loss(of: volume) {
@@ -87,7 +101,7 @@ extension Applier {
         try resumeBackups(of: key, isMoved: true)
         let users = try volumeUsers(key), name = try view.node(change.node)?.name ?? change.node.raw
         touched.apps.formUnion(users.map { ObjectKey(namespace: key.namespace, name: $0) })
-        try happened(.volume, key, "restored", app: users.first, detail: "on node `\(name)`")
+        try happened(.volume, key, "restored", app: users.first, detail: "on node `\(name)`\(origin)")
         return nil
     }
 

@@ -86,6 +86,7 @@ extension Applier {
             try forgetMove(of: change.volume)
             try forgetBackups(of: change.volume)
             try forgetOldCopy(change.volume)
+            try moveStandby(of: change.volume, to: nil)
             try forgetWeights(in: change.volume)
             try forgetFormerNames(ofVolume: change.volume)
         }

@@ -9,6 +9,8 @@ public struct FeatureRecord: Hashable, Sendable {
     public static let countMaxPerKind: Int = 5000
     /// The kind of custom resources, which quotas count. Their names are `DEFINITION/NAMESPACE/NAME`.
     public static let resourceKind: String = "resource"
+    /// The kind of volume standbys. Their names are `NAMESPACE/VOLUME`, and they are renamed and deleted with the volume.
+    public static let standbyKind: String = "volume_standby"
 
     public var kind: String
     public var name: String
@@ -53,6 +55,8 @@ public struct ChangeRecords: Hashable, Codable, Sendable {
 
     public var items: [Item]
     public var requirements: [Requirement]?
+    /// Lost volumes that get a new node in the same step.
+    public var takeover: VolumeTakeover?
     /// The namespace whose quota of custom resources limits this command.
     public var quotaNamespace: String?
     /// For each of these kinds, only this many of the most recently written records remain.

@@ -145,8 +145,10 @@ extension ContainerdRuntime {
         var pid: pid_t = 0
         var failure: (any Error)?
         do {
-            pid = try await uninterrupted { [client, start] in
-                pid_t(bitPattern: try await client.unary.tasks.start(start).pid)
+            pid = try await execGate.admit(container) {
+                try await uninterrupted { [client, start] in
+                    pid_t(bitPattern: try await client.unary.tasks.start(start).pid)
+                }
             }
             var wait = Containerd_Services_Tasks_V1_WaitRequest()
             wait.containerID = container.raw

@@ -157,7 +157,9 @@ extension ContainerdRuntime {
         let pid: pid_t
         do {
             _ = try await client.unary.tasks.exec(exec)
-            pid = pid_t(bitPattern: try await client.unary.tasks.start(start).pid)
+            pid = try await execGate.admit(session.container) {
+                pid_t(bitPattern: try await client.unary.tasks.start(start).pid)
+            }
         } catch {
             pipes?.close()
             let forgotten = ExecutedProgram(client: client, container: session.container, name: name, pid: 0)

@@ -83,6 +83,8 @@ struct ContainerGroups: Sendable {
         OutOfMemory.wasCounted(cgroup: group(container), unified: isUnified)
     }
 
+    var freezerRoots: [String] { place.groups.map { path("freezer", $0) } }
+
     private func group(_ container: ContainerID) -> String {
         place.group(of: container) { access(path("cpuacct", $0), F_OK) == 0 }
     }
