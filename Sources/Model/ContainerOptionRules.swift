@@ -46,6 +46,8 @@ extension Validation {
             if words?.isEmpty == true { faults.add("\(field).\(name)", "is empty") }
             checkArguments(words, "\(field).\(name)", &faults)
         }
+        options.postStartHooks = hooks(options.postStartHooks, "\(field).post_start_hooks", &faults)
+        options.preStopHooks = hooks(options.preStopHooks, "\(field).pre_stop_hooks", &faults)
         options.expand = options.expand.flatMap { $0.isEmpty ? nil : Set($0).sorted() }
         for name in options.expand ?? []
         where !(1...256).contains(name.utf8.count)

@@ -47,6 +47,10 @@ public struct ContainerOptions: Hashable, Codable, Sendable {
     public var postStart: [String]?
     /// Runs in the container before the stop signal, within the stop timeout.
     public var preStop: [String]?
+    /// Compose's `post_start`. They run in order after `postStart`.
+    public var postStartHooks: [LifecycleHook]?
+    /// Compose's `pre_stop`. Together they may take as long as the stop timeout, which starts after them.
+    public var preStopHooks: [LifecycleHook]?
 
     public init(
         sysctls: [String: String]? = nil, ulimits: [String: ResourceLimit]? = nil, shmSize: Int64? = nil,
@@ -116,6 +120,7 @@ public enum ContainerFact: String, Hashable, Codable, Sendable, CaseIterable {
 extension ContainerOptions {
     var needsLevel6: Bool {
         ordinals != nil || domainName != nil || expand != nil || postStart != nil || preStop != nil
+            || postStartHooks != nil || preStopHooks != nil
             || (facts ?? [:]).values.contains { ![.hostname, .address, .node].contains($0) }
     }
 }

@@ -29,6 +29,7 @@ public struct RunOf: Hashable, Sendable {
         spec.ports = []
         (spec.aliases, spec.discovery, spec.dependsOn) = (nil, nil, nil)
         (spec.update, spec.rollback, spec.beforeRelease) = (nil, nil, nil)
+        spec.removeAutomation()
         spec.placement?.maxReplicasPerNode = nil
         if spec.placement?.isEmpty == true { spec.placement = nil }
         return spec

@@ -98,6 +98,7 @@ extension Validation {
         spec.update = update(spec.update, of: spec, field("update"), isWayBack: false, &faults)
         spec.rollback = update(spec.rollback, of: spec, field("rollback"), isWayBack: true, &faults)
         spec.beforeRelease = releaseCommand(spec.beforeRelease, of: spec, field("before_release"), &faults)
+        spec.automation = automation(of: spec, field("automation"), &faults)
         return spec
     }
 
@@ -129,7 +130,7 @@ extension Validation {
         if let first = arguments.first, first.isEmpty { faults.add(field, "starts with an empty argument") }
     }
 
-    private static func checkPairs(
+    static func checkPairs(
         _ pairs: [String: String], _ field: String, valueBytesMax: Int = .max, _ faults: inout SpecFaults
     ) {
         if pairs.count > 1000 { faults.add(field, "has \(pairs.count) entries, more than 1000") }
@@ -151,7 +152,7 @@ extension Validation {
     }
 
     /// `name`, `uid`, either with `:group`, or `:group` alone, which keeps the user of the image.
-    private static func userFault(_ user: String) -> String? {
+    static func userFault(_ user: String) -> String? {
         let parts = user.split(separator: ":", omittingEmptySubsequences: false)
         let bad = user.unicodeScalars.contains { $0.properties.isWhitespace || isControl($0) || $0 == "/" }
         if bad || user.utf8.count > 100 || parts.count > 2 || parts.last == "" {

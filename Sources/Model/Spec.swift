@@ -15,7 +15,7 @@ public struct AppSpec: Hashable, Codable, Sendable {
 /// One service of an app: what every replica of it is.
 ///
 /// A task is replaced when anything here changes but `replicas`, `endpointMode`, `aliases`, `discovery`, `dependsOn`, `networks`,
-/// `confined`, `update`, `rollback`, `beforeRelease`, `balance`, `reloadSignal` and ports in ingress mode (`taskFields`).
+/// `confined`, `update`, `rollback`, `beforeRelease`, `balance`, `reloadSignal`, `automation` and ports in ingress mode (`taskFields`).
 public struct ServiceSpec: Hashable, Codable, Sendable {
     public var name: String
     /// As the user wrote it: `nginx`, `registry:5000/team/app:1.2`, `app@sha256:…`.
@@ -81,6 +81,8 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
     public var identity: APIRole?
     /// Runs once before a release that replaces its tasks; nil for nothing.
     public var beforeRelease: ReleaseCommand?
+    /// Declared schedules, backups, standbys and autoscaling; nil for none.
+    public var automation: ServiceAutomation?
     /// Nil for one replica after the other.
     public var balance: BalanceMode?
     /// Headless names and forwarded ports; nil for none.
@@ -184,6 +186,7 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
         copy.update = nil
         copy.rollback = nil
         copy.beforeRelease = nil
+        copy.automation = nil
         copy.balance = nil
         return copy
     }
@@ -259,6 +262,7 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
         rollback = try c.decodeIfPresent(UpdateRules.self, forKey: .rollback)
         identity = try c.decodeIfPresent(APIRole.self, forKey: .identity)
         beforeRelease = try c.decodeIfPresent(ReleaseCommand.self, forKey: .beforeRelease)
+        automation = try c.decodeIfPresent(ServiceAutomation.self, forKey: .automation)
         balance = try c.decodeIfPresent(BalanceMode.self, forKey: .balance)
         pod = try c.decodeIfPresent(PodSpec.self, forKey: .pod)
     }

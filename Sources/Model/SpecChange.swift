@@ -23,6 +23,13 @@ public struct SpecChange: Hashable, Codable, Sendable {
     /// Nobody is shown its values unasked: they hold passwords.
     public var isOfEnvironment: Bool { field.hasPrefix(SpecFields.environment) }
 
+    /// Whether the field belongs to `ServiceSpec.automation`.
+    public var isOfAutomation: Bool {
+        let words: [Substring] = field.split(separator: " ")
+        let kind: Substring? = isOfEnvironment ? words.dropFirst(3).first : words.first
+        return ["schedule", "backup", "standby", "autoscale"].contains(kind ?? "")
+    }
+
     /// By service and field.
     public static func between(_ old: [ServiceSpec], _ new: [ServiceSpec]) throws -> [SpecChange] {
         var changes: [SpecChange] = []
@@ -85,7 +92,12 @@ private enum SpecFields {
         guard case .object(var top) = try JSONDecoder().decode(JSONValue.self, from: try JSON.encode(spec)) else {
             return fields
         }
-        for key in ["name", "environment", "labels", "ports", "mounts"] { top[key] = nil }
+        for key in ["name", "environment", "labels", "ports", "mounts", "automation"] { top[key] = nil }
+        if case .object(var options)? = top["options"] {
+            for key in ["post_start_hooks", "pre_stop_hooks"] { options[key] = nil }
+            top["options"] = .object(options)
+        }
+        try addAutomation(of: spec, to: &fields)
         // Listed below, so that the values of their environment variables stay hidden.
         if case .object(var pod)? = top["pod"] {
             pod["containers"] = nil
@@ -121,6 +133,30 @@ private enum SpecFields {
         }
         if spec.otherContainers.count > 1 { fields["container order"] = spec.containerNames.joined(separator: ", ") }
         return fields
+    }
+
+    /// Gives each declaration and hook its own fields, and lists its variables so that their values stay hidden.
+    private static func addAutomation(of spec: ServiceSpec, to fields: inout [String: String]) throws {
+        var parts: [(name: String, value: any Encodable, variables: [String: String]?)] = []
+        for item in spec.automation?.schedules ?? [] { parts.append(("schedule \(item.name)", item, item.environment)) }
+        for item in spec.automation?.backups ?? [] {
+            parts.append(("backup \(item.mount) to \(item.rule.directory)", item.rule, nil))
+        }
+        for item in spec.automation?.standbys ?? [] { parts.append(("standby \(item.mount)", item, nil)) }
+        if let rule = spec.automation?.autoscale { parts.append(("autoscale", rule, nil)) }
+        for (key, hooks) in [("post_start", spec.options?.postStartHooks), ("pre_stop", spec.options?.preStopHooks)] {
+            for (index, hook) in (hooks ?? []).enumerated() {
+                parts.append(("\(key) \(index + 1)", hook, hook.environment))
+            }
+        }
+        for (name, value, variables) in parts {
+            let tree: JSONValue = try JSONDecoder().decode(JSONValue.self, from: try JSON.encode(value))
+            guard case .object(let members) = tree else { continue }
+            for (key, member) in members where !["name", "mount", "directory", "environment"].contains(key) {
+                add(member, "\(name) \(key)", to: &fields)
+            }
+            for (key, text) in variables ?? [:] { fields["\(environment)\(key) of \(name)"] = text }
+        }
     }
 
     private static func add(_ tree: JSONValue, _ path: String, to fields: inout [String: String]) {

@@ -4,7 +4,7 @@ extension ServiceSpec {
     /// Below it there are nodes that would drop a part of this in silence, so that their state would differ from then on.
     /// Every field that a release added is named here.
     public var level: FeatureLevel {
-        if hasCopiedFiles { return .level6 }
+        if hasCopiedFiles || automation != nil { return .level6 }
         if usesPodFields { return .level6 }
         if imageOwner != nil { return .level6 }
         if discovery != nil || health?.needsLevel6 == true || options?.needsLevel6 == true { return .level6 }

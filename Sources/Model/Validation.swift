@@ -97,6 +97,7 @@ public enum Validation {
         }
         checkDependencies(of: services, &faults)
         checkSharedNetworks(of: services, &faults)
+        for (name, fault) in automationFaults(of: services) { faults.add("services.\(name).automation", fault) }
         try faults.throwIfAny(of: "app \(shown(spec.key.description))")
         return AppSpec(key: spec.key, services: services)
     }

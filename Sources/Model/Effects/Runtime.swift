@@ -258,6 +258,8 @@ public struct StartedContainer: Hashable, Codable, Sendable {
     public var readiness: Readiness
     /// Something listened at its ports already when its start was over.
     public var isListening: Bool
+    /// Set if a post-start hook failed. The container was killed then.
+    public var hookFailure: Reason?
 
     public init(pid: Int32, startedAt: Timestamp, readiness: Readiness = .running, isListening: Bool = false) {
         self.pid = pid

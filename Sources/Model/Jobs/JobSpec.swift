@@ -106,6 +106,7 @@ extension Validation {
         spec.service.name = name
         spec.service.restart = .no
         spec.service.dependsOn = nil
+        spec.service.automation = nil
         (spec.service.update, spec.service.rollback, spec.service.beforeRelease) = (nil, nil, nil)
         if spec.service.isGlobal {
             faults.add("mode", "a job runs a fixed number of copies and cannot be global", hint: "omit the mode")

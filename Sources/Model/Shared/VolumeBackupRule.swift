@@ -21,6 +21,8 @@ public struct VolumeBackupRule: Hashable, Codable, Sendable {
     public var before: String?
     /// The same, afterwards, whatever became of it.
     public var after: String?
+    /// Set by the cluster on a rule that an app declares (`ServiceAutomation`). Feature level 6.
+    public var declared: Bool?
 
     public init(
         schedule: String, zone: String? = nil, keep: Int = 7, directory: String, bucket: BucketAccess? = nil,
@@ -47,6 +49,7 @@ public struct VolumeBackupRule: Hashable, Codable, Sendable {
         creates = try container.decodeIfPresent(Bool.self, forKey: .creates)
         before = try container.decodeIfPresent(String.self, forKey: .before)
         after = try container.decodeIfPresent(String.self, forKey: .after)
+        declared = try container.decodeIfPresent(Bool.self, forKey: .declared)
     }
 
     /// The same with one slash between names, and none at the end.

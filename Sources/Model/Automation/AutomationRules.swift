@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// The rules for the declarations of a service. The Compose reader calls them one by one, to report each line.
+extension Validation {
+    static func automation(of spec: ServiceSpec, _ field: String, _ faults: inout SpecFaults) -> ServiceAutomation? {
+        guard var all = spec.automation else { return nil }
+        let counts: [Int?] = [all.schedules?.count, all.backups?.count, all.standbys?.count]
+        guard counts.allSatisfy({ $0 ?? 0 <= ServiceAutomation.countMax }) else {
+            faults.add(field, "has a list of more than \(ServiceAutomation.countMax) entries")
+            return all
+        }
+        // Each job repeats the faults of its service.
+        guard faults.all.isEmpty else { return all }
+        do throws(Problem) {
+            for (index, item) in (all.schedules ?? []).enumerated() {
+                all.schedules?[index] = try schedule(item, of: spec)
+            }
+            for (index, item) in (all.backups ?? []).enumerated() { all.backups?[index] = try backup(item, of: spec) }
+            for item in all.standbys ?? [] { try requireVolume(at: item.mount, of: spec) }
+            if let rule = all.autoscale { all.autoscale = try autoscale(rule, of: spec) }
+        } catch { faults.add(field, error.detail, hint: error.hint) }
+        return all.normalised
+    }
+
+    /// Checks the rules that involve several declarations or services.
+    public static func automationFaults(of services: [ServiceSpec]) -> [(service: String, fault: String)] {
+        var faults: [(service: String, fault: String)] = []
+        var seen: Set<String> = []
+        for spec in services {
+            guard let all = spec.automation else { continue }
+            var objects: [String] = (all.schedules ?? []).map { "schedule `\($0.name)`" }
+            for item in all.backups ?? [] {
+                objects.append("the backup of `\(spec.volume(at: item.mount) ?? "")` to `\(item.rule.directory)`")
+            }
+            for item in all.standbys ?? [] { objects.append("the standby of `\(spec.volume(at: item.mount) ?? "")`") }
+            for object in objects where !seen.insert(object).inserted {
+                faults.append((spec.name, "\(object) is declared twice"))
+            }
+            if let other = all.autoscale?.commandService, !services.contains(where: { $0.name == other }) {
+                faults.append((spec.name, "the autoscaling command needs service \(shown(other)), which is missing"))
+            }
+        }
+        return faults
+    }
+
+    public static func schedule(_ given: DeclaredSchedule, of spec: ServiceSpec) throws(Problem) -> DeclaredSchedule {
+        var item: DeclaredSchedule = given
+        try jobName(item.name, kind: "schedule")
+        item.schedule = try cronExpression(item.schedule)
+        if let window = item.windowMilliseconds, !(1000...31_536_000_000).contains(window) {
+            throw Problem(.invalidSpec, "the window of schedule `\(item.name)` is not between 1 second and 1 year")
+        }
+        guard !spec.hasReplicaVolumes, spec.options?.networkOf == nil else {
+            throw Problem(
+                .invalidSpec,
+                "a service with per-replica volumes or with the network of another service cannot have schedules",
+                hint: "declare the schedule on a separate service with 0 replicas")
+        }
+        _ = try job(item.job(of: spec, in: spec.name), named: item.name)
+        if item.zone == "UTC" { item.zone = nil }
+        if item.overlap == .skip { item.overlap = nil }
+        if item.retries == 0 { item.retries = nil }
+        if item.environment?.isEmpty == true { item.environment = nil }
+        return item
+    }
+
+    public static func backup(_ given: DeclaredBackup, of spec: ServiceSpec) throws(Problem) -> DeclaredBackup {
+        try requireVolume(at: given.mount, of: spec)
+        var rule: VolumeBackupRule = try given.rule.validated()
+        rule.schedule = try cronExpression(rule.schedule)
+        rule.declared = nil
+        if rule.creates == false { rule.creates = nil }
+        guard rule.bucket != nil || !VolumeBackupOrder.isSealed(rule.directory) else {
+            throw Problem(
+                .invalidSpec, "the backup to \(shown(rule.directory)) needs credentials",
+                hint: "set `credentials` to the name of a secret with the access keys or the repository password")
+        }
+        return DeclaredBackup(mount: given.mount, rule: rule)
+    }
+
+    public static func autoscale(_ rule: AutoscaleRequest, of spec: ServiceSpec) throws(Problem) -> AutoscaleRequest {
+        try rule.validate()
+        guard !spec.isGlobal else {
+            throw Problem(.invalidSpec, "a global service cannot be autoscaled", hint: "use the mode `replicated`")
+        }
+        guard rule.memoryPercent == nil || spec.resources.memoryBytes != nil else {
+            throw Problem(.invalidSpec, "autoscaling on memory needs a memory limit", hint: "set `mem_limit`")
+        }
+        return rule.settings(of: spec.name)
+    }
+
+    private static func requireVolume(at path: String, of spec: ServiceSpec) throws(Problem) {
+        guard spec.volume(at: path) == nil else { return }
+        throw Problem(
+            .invalidSpec, "a backup or standby is declared for \(shown(path)), but no volume is mounted there",
+            hint: "mount a volume at that path, or remove the declaration")
+    }
+
+    private static func cronExpression(_ text: String) throws(Problem) -> String {
+        let schedule: Schedule
+        do throws(Schedule.Fault) { schedule = try Schedule(text) } catch {
+            throw Problem(.invalidSpec, "the schedule \(error.message)", hint: error.hint)
+        }
+        guard schedule.next(after: Timestamp(milliseconds: 1_000_000_000_000), in: .utc) != nil else {
+            throw Problem(
+                .invalidSpec, "the schedule \(shown(text)) never matches a date",
+                hint: "use a day that exists in the selected months")
+        }
+        return schedule.description
+    }
+}
