@@ -27,6 +27,7 @@ public struct RunOf: Hashable, Sendable {
         (spec.replicas, spec.mode, spec.restart, spec.attach) = (1, nil, .no, nil)
         spec.health = HealthCheck(.disabled)
         spec.ports = []
+        spec.standalone = nil
         (spec.aliases, spec.discovery, spec.dependsOn) = (nil, nil, nil)
         (spec.update, spec.rollback, spec.beforeRelease) = (nil, nil, nil)
         spec.removeAutomation()

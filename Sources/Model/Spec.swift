@@ -89,6 +89,8 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
     public var discovery: ServiceDiscovery?
     /// Nil for tasks with one container and no file group.
     public var pod: PodSpec?
+    /// Nil for a service whose tasks the scheduler places and replaces.
+    public var standalone: StandaloneSpec?
 
     public init(
         name: String,
@@ -265,6 +267,7 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
         automation = try c.decodeIfPresent(ServiceAutomation.self, forKey: .automation)
         balance = try c.decodeIfPresent(BalanceMode.self, forKey: .balance)
         pod = try c.decodeIfPresent(PodSpec.self, forKey: .pod)
+        standalone = try c.decodeIfPresent(StandaloneSpec.self, forKey: .standalone)
     }
 }
 

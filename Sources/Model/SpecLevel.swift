@@ -5,6 +5,7 @@ extension ServiceSpec {
     /// Every field that a release added is named here.
     public var level: FeatureLevel {
         if hasCopiedFiles || automation != nil { return .level6 }
+        if standalone != nil { return .level6 }
         if usesPodFields { return .level6 }
         if imageOwner != nil { return .level6 }
         if discovery != nil || health?.needsLevel6 == true || options?.needsLevel6 == true { return .level6 }

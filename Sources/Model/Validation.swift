@@ -96,8 +96,10 @@ public enum Validation {
             services.append(normalised(service, "services.\(service.name)", &faults))
         }
         checkDependencies(of: services, &faults)
-        checkSharedNetworks(of: services, &faults)
         for (name, fault) in automationFaults(of: services) { faults.add("services.\(name).automation", fault) }
+        // A standalone container names the task of another app.
+        checkSharedNetworks(of: services.filter { $0.standalone == nil }, &faults)
+        checkStandalone(services, &faults)
         try faults.throwIfAny(of: "app \(shown(spec.key.description))")
         return AppSpec(key: spec.key, services: services)
     }

@@ -63,6 +63,10 @@ public struct NamedService: Hashable, Codable, Sendable {
     /// Follows those host names in answers to reverse queries.
     public var domainName: String?
     public var discovery: ServiceDiscovery?
+    /// The networks that the service has joined; nil if it names none.
+    public var networks: [String]?
+    /// The names of a standalone container on each of its networks; nil for other services.
+    public var standalone: [StandaloneSpec.Endpoint]?
 
     public init(
         app: ObjectKey, service: String, isAppDefault: Bool, vip: IPv4Address?, endpoints: [IPv4Address],
@@ -94,6 +98,10 @@ public struct NameClient: Hashable, Codable, Sendable {
     public var app: ObjectKey
     /// Nil for those of the host.
     public var servers: OwnNameServers?
+    /// The networks that the container has joined; nil if it names none.
+    public var networks: [String]?
+    /// The private names of a standalone container, each for a name on those networks; nil for other containers.
+    public var links: [String: String]?
 
     public init(address: IPv4Address, app: ObjectKey, servers: OwnNameServers? = nil) {
         self.address = address
