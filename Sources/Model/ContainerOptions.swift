@@ -37,6 +37,8 @@ public struct ContainerOptions: Hashable, Codable, Sendable {
     public var dnsOptions: [String]?
     /// What it runs without; one that is privileged is without all of them.
     public var unconfined: [Confinement]?
+    /// Nil for a container without access to Docker's API.
+    public var dockerSocket: DockerSocket?
     /// Numbered host names, in place of `hostname`.
     public var ordinals: Ordinals?
     /// Follows the host name in `/etc/hosts`. The host name then also resolves below each name of the service.

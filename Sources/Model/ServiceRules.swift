@@ -81,6 +81,7 @@ extension Validation {
         spec[.config] = files(.config, of: spec, field("configs"), &faults)
         checkPlaces(of: spec, field("secrets"), &faults)
         checkIdentity(of: spec, field("identity"), &faults)
+        checkDockerSocket(of: spec, field("options.docker_socket"), &faults)
         if let check = spec.health { spec.health = health(check, spec.ports, field("health"), &faults) }
         spec.options = options(spec.options, field("options"), &faults)
         checkNetwork(of: spec, field("ports"), &faults)

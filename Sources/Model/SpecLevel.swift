@@ -7,6 +7,7 @@ extension ServiceSpec {
         if hasCopiedFiles || automation != nil { return .level6 }
         if standalone != nil { return .level6 }
         if usesPodFields { return .level6 }
+        if options?.dockerSocket != nil { return .level6 }
         if imageOwner != nil { return .level6 }
         if discovery != nil || health?.needsLevel6 == true || options?.needsLevel6 == true { return .level6 }
         let fifth: [Bool] = [

@@ -49,6 +49,7 @@ import Testing
         spec.options?.expand = ["NODE"]
         spec.options?.postStart = ["a"]
         spec.options?.preStop = ["b"]
+        spec.options?.dockerSocket = DockerSocket()
         spec.discovery = ServiceDiscovery(
             headless: ["a"], unready: ["b"], ports: [.init(name: "dns", port: 53, containerPort: 5353, protocol: .udp)])
         spec.dependsOn = [ServiceDependency(service: "db", condition: .healthy, restart: true)]

@@ -92,7 +92,7 @@ extension Act {
     }
 
     /// At most `textBytesMax` bytes on one line.
-    static func capped(_ text: String) -> String {
+    package static func capped(_ text: String) -> String {
         if text.utf8.count <= textBytesMax, text.utf8.allSatisfy({ (32..<127).contains($0) }) { return text }
         var result = ""
         for scalar in text.unicodeScalars {

@@ -38,7 +38,7 @@ package struct Caller: Hashable, Sendable {
     }
 
     /// Whoever may open the socket.
-    static let root = Caller(kind: .socket, name: "root", role: .admin)
+    package static let root = Caller(kind: .socket, name: "root", role: .admin)
     /// Asks for what anybody may see.
     static let nobody = Caller(kind: .anybody, name: "", role: .viewer)
 }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 
 extension Problem {
     /// Ports and domains belong to the whole cluster, so the state names their owner in a refusal. A caller that is bound to a
     /// namespace learns only that the owner is in another one.
-    func hidingNames(outside namespace: String) -> Problem {
+    package func hidingNames(outside namespace: String) -> Problem {
         let conflict = owner == nil ? withOwnerFromReleasedText : self
         guard let owner = conflict.owner, owner.namespace != namespace else { return self }
         var problem = conflict

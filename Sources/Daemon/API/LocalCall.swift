@@ -15,6 +15,8 @@ package struct LocalCall: Sendable {
     package var target: String
     package var body: [UInt8]
     package var headers = HTTPFields()
+    /// The path of the file for a route that takes an archive.
+    package var archive: String?
 
     package init(_ method: String, _ target: String, body: [UInt8] = [], idempotencyKey: String? = nil) {
         self.method = method
@@ -93,7 +95,9 @@ extension LocalAPI {
             request.changeContext = Authorization.context(of: request, route)
             attempt = (request, route)
             try admit(&request, to: route, path: path)
-            guard route.body != .archive, route.body != .pieces, Self.depth < Self.depthMax else {
+            request.archive = call.archive
+            guard route.body != .archive || call.archive != nil, route.body != .pieces, Self.depth < Self.depthMax
+            else {
                 throw Problem(
                     .badRequest, "\(Validation.shown(path)) cannot be called this way", hint: "call the API directly")
             }

@@ -20,6 +20,10 @@ struct RequestPools: Sendable {
         return try streams.take(for: caller)
     }
 
+    func uploadSlot(for caller: Caller) async throws -> CallerPool.Slot? {
+        caller.poolClient == .administrator ? nil : try await uploads.take(for: caller, within: Self.patience)
+    }
+
     /// Bounds the memory and the disk space that request bodies take. Administrators need no slot.
     /// - Throws: `busy`.
     func slot(for body: BodyReader, isArchive: Bool, _ caller: Caller) async throws -> CallerPool.Slot? {

@@ -37,10 +37,14 @@ struct Spool: Sendable {
     /// - Returns: its path. The caller removes it.
     /// - Throws: `payloadTooLarge`, `noSpace`; nothing is left then.
     func store(_ body: inout BodyReader) async throws -> String {
+        try await store(declared: body.declared) { try await body.next() }
+    }
+
+    func store(declared: Int64?, next: () async throws -> ByteBuffer?) async throws -> String {
         let free = try await freeBytes()
         let room = max(0, free - limits.reserveBytes)
-        try body.refuse(above: limits.archiveBytesMax)
-        if let declared = body.declared, declared > room { throw noRoom(room) }
+        if let declared, declared > limits.archiveBytesMax { throw BodyReader.tooLarge(limits.archiveBytesMax) }
+        if let declared, declared > room { throw noRoom(room) }
         let path = "\(directory)/upload-\(newID()).tar"
         let file = try await pool.runIfActive {
             let file = open(path, O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0o600)
@@ -50,7 +54,7 @@ struct Spool: Sendable {
         do {
             var total: Int64 = 0
             var waiting = ByteBuffer()
-            while var part = try await body.next() {
+            while var part = try await next() {
                 total += Int64(part.readableBytes)
                 if total > limits.archiveBytesMax { throw BodyReader.tooLarge(limits.archiveBytesMax) }
                 if total > room { throw noRoom(room) }

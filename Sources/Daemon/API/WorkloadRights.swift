@@ -46,6 +46,15 @@ extension Authorization {
                 "\(caller) lacks the permission `\(right.rawValue)` and may not give a container the role operator",
                 hint: "use --identity viewer, or no identity")
         }
+        if services.flatMap(\.containers).contains(where: { $0.options?.dockerSocket?.access == .write }),
+            caller.role < .operator || !caller.without.isEmpty
+        {
+            throw Problem(
+                .forbidden,
+                "\(caller) may not give a container write access to the Docker socket: this requires all "
+                    + "permissions of an operator",
+                hint: "remove `docker_socket: write`, or ask an operator to deploy it")
+        }
         // Whatever runs there could print them.
         if let service = services.first(where: { !$0[.secret].isEmpty }) {
             try require(.secret, of: caller, to: "deploy `\(service.name)`, which has secrets")

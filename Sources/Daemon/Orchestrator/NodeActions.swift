@@ -174,6 +174,8 @@ extension NodeReconciler {
         if min(programmedIndex, releasedIndex) < since, let end = local.retryAt, now < end {
             // Other nodes are asked only once this node's own rules are right: the task cannot stop before that anyway.
             if programmedIndex >= since { output.awaited = max(output.awaited ?? 0, since) }
+        } else if let end = local.proxyDelayEnd, now < end {
+            output.wakeAt = min(output.wakeAt ?? end, end)
         } else {
             // It first gets its stop timeout to answer open requests: a program that ends at the first signal would
             // drop them.
@@ -208,8 +210,21 @@ extension NodeReconciler {
 }
 
 extension NodeReconciler.Local {
+    /// Traefik connects to tasks directly and applies changes only every two seconds. A draining task therefore keeps serving
+    /// for five seconds, unless its whole service stops or its successor has to wait for it.
+    fileprivate var proxyDelayEnd: Timestamp? {
+        guard row.spec.isRoutedByLabels, !row.spec.mustStopFirst, let reason = row.status.reason,
+            reason.code != .stopped || reason.message == Reason.scaledDown.message
+        else { return nil }
+        return retryAt.map { $0 + (5_000 - NodeReconciler.drainMillisecondsMax) }
+    }
+
     /// Where its own node reaches it.
     fileprivate var reachedAt: IPv4Address {
         host?.address ?? (row.spec.isInCluster ? row.address : IPv4Address(value: 127 << 24 | 1))
     }
+}
+
+extension Reason {
+    static let scaledDown: Reason = Reason(.stopped, "the service was scaled down")
 }

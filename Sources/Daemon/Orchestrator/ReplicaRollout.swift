@@ -48,7 +48,7 @@ extension Rollout {
         func isSurplus(_ task: TaskRow) -> Bool { (task.replica ?? .max) > service.replicas || isAstray(task) }
         let wanted = tasks(of: service).filter { $0.goal == .run }
         stop(wanted.filter(isLost), Reason(.nodeDown, "its node is not responding"))
-        stop(wanted.filter { !isLost($0) && isSurplus($0) }, Reason(.stopped, "the service was scaled down"))
+        stop(wanted.filter { !isLost($0) && isSurplus($0) }, Reason.scaledDown)
         let running = wanted.filter { !isLost($0) && !isSurplus($0) }
 
         // What ends on a node that is down keeps its number there, and its volume: no other node takes that.

@@ -289,7 +289,7 @@ public struct Rollout: Sendable {
 
     private func nextMove(_ replicas: Replicas) -> Move {
         let (wanted, current, old) = (replicas.wanted, replicas.current, replicas.old)
-        let scaledDown = Reason(.stopped, "the service was scaled down")
+        let scaledDown = Reason.scaledDown
         if wanted == 0 { return .stop(current + old, replicas.service.removed ? replaced(replicas) : scaledDown) }
         if old.isEmpty {
             if current.count > wanted { return .stop(leastUseful(current, current.count - wanted), scaledDown) }

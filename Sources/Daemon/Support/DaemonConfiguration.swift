@@ -11,6 +11,8 @@ public struct DaemonConfiguration: Hashable, Sendable {
     /// State, logs, volumes and the private containerd live below it.
     public var dataDirectory: String
     public var socketPath: String
+    /// Where Docker's API is served; nil for no such socket.
+    public var dockerSocketPath: String?
     /// Where the API is served over TLS, beside the address that a node of a cluster has told the others.
     public var listen: ListenAddress?
     /// The address at which other nodes reach this one. Nil keeps the address that the node has.
@@ -114,6 +116,12 @@ extension DaemonConfiguration {
                 "socket path `\(socketPath)` is too long: \(socketPath.utf8.count) bytes, and the limit for a Unix "
                     + "socket is 107",
                 hint: "use a shorter path for --socket")
+        }
+        if let path = dockerSocketPath, path == socketPath || path.utf8.count > 107 {
+            throw DaemonError(
+                "cannot use `\(path)` for --docker-socket: "
+                    + (path == socketPath ? "it is also the --socket" : "the limit for a Unix socket is 107 bytes"),
+                hint: "use a path such as /run/hivemind/docker.sock")
         }
         guard listen == nil || peersFile == nil else {
             throw DaemonError(

@@ -5,6 +5,8 @@ public struct TaskUsage: Hashable, Codable, Sendable {
     public var task: TaskID
     /// 100 is one core, over the time that was measured.
     public var cpuPercent: Double
+    /// CPU time since its container started; nil from an older node.
+    public var cpuMicroseconds: Int64?
     /// Without the page cache that can be given back at any time.
     public var memoryBytes: Int64
     /// The container's limit, or the machine's memory where that is less.

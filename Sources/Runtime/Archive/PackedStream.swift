@@ -14,6 +14,15 @@ extension TarReader {
         }
     }
 
+    /// The same from the start of a file.
+    public static func read(to path: String, of root: Int32, _ options: Options, file: Int32) throws(ArchiveError) {
+        var magic: [UInt8] = [0, 0]
+        _ = pread(file, &magic, magic.count, 0)
+        try unpacking(file, format(magic)) { (input) throws(ArchiveError) in
+            try read(to: path, of: root, options, from: input)
+        }
+    }
+
     /// Reads a file from where it stands to its end and makes nothing; it may be packed, too.
     /// - Parameters:
     ///   - names: of files or directories, to be looked for.

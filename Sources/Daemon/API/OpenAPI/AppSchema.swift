@@ -39,6 +39,7 @@ package enum AppSchema {
         case releaseCommand = "release_command"
         case probe, grpc, header, discovery, ordinals
         case servicePort = "service_port"
+        case dockerSocket = "docker_socket"
         case pod
         case podContainer = "pod_container"
     }
@@ -218,6 +219,11 @@ package enum AppSchema {
                     "container_port", .number(port), "The container port that connections are forwarded to.",
                     isRequired: true),
                 Field("protocol", words(PortProtocol.self), "Transport protocol. Default: tcp."),
+            ]
+        case .dockerSocket:
+            [
+                Field("target", .text(pattern: path, most: 4000), "Path in the container.", isRequired: true),
+                Field("access", words(DockerSocket.Access.self), "Access to the namespace.", isRequired: true),
             ]
         case .ordinals:
             [
@@ -424,6 +430,7 @@ package enum AppSchema {
         Field("unconfined", .list(words(Confinement.self), most: 3), "Security restrictions to turn off."),
         Field("post_start", .list(.text()), "A command that runs in the container after each start."),
         Field("pre_stop", .list(.text()), "A command that runs in the container before the stop signal."),
+        Field("docker_socket", .object(.dockerSocket), "A socket with Docker's API, limited to the namespace."),
         Field("ordinals", .object(.ordinals), "Numbered host names for the replicas."),
         Field("domain_name", .text(most: 200), "Domain that is appended to the host name in /etc/hosts."),
         Field(

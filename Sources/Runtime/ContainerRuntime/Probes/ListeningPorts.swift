@@ -116,7 +116,10 @@ extension Readiness {
                 Listening(published.sorted { ($0.number, $0.protocol.rawValue) < ($1.number, $1.protocol.rawValue) }))
         }
         let exposed = image.exposedPorts.compactMap(Listening.Port.init)
-        guard !exposed.isEmpty else { return .running }
+        guard !exposed.isEmpty else {
+            let routed: [Listening.Port] = service.routedPorts.map { Listening.Port($0) }
+            return routed.isEmpty ? .running : .listening(Listening(routed, patienceMilliseconds: 60_000))
+        }
         // Another command of the same image, a worker's or a shell, need not listen at all.
         let isOwn = service.command == nil && service.entrypoint == nil
         return .listening(Listening(exposed, patienceMilliseconds: isOwn ? 60_000 : 3_000))
