@@ -61,8 +61,8 @@ package enum Privilege: String, Sendable, CaseIterable {
         let options: ContainerOptions = container.options ?? ContainerOptions()
         let isPrivileged: Bool = options.privileged == true
         switch self {
-        case .privileged: return isPrivileged
-        case .capabilities: return isPrivileged || !container.capabilitiesAdd.isEmpty
+        case .privileged: return isPrivileged || options.hasPrivilegedHook
+        case .capabilities: return isPrivileged || options.hasPrivilegedHook || !container.capabilitiesAdd.isEmpty
         case .devices: return isPrivileged || options.devices?.isEmpty == false
         case .unconfined: return isPrivileged || options.unconfined?.isEmpty == false
         case .hostNetwork: return options.network == ContainerNetworkMode.host

@@ -50,6 +50,11 @@ import Testing
         spec.options?.postStart = ["a"]
         spec.options?.preStop = ["b"]
         spec.options?.dockerSocket = DockerSocket()
+        var hook = LifecycleHook(command: ["a"])
+        (hook.user, hook.workingDirectory, hook.environment, hook.privileged) = ("1", "/", ["A": "b"], true)
+        spec.options?.postStartHooks = [hook]
+        spec.options?.preStopHooks = [hook]
+        spec.automation = try? JSON.decode(ServiceAutomation.self, from: Data(automation.utf8))
         spec.discovery = ServiceDiscovery(
             headless: ["a"], unready: ["b"], ports: [.init(name: "dns", port: 53, containerPort: 5353, protocol: .udp)])
         spec.dependsOn = [ServiceDependency(service: "db", condition: .healthy, restart: true)]
@@ -71,6 +76,17 @@ import Testing
         spec.add(other, as: .initial)
         return spec
     }
+
+    private static let automation = """
+        {"schedules": [{"name": "a", "schedule": "@daily", "zone": "UTC", "overlap": "wait", "retries": 1,
+            "window_milliseconds": 1000, "retry_pause_milliseconds": 1, "deadline_milliseconds": 1000, "user": "1",
+            "command": ["a"], "entrypoint": ["b"], "working_directory": "/", "environment": {"A": "b"}}],
+         "backups": [{"mount": "/d", "rule": {"schedule": "@daily", "zone": "UTC", "directory": "/b", "creates": true,
+            "bucket": {"credentials": "a", "endpoint": "b", "region": "c"}, "before": "a", "after": "b"}}],
+         "standbys": [{"mount": "/d", "every_seconds": 60, "failover": "auto", "node": "a"}],
+         "autoscale": {"min": 0, "max": 2, "cpu_percent": 1, "memory_percent": 1, "requests_per_second": 1,
+            "command": ["a"], "per_replica": 1, "command_service": "a", "idle_milliseconds": 60000}}
+        """
 
     private static let probes: [HealthCheck.Probe] = [
         .http(path: "/", port: 80), .command(["a"]), .tcp(port: 1), .disabled, .grpc(port: 1, service: "a"),

@@ -9,12 +9,27 @@ extension Authorization {
     /// Checks a spec that the caller wants to deploy.
     package static func judge(_ caller: Caller, _ spec: AppSpec) throws(Problem) {
         try judge(caller, privilegesOf: spec.services)
+        for automation in spec.services.compactMap(\.automation) { try judge(caller, declaring: automation) }
         guard let own = caller.namespace else { return }
         for service in spec.services.flatMap(\.containers) {
             guard let action = excess(of: service) else { continue }
             throw Problem(
                 .forbidden, "\(caller) is limited to namespace `\(own)` and may not \(action)",
                 hint: "lower the limit, or ask an operator who is not limited to a namespace to deploy it")
+        }
+    }
+
+    /// The leader creates declared objects without a caller, so the deploy needs the permissions of their own routes.
+    private static func judge(_ caller: Caller, declaring automation: ServiceAutomation) throws(Problem) {
+        if automation.autoscale?.command != nil { try require(.exec, of: caller, to: "declare an autoscaling command") }
+        if automation.backups != nil || automation.standbys != nil {
+            try require(.secret, of: caller, to: "declare backups or standbys of volumes")
+        }
+        for rule in (automation.backups ?? []).map(\.rule) {
+            if rule.before != nil || rule.after != nil {
+                try require(.exec, of: caller, to: "declare a command that runs before or after a backup")
+            }
+            try judge(caller, backupsIn: rule.directory, rule.bucket)
         }
     }
 
@@ -86,6 +101,7 @@ extension Authorization {
         if let lifted = options?.unconfined?.first { return "run with \(lifted.option)" }
         if options?.hostProcesses == true { return "use the host PID namespace" }
         if options?.privileged == true { return "run a privileged container" }
+        if options?.hasPrivilegedHook == true { return "run a privileged hook" }
         if let device = options?.devices?.first?.source {
             return "use the device \(Validation.shown(device))"
         }

@@ -237,7 +237,8 @@ package final class Agent: Service {
 
     private func slots(for request: StartRequest) -> Slots {
         if request.service.mounts.contains(where: { $0.export != nil }) { return exportSlots }
-        guard request.service.options?.postStart != nil else { return slots }
+        let options: ContainerOptions? = request.service.options
+        guard options?.postStart != nil || options?.postStartHooks != nil else { return slots }
         return hookSlots.withLock { all in
             let own = all[request.app.namespace] ?? Slots(4)
             all[request.app.namespace] = own

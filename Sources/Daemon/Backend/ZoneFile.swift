@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import DaemonSupport
 internal import FoundationEssentials
-internal import Model
+package import Model
 
 /// The zone database of this machine.
-enum ZoneFile {
+package enum ZoneFile {
     private static let directory = "/usr/share/zoneinfo"
+
+    /// - Parameter name: nil for UTC.
+    package static func rule(named name: String?) throws(Problem) -> ZoneRule { try rule(of: name ?? "UTC") }
 
     /// What holds in a place from now on.
     /// - Throws: `badRequest` for a place that is not known here.

@@ -8,7 +8,9 @@ internal import Store
 extension ComplianceFacts {
     func checkPrivileges(_ report: inout ReportBuilder) {
         report.check("privileges.privileged", "No container is privileged", workloads) { (item: Workload) in
-            guard item.spec.options?.privileged == true else { return [] }
+            guard item.spec.options?.privileged == true || item.spec.options?.hasPrivilegedHook == true else {
+                return []
+            }
             let evidence: String = "it is privileged, so it has all capabilities and devices of its node"
             return [item.finding(.critical, evidence, "without --privileged", ["--reset", "privileged"])]
         }

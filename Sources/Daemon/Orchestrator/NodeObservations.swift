@@ -85,7 +85,10 @@ extension NodeReconciler {
         local.isUp(
             started, since: clock,
             Health(started.readiness, startedAt: started.startedAt, isKnownReady: started.isListening, now: now))
-        if let exit = local.earlyExit {
+        if started.hookFailure != nil {
+            local.earlyExit = nil
+            ended(&local, started, ExitStatus(code: 137, outOfMemory: false, at: now), now: now)
+        } else if let exit = local.earlyExit {
             local.earlyExit = nil
             // A container half made when the daemon was killed is removed and made again under the same name.
             if let pid = exit.pid, pid != started.pid { return }
@@ -222,6 +225,7 @@ extension NodeReconciler {
     /// A container ended by itself.
     private static func ended(_ local: inout Local, _ started: StartedContainer, _ exit: ExitStatus, now: Timestamp) {
         let replaced = local.replacing
+        let cause: Reason = started.hookFailure ?? exit.reason
         local.replacing = nil
         local.health = nil
         local.status.ready = false
@@ -229,13 +233,13 @@ extension NodeReconciler {
         local.status.pid = nil
         if local.row.goal == .stop { return clean(&local, final: .stopped) }
         if exit.code != 0 || replaced != nil {
-            local.incident = TaskIncident(at: exit.at, exitCode: exit.code, reason: replaced ?? exit.reason)
+            local.incident = TaskIncident(at: exit.at, exitCode: exit.code, reason: replaced ?? cause)
         }
         let ran = exit.at - started.startedAt
         // A container that was ended to be replaced is replaced, whatever its exit code.
         guard replaced != nil || local.row.spec.restart.restarts(afterExitCode: exit.code)
         else {
-            local.status.reason = exit.reason
+            local.status.reason = cause
             local.exitedAt = exit.at
             return clean(&local, final: exit.code == 0 ? .stopped : .failed)
         }
@@ -245,7 +249,7 @@ extension NodeReconciler {
         local.attempt += 1
         local.status.restarts += 1
         local.phase = .waiting(until: now + delay)
-        var reason = replaced ?? exit.reason
+        var reason = replaced ?? cause
         reason.message +=
             delay == 0 ? "; restarted immediately" : "; restart \(local.status.restarts) in \(seconds(delay)) s"
         local.status.reason = reason

@@ -27,13 +27,29 @@ enum ContainerLabel {
     static let expand = "hivemind/expand"
     /// The words of the pre-stop command, separated by NUL.
     static let preStop = "hivemind/pre-stop"
+    /// The pre-stop hooks, as JSON.
+    static let preStopHooks = "hivemind/pre-stop-hooks"
 }
 
 extension ContainerdRuntime {
     // MARK: Start
 
-    /// Four calls to containerd: snapshot and record side by side, then the task, then its start.
     public func start(_ container: ContainerSpec) async throws -> StartedContainer {
+        guard let hooks = container.service.options?.postStartHooks else { return try await startProcess(container) }
+        var started: StartedContainer
+        if files.nextHook(of: container.id) != nil, let pid = try await runningPID(of: container.id) {
+            started = StartedContainer(pid: pid, startedAt: Self.now(), readiness: files.readiness(of: container.id))
+        } else {
+            started = try await startProcess(container)
+        }
+        started.hookFailure = try await explaining("run the post_start hooks of container `\(container.id)`") {
+            try await runPostStartHooks(hooks, of: container)
+        }
+        return started
+    }
+
+    /// Four calls to containerd: snapshot and record side by side, then the task, then its start.
+    private func startProcess(_ container: ContainerSpec) async throws -> StartedContainer {
         // A shim that was killed leaves them, and containerd then refuses the name.
         if remains.exist(container.id.raw), try await running(container.id) == nil { try await remove(container.id) }
         do {
@@ -99,6 +115,7 @@ extension ContainerdRuntime {
             }
             let pid = try await uninterrupted { [client, create] in try await client.unary.tasks.create(create).pid }
             nfs.hold(exports, for: container.id)
+            if container.service.options?.postStartHooks != nil { try files.setNextHook(0, of: container.id) }
             var start = Containerd_Services_Tasks_V1_StartRequest()
             start.containerID = container.id.raw
             // Whoever gives up now has to hear that it began: what is to run once would run again elsewhere.
@@ -481,7 +498,8 @@ extension ContainerdRuntime {
                 && (hub.wasOutOfMemory(id) || groups.wasOutOfMemory(id))
             return .exited(ExitStatus(code: code, outOfMemory: killed, at: Timestamp(protobuf: process.exitedAt)))
         // A shim that did not answer in time has no state: what was alive is taken to be alive.
-        default: return .running(pid: Int32(bitPattern: process.pid))
+        // A start with unfinished hooks is not complete: the next daemon calls `start` again, which resumes them.
+        default: return files.nextHook(of: id) == nil ? .running(pid: Int32(bitPattern: process.pid)) : .created
         }
     }
 

@@ -37,6 +37,8 @@ package enum AppSchema {
         case service, mount, port, resources, placement, health, http, tcp, file, options, ulimit, host, device,
             dependency, rules, reservation
         case releaseCommand = "release_command"
+        case hook, automation, schedule, backup, bucket, standby, autoscale
+        case backupRule = "backup_rule"
         case probe, grpc, header, discovery, ordinals
         case servicePort = "service_port"
         case dockerSocket = "docker_socket"
@@ -253,6 +255,14 @@ package enum AppSchema {
                 Field("container", .text(most: 63), "Pod container that gets the file. Default: the main container."),
             ]
         case .options: options
+        case .hook: AutomationSchema.hook
+        case .automation: AutomationSchema.automation
+        case .schedule: AutomationSchema.schedule
+        case .backup: AutomationSchema.backup
+        case .backupRule: AutomationSchema.backupRule
+        case .bucket: AutomationSchema.bucket
+        case .standby: AutomationSchema.standby
+        case .autoscale: AutomationSchema.autoscale
         case .ulimit:
             [
                 Field("soft", .number(-1...Int64.max), "Soft limit, or -1 for no limit.", isRequired: true),
@@ -396,6 +406,7 @@ package enum AppSchema {
         Field(
             "before_release", .object(.releaseCommand),
             "Command that runs once before a release replaces the service's tasks."),
+        Field("automation", .object(.automation), "Declared schedules, backups, standbys and autoscaling."),
         Field("read_only_root", .flag, "Mount the root file system read-only. Mounts stay writable."),
         Field("capabilities_add", .list(.text()), "Linux capabilities to add, such as NET_ADMIN."),
         Field("capabilities_drop", .list(.text()), "Linux capabilities to drop, or ALL."),
@@ -431,6 +442,8 @@ package enum AppSchema {
         Field("post_start", .list(.text()), "A command that runs in the container after each start."),
         Field("pre_stop", .list(.text()), "A command that runs in the container before the stop signal."),
         Field("docker_socket", .object(.dockerSocket), "A socket with Docker's API, limited to the namespace."),
+        Field("post_start_hooks", .list(.object(.hook), most: LifecycleHook.countMax), "Compose's post_start."),
+        Field("pre_stop_hooks", .list(.object(.hook), most: LifecycleHook.countMax), "Compose's pre_stop."),
         Field("ordinals", .object(.ordinals), "Numbered host names for the replicas."),
         Field("domain_name", .text(most: 200), "Domain that is appended to the host name in /etc/hosts."),
         Field(

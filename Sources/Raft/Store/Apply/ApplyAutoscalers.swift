@@ -71,7 +71,9 @@ extension Applier {
         guard !rows.isEmpty else { return }
         let present = try serviceRows(spec.key)
         for index in spec.services.indices {
-            guard let rule = rows.first(where: { $0.service == spec.services[index].name })?.rule,
+            // A declared rule belongs to the release that this one replaces.
+            let manual = rows.first { $0.service == spec.services[index].name && $0.rule.declared != true }?.rule
+            guard let rule = spec.services[index].automation?.autoscale ?? manual,
                 let service = present.first(where: { $0.name == spec.services[index].name && !$0.removed })
             else { continue }
             // What is brought in is to be seen running: it wakes what sleeps.

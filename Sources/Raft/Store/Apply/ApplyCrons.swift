@@ -66,6 +66,19 @@ extension Applier {
         return .done(.changed)
     }
 
+    /// Declared schedules and their runs are deleted with their app, because they hold its volumes and secrets.
+    func forgetDeclaredCrons(of app: ObjectKey) throws {
+        guard try StateMachine.level(db) >= .level6, try jobRow(app) == nil else { return }
+        let view: StateView = StateView(db: db)
+        for cron in try view.declaredCrons(namespace: app.namespace) where cron.spec.declaringService?.app == app.name {
+            _ = try deleteCron(CronChange(cron: cron.key))
+        }
+        for job in try view.declaredJobs(of: app) {
+            _ = try endJob(EndJob(job: job.key, state: .cancelled, reason: Reason(.stopped, "its app was deleted")))
+            _ = try removeJob(JobChange(job: job.key))
+        }
+    }
+
     /// Its jobs that are not over, the newest first.
     private func openRuns(of key: ObjectKey) throws -> [Row] {
         try db.rows(

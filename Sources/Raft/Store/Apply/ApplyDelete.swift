@@ -16,6 +16,7 @@ extension Applier {
         note(.app, change.app, .updated)
         try forgetRoutes(of: change.app)
         try forgetAutoscalers(of: change.app)
+        try forgetDeclaredCrons(of: change.app)
         try forgetSizes(of: change.app)
         try forgetGuide(of: change.app)
         if let rollout = try currentRollout(change.app), rollout.state == .running {

@@ -61,8 +61,16 @@ struct OCISpec {
                 ContainerLabel.stopTimeout: "\(service.stopTimeoutMilliseconds)",
                 ContainerLabel.expand: service.options?.expand?.joined(separator: "\n"),
                 ContainerLabel.preStop: service.options?.preStop?.joined(separator: "\0"),
+                ContainerLabel.preStopHooks: try preStopHooks(),
             ].compactMapValues { $0 }
         )
+    }
+
+    private func preStopHooks() throws(RuntimeError) -> String? {
+        guard let hooks = container.service.options?.preStopHooks else { return nil }
+        do { return String(decoding: try JSON.encodeExact(hooks), as: UTF8.self) } catch {
+            throw RuntimeError(.internal, "cannot encode the pre_stop hooks: \(error)")
+        }
     }
 
     static func cgroupPath(node: String, container: ContainerID) -> String { "/hivemind/\(node)/\(container.raw)" }

@@ -70,10 +70,27 @@ struct TaskFiles: Sendable {
         return found
     }
 
+    private static let nextHookName: String = "next-hook"
+
+    /// The index of the first post-start hook that has not finished; nil if all have.
+    func nextHook(of id: ContainerID) -> Int? {
+        let path: String = "\(directory(id))/\(Self.nextHookName)"
+        guard access(path, F_OK) == 0, let data = FileManager.default.contents(atPath: path) else { return nil }
+        return Int(String(decoding: data, as: UTF8.self)) ?? 0
+    }
+
+    func setNextHook(_ index: Int?, of id: ContainerID) throws(RuntimeError) {
+        let path: String = "\(directory(id))/\(Self.nextHookName)"
+        if let index { return try Self.write("\(index)", to: path) }
+        if unlink(path) != 0, errno != ENOENT { throw Self.failure("remove", path) }
+    }
+
     /// No error when there is nothing.
     func remove(_ id: ContainerID) throws(RuntimeError) {
         let directory = directory(id)
-        for name in Self.names + [Self.readiness, Self.logSizeName] { unlink("\(directory)/\(name)") }
+        for name in Self.names + [Self.readiness, Self.logSizeName, Self.nextHookName] {
+            unlink("\(directory)/\(name)")
+        }
         // Pipes; of checks and programs only those that a crash interrupted.
         for name in (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
         where name.hasPrefix("check-") || name.hasPrefix("exec-") || name.hasPrefix("console.")

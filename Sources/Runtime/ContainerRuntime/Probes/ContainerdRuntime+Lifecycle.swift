@@ -8,7 +8,7 @@ internal import SwiftProtobuf
 
 /// The commands that run in a container after its start and before its stop signal.
 extension ContainerdRuntime {
-    private static let postStartMilliseconds: Int64 = 300_000
+    static let postStartMilliseconds: Int64 = 300_000
     /// As in Kubernetes, a container still gets this long after a pre-stop command that used up its time.
     private static let signalMilliseconds = 2000
 
@@ -34,9 +34,12 @@ extension ContainerdRuntime {
         request.id = id.raw
         // The signal that follows reports a container that is missing or a containerd that is away.
         guard limit > 0, let record = try? await client.unary.containers.get(request).container,
-            let text = (try? JSONDecoder().decode(Annotated.self, from: record.spec.value))?.annotations?[
-                ContainerLabel.preStop]
+            let annotations = (try? JSONDecoder().decode(Annotated.self, from: record.spec.value))?.annotations
         else { return limit }
+        if let hooks = annotations[ContainerLabel.preStopHooks] {
+            await runPreStopHooks(hooks, of: id, within: .milliseconds(limit))
+        }
+        guard let text = annotations[ContainerLabel.preStop] else { return limit }
         let words = text.utf8.split(separator: 0, omittingEmptySubsequences: false).map {
             String(decoding: $0, as: UTF8.self)
         }

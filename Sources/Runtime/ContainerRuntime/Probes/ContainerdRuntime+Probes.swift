@@ -92,7 +92,6 @@ extension ContainerdRuntime {
 
     /// Runs a command in the container as its own process runs.
     func run(_ words: [String], in container: ContainerID, timeoutMilliseconds: Int64) async throws -> ProbeResult {
-        let limit = Duration.milliseconds(timeoutMilliseconds)
         var get = Containerd_Services_Containers_V1_GetContainerRequest()
         get.id = container.raw
         let record = try await client.unary.containers.get(get).container
@@ -101,8 +100,18 @@ extension ContainerdRuntime {
         let names = (document.annotations?[ContainerLabel.expand] ?? "").split(separator: "\n").map(String.init)
         process.args = words.map(VariableReferences(names, environment: process.env).expand)
         process.terminal = false
+        return try await run(process, in: container, timeoutMilliseconds: timeoutMilliseconds)
+    }
 
-        let name = "check-\(UInt32.random(in: 0 ... .max))"
+    /// - Parameter key: names a process that outlives this call if it is cancelled. The next call with the same key
+    ///   waits for that process instead of starting another.
+    func run(
+        _ process: OCIDocument.Process, in container: ContainerID, timeoutMilliseconds: Int64, key: String? = nil,
+        noun: String = "check"
+    ) async throws -> ProbeResult {
+        let limit = Duration.milliseconds(timeoutMilliseconds)
+        let name = "check-\(key ?? String(UInt32.random(in: 0 ... .max)))"
+        let earlier: Containerd_V1_Types_Process? = key == nil ? nil : try await status(of: container, exec: name)
         let output = try OutputPipe(path: "\(files.directory(container))/\(name)")
         let reader = Task { await output.tail() }
         defer { output.end() }
@@ -113,15 +122,19 @@ extension ContainerdRuntime {
         exec.stderr = output.path
         exec.spec.typeURL = "types.containerd.io/opencontainers/runtime-spec/1/Process"
         exec.spec.value = try JSONEncoder().encode(process)
-        try await uninterrupted { [client, exec] in _ = try await client.unary.tasks.exec(exec) }
-        let code = await Result.of { [self] in try await exitCode(of: name, in: container, within: limit) }
+        if earlier == nil {
+            try await uninterrupted { [client, exec] in _ = try await client.unary.tasks.exec(exec) }
+        }
+        let code = await Result.of { [self] in
+            try await exitCode(of: name, in: container, within: limit, earlier: earlier, isResumable: key != nil)
+        }
         output.end()
         let said = await reader.value
         switch code {
         case .failure(let error as RPCError) where error.code == .unknown:
             // runc's own words end with what went wrong.
             let why = error.message.split(separator: "process: ").last.map(String.init) ?? error.message
-            return ProbeResult(.failed, "cannot run the check: \(why)")
+            return ProbeResult(.failed, "cannot run the \(noun): \(why)")
         case .failure(let error): throw error
         case .success(0): return ProbeResult(.passed, said)
         case .success(nil):
@@ -136,8 +149,11 @@ extension ContainerdRuntime {
         var annotations: [String: String]?
     }
 
-    /// - Returns: nil when it did not end in time; nothing of it is left in any case.
-    private func exitCode(of exec: String, in container: ContainerID, within limit: Duration) async throws -> Int? {
+    /// - Returns: nil when it did not end in time; nothing of it is left unless it is to be resumed.
+    private func exitCode(
+        of exec: String, in container: ContainerID, within limit: Duration, earlier: Containerd_V1_Types_Process?,
+        isResumable: Bool
+    ) async throws -> Int? {
         var start = Containerd_Services_Tasks_V1_StartRequest()
         start.containerID = container.raw
         start.execID = exec
@@ -147,7 +163,8 @@ extension ContainerdRuntime {
         do {
             pid = try await execGate.admit(container) {
                 try await uninterrupted { [client, start] in
-                    pid_t(bitPattern: try await client.unary.tasks.start(start).pid)
+                    if let earlier, earlier.status != .created { return pid_t(bitPattern: earlier.pid) }
+                    return pid_t(bitPattern: try await client.unary.tasks.start(start).pid)
                 }
             }
             var wait = Containerd_Services_Tasks_V1_WaitRequest()
@@ -160,6 +177,7 @@ extension ContainerdRuntime {
         } catch {
             failure = error
         }
+        if isResumable { try Task.checkCancellation() }
         // Also when the caller was cancelled.
         await Task.detached { [self, code, pid] in
             if code == nil {
@@ -196,7 +214,7 @@ private final class OutputPipe: Sendable {
 
     init(path: String) throws(RuntimeError) {
         self.path = path
-        guard mkfifo(path, 0o600) == 0 else { throw TaskFiles.failure("create", path) }
+        guard mkfifo(path, 0o600) == 0 || errno == EEXIST else { throw TaskFiles.failure("create", path) }
         // Open at both ends: nobody waits for the other, and the pipe ends with the last byte that was written by then.
         file = open(path, O_RDWR | O_NONBLOCK | O_CLOEXEC)
         guard file >= 0 else {

@@ -129,16 +129,8 @@ extension ContainerdRuntime {
         process.args = program.command
         process.terminal = terminal != nil
         process.consoleSize = terminal.map { OCIDocument.ConsoleSize(height: $0.rows, width: $0.columns) }
-        if let directory = program.workingDirectory { process.cwd = directory }
-        if let user = program.user {
-            process.user = try ContainerFiles(pid: session.pid).users().resolve(user)
-            // That of the other user, which runc finds out.
-            process.env.removeAll { $0.hasPrefix("HOME=") }
-        }
-        for (name, value) in program.environment.sorted(by: { $0.key < $1.key }) {
-            process.env.removeAll { $0.hasPrefix("\(name)=") }
-            process.env.append("\(name)=\(value)")
-        }
+        try process.override(
+            user: program.user, directory: program.workingDirectory, program.environment, pid: session.pid)
 
         let name = (isLeft ? ExecutedProgram.left : "exec-") + String(UInt64.random(in: 0 ... .max), radix: 36)
         let stem = "\(files.directory(session.container))/\(name)"
@@ -199,6 +191,22 @@ extension ContainerdRuntime {
             reason.message = "`\(command)` did not start: \(RuntimeError.shortened(error.message))"
         }
         return RuntimeError(reason)
+    }
+}
+
+extension OCIDocument.Process {
+    /// - Parameter pid: the container's main process, in whose files the user is looked up.
+    mutating func override(user name: String?, directory: String?, _ variables: [String: String], pid: Int32) throws {
+        if let directory { cwd = directory }
+        if let name {
+            user = try ContainerFiles(pid: pid).users().resolve(name)
+            // runc then sets the home directory of the new user.
+            env.removeAll { $0.hasPrefix("HOME=") }
+        }
+        for (key, value) in variables.sorted(by: { $0.key < $1.key }) {
+            env.removeAll { $0.hasPrefix("\(key)=") }
+            env.append("\(key)=\(value)")
+        }
     }
 }
 

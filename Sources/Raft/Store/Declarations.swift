@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import GRDB
+public import Model
+
+// Queries for `ServiceAutomation`. They search the JSON text, so that apps without declarations are not decoded.
+extension StateView {
+    /// The services with declarations in the last successful release of each app, oldest app first.
+    public func declaringServices(namespace: String? = nil) throws -> [(app: ObjectKey, service: ServiceSpec)] {
+        let rows: [Row] = try db.rows(
+            """
+            SELECT a.namespace, a.name, e.services FROM apps a CROSS JOIN releases e
+            WHERE a.deleting = 0 AND a.namespace = coalesce(?, a.namespace)
+                AND e.namespace = a.namespace AND e.app = a.name AND instr(e.services, '"automation":{') > 0
+                AND e.release = (
+                    SELECT max(r.release) FROM rollouts r
+                    WHERE r.namespace = a.namespace AND r.app = a.name AND r.state IN ('succeeded', 'rolled_back'))
+            ORDER BY a.created_at, a.namespace, a.name
+            """, [namespace])
+        var found: [(app: ObjectKey, service: ServiceSpec)] = []
+        for row in rows {
+            for service in try ReleaseService.all(row.text("services")) where service.spec.automation != nil {
+                found.append((ObjectKey(namespace: row.text("namespace"), name: row.text("name")), service.spec))
+            }
+        }
+        return found
+    }
+
+    public func declaredCrons(namespace: String? = nil) throws -> [CronRow] {
+        try declaredRows(in: "crons", by: "name", namespace).map(CronRow.init)
+            .filter { $0.spec.declaringService != nil }
+    }
+
+    /// The runs of the schedules that an app declares or declared.
+    public func declaredJobs(of app: ObjectKey) throws -> [JobRow] {
+        let names: [String] = [app.name] + (try formerNames(of: app))
+        return try declaredRows(in: "jobs", by: "id", app.namespace).map(JobRow.init)
+            .filter { $0.cron != nil && names.contains($0.spec.declaringService?.app ?? "") }
+    }
+
+    private func declaredRows(in table: String, by key: String, _ namespace: String?) throws -> [Row] {
+        guard try StateMachine.level(db) >= .level6 else { return [] }
+        return try db.rows(
+            """
+            SELECT * FROM \(table) WHERE namespace = coalesce(?, namespace) AND instr(spec, ?) > 0
+            ORDER BY namespace, \(key)
+            """, [namespace, "\"\(DeclaredSchedule.label)\":"])
+    }
+}
