@@ -21,6 +21,7 @@ final class Table: Sendable {
     /// Further names of services, asked for without the zone: behind each stands its app, or the namespace alone.
     private let aliases: ByName<ServiceAddresses>
     private let clients: [UInt32: Client]
+    private let networkNames: NetworkNames
     private let hasExternals: Bool
     /// Namespaces that other namespaces reach only by names in the zone. Otherwise the tenant of `shop` could answer for every
     /// public domain below `.shop`.
@@ -59,9 +60,10 @@ final class Table: Sendable {
         twins = table.twins
         ranges = table.ranges
         services = table.services
+        networkNames = NetworkNames(table)
         var nodes = ByName<Node>()
         var aliases = ByName<ServiceAddresses>()
-        for service in table.services {
+        for service in table.services where service.standalone?.contains(where: \.isOpen) ?? true {
             guard let label = Self.label(service.service), let app = Self.label(service.app.name),
                 let namespace = Self.label(service.app.namespace)
             else { continue }
@@ -141,6 +143,9 @@ final class Table: Sendable {
             }
         }
         guard let client, let asker = clients[client], !name.isEmpty else { return .foreign }
+        if let found = networkNames.find(name, client: client, isFallback: false) {
+            return .service(found, tasks: false)
+        }
         if let rest = Self.afterTasks(name, end: name.count),
             let found = bare(name[rest...], asker, &key)
         {
@@ -148,6 +153,9 @@ final class Table: Sendable {
         }
         if let found = bare(name[...], asker, &key) { return .service(found, tasks: false) }
         if hasExternals, let found = external(name[...], asker, &key) { return .external(found) }
+        if let found = networkNames.find(name, client: client, isFallback: true) {
+            return .service(found, tasks: false)
+        }
         guard let short = Self.clusterLocal(name) else { return .foreign }
         if let found = alias(short, [], &key) { return .service(found, tasks: false) }
         switch node(short, [], &key) {

@@ -118,7 +118,7 @@ final class Machine {
         case .discard(let ids):
             for id in ids { containers[id] = nil }
             return []
-        case .clean(let task, let ids):
+        case .clean(let task, let ids), .release(let task, let ids):
             for id in ids { containers[id] = nil }
             attached.remove(task)
             return [(after(5...60), .cleaned(task))]

@@ -286,7 +286,7 @@ final class SimulatedNode {
             report(.paused(id, isPaused), after: 1...20)
         case .probe(_, let request): report(.probed(request.container, ProbeResult(.passed)), after: 1...20)
         case .discard(let ids): for id in ids { containers[id] = nil }
-        case .clean(let task, let ids):
+        case .clean(let task, let ids), .release(let task, let ids):
             for id in ids { containers[id] = nil }
             attached.remove(task)
             report(.cleaned(task), after: 5...60)

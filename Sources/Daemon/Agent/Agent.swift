@@ -164,6 +164,14 @@ package final class Agent: Service {
                 try await detached
                 self.report(.cleaned(task))
             }
+        case .release(let task, let containers):
+            files.forget(task)
+            await attempt("release", task: task, failed: { .cleanFailed(task, $0) }) {
+                async let detached: Void = self.detach(task)
+                for container in containers { try await self.effects.runtime.remove(container) }
+                try await detached
+                self.report(.cleaned(task))
+            }
         case .forgetLogs(let task):
             await attempt("remove logs", task: task, failed: { _ in nil }) {
                 try await self.effects.runtime.removeLogs(task: task)

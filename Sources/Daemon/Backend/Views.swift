@@ -188,7 +188,8 @@ enum Views {
             id: row.id, app: row.app.name, namespace: row.app.namespace, service: row.service, node: node,
             state: silence != nil
                 ? "unknown" : isDown ? "restarting" : pauseState(of: row) ?? row.status.state.rawValue,
-            ready: row.status.ready && silence == nil, address: row.spec.isInCluster ? row.address : nil,
+            ready: row.status.ready && silence == nil,
+            address: row.spec.isInCluster && row.address.value != 0 ? row.address : nil,
             containerId: row.status.container,
             pid: row.status.pid, restarts: row.status.restarts, exitCode: row.status.exitCode,
             reason: silence ?? row.status.reason, image: row.image, release: row.release,

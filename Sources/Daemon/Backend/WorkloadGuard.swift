@@ -123,6 +123,9 @@ struct Workloads: Sendable {
         switch change {
         case .putApp(let body):
             try judge(changing: body.spec.key)
+            if let host = deployed.first(where: { $0.standalone != nil })?.options?.networkOf {
+                try judge("share the network of task `\(host)`") { $0.spec.standalone?.task.raw == host }
+            }
             for file in body.files ?? [] { try judge(writing: file.kind, file.name) }
         case .rollBackApp(let body):
             try judge(changing: body.app)

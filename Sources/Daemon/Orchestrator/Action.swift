@@ -19,6 +19,8 @@ public enum Action: Hashable, Sendable {
     case discard([ContainerID])
     /// Removes everything a task has on this node but its logs. The containers may be those of its members.
     case clean(TaskID, [ContainerID])
+    /// Like `clean`, but keeps the file system for the next run of a standalone container.
+    case release(TaskID, [ContainerID])
     case forgetLogs(TaskID)
     case deleteVolume(ObjectKey)
     /// Lists what is on the node. `token` comes back with the answer.

@@ -255,7 +255,7 @@ extension TaskRow {
     /// Tasks that share a network stay or leave together, so that none is left without it: they stay where all of them run once.
     /// - Parameter services: those of its app.
     public func staysToItsEnd(among services: [ServiceRow]) -> Bool {
-        if isOver { return true }
+        if isOver || spec.standalone != nil { return true }
         guard goal == .run, spec.runsOnce else { return false }
         let host = spec.options?.networkOf ?? service
         return services.allSatisfy { other in

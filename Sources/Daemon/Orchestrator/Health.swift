@@ -47,6 +47,7 @@ struct Health: Hashable, Sendable {
     private var due: Timestamp?
     /// Takes over for a check with separate probes; `due` is nil then.
     private var schedule: ProbeSchedule?
+    private var isAdvisory: Bool = false
 
     /// - Parameter isKnownReady: it was ready when somebody looked last.
     init(_ readiness: Readiness, startedAt: Timestamp, isKnownReady: Bool, now: Timestamp) {
@@ -69,6 +70,35 @@ struct Health: Hashable, Sendable {
             (isReady, due) = (schedule?.isReady ?? isKnownReady, schedule == nil ? now : nil)
         }
         hasAnswered = isReady
+    }
+
+    /// Follows Docker's rules from now on: the check sets a status, and never replaces the container.
+    mutating func makeAdvisory() {
+        guard case .healthy(let check) = readiness else { return }
+        isAdvisory = true
+        due = startedAt + advisoryPause(check, now: startedAt)
+    }
+
+    private func isInStartPeriod(_ check: HealthCheck, now: Timestamp) -> Bool {
+        !hasAnswered && now - startedAt < check.startPeriodMilliseconds
+    }
+
+    private func advisoryPause(_ check: HealthCheck, now: Timestamp) -> Int64 {
+        min(check.intervalMilliseconds, isInStartPeriod(check, now: now) ? Self.doubtPauseMilliseconds : Int64.max)
+    }
+
+    private mutating func advise(_ result: ProbeResult, _ check: HealthCheck, now: Timestamp) {
+        if result.outcome == .passed {
+            (isReady, hasAnswered, failures, reason) = (true, true, 0, nil)
+        } else if !isInStartPeriod(check, now: now) {
+            failures += 1
+            if failures == check.retries {
+                let output: String = result.detail.isEmpty ? "" : ": \(result.detail)"
+                (isReady, hasAnswered) = (false, true)
+                reason = Reason(.waiting, "its health check is failing\(output)")
+            }
+        }
+        due = now + advisoryPause(check, now: now)
     }
 
     var state: TaskHealth {
@@ -151,6 +181,7 @@ struct Health: Hashable, Sendable {
         switch readiness {
         case .running: return .same
         case .listening(let listening): look(result, listening, now: now)
+        case .healthy(let check) where isAdvisory: advise(result, check, now: now)
         case .healthy(let check):
             if let reason = judge(result, check, now: now) { return .lost(reason) }
         }

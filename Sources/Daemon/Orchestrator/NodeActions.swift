@@ -17,6 +17,8 @@ extension NodeReconciler {
         }
         guard isAdopted else { return output }
 
+        output.actions += expireLogs(now: now)
+        if let due = expiringLogs.values.min() { wake(due) }
         var pods: [TaskID] = []
         for id in locals.keys.sorted() {
             // A task sorts before its members.
@@ -40,6 +42,7 @@ extension NodeReconciler {
                     task: id, status: local.status, health: local.taskHealth, incident: local.incident)
                 report.reloaded = local.reloaded
                 report.exitedAt = local.exitedAt
+                (report.run, report.exit) = (local.row.spec.standalone?.run, local.lastExit)
                 output.reports.append(report)
             }
             locals[id] = local
@@ -86,7 +89,8 @@ extension NodeReconciler {
                 local.earlyExit = nil
                 let hasFault = local.status.state < .running && local.status.reason != nil
                 local.retryAt = hasFault ? now + Self.arrivingMilliseconds : nil
-                local.status.state = max(local.status.state, .preparing)
+                // A client waits for the start of a standalone container, and each report is a commit.
+                if local.row.spec.standalone == nil { local.status.state = max(local.status.state, .preparing) }
                 local.fileSwap = FileSwap(has: local.row.reload?.index)
                 output.actions.append(.start(local.request))
             }
@@ -111,7 +115,7 @@ extension NodeReconciler {
             if !underWay, local.retryAt.map({ now >= $0 }) ?? true {
                 local.retryAt = nil
                 local.phase = .cleaning(final: final, underWay: true)
-                output.actions.append(.clean(local.row.id, local.leftovers + [local.container]))
+                output.actions.append(local.cleaning)
             }
         }
     }
@@ -140,6 +144,8 @@ extension NodeReconciler {
             local.phase = .draining(started, since: local.row.version)
             // It has to answer what it was asked, and to hear that it is to stop.
             if local.freeze.mayBeFrozen { output.actions.append(.pause(local.row.id, local.container, false)) }
+            // No other replica could take its traffic.
+            if local.row.spec.standalone != nil { return output.actions.append(Self.stop(&local)) }
             local.retryAt = now + Self.drainMillisecondsMax
             advance(&local, now: now, &output)
         } else if local.replacing == nil, let isFrozen = local.freeze.next(wanted: local.row.isPaused, now: now) {
@@ -194,9 +200,10 @@ extension NodeReconciler {
     static func stop(_ local: inout Local) -> Action {
         local.phase = .stopping
         local.retryAt = nil
+        let asked: StandaloneSpec.Stop? = local.row.spec.standalone?.stop
         return .stop(
-            local.row.id, local.container, signal: local.row.spec.stopSignal,
-            timeoutMilliseconds: local.row.spec.stopTimeoutMilliseconds)
+            local.row.id, local.container, signal: asked?.signal ?? local.row.spec.stopSignal,
+            timeoutMilliseconds: asked?.timeoutMilliseconds ?? local.row.spec.stopTimeoutMilliseconds)
     }
 
     /// An ended task keeps nothing on its node but its logs; only then it counts as ended.

@@ -29,7 +29,9 @@ extension NodeReconciler {
         case .inventory(let inventory): return takeInventory(inventory, now: now)
         case .resync: inventoryDue = now
         case .starting(let task, let attempt):
-            edit(task, attempt) { $0.status.state = max($0.status.state, .starting) }
+            edit(task, attempt) {
+                if $0.row.spec.standalone == nil { $0.status.state = max($0.status.state, .starting) }
+            }
         case .started(let task, let attempt, let started):
             edit(task, attempt) { Self.started(&$0, started, since: clock, now: now) }
         case .startFailed(let task, let attempt, let reason):
@@ -103,7 +105,8 @@ extension NodeReconciler {
         local.failures += 1
         if local.row.goal == .stop {
             local.phase = .waiting(until: now)
-        } else if reason.code.isFinal, local.status.state < .running {
+        } else if reason.code.isFinal || local.row.spec.standalone != nil, local.status.state < .running {
+            local.noteFailedStart(reason, now: now)
             local.status.reason = reason
             clean(&local, final: .failed)
         } else {
@@ -119,7 +122,10 @@ extension NodeReconciler {
         case .starting: local.earlyExit = exit
         case .up(let started, _), .draining(let started, _), .finishing(let started):
             ended(&local, started, exit, now: now)
-        case .stopping: local.status.exitCode = exit.code
+        case .stopping: local.noteExit(exit)
+        // The end of the stop may be seen before the exit.
+        case .cleaning where local.row.spec.standalone != nil && local.status.container == local.container:
+            local.noteExit(exit)
         default: break
         }
     }
@@ -229,7 +235,7 @@ extension NodeReconciler {
         local.replacing = nil
         local.health = nil
         local.status.ready = false
-        local.status.exitCode = exit.code
+        local.noteExit(exit)
         local.status.pid = nil
         if local.row.goal == .stop { return clean(&local, final: .stopped) }
         if exit.code != 0 || replaced != nil {
@@ -237,7 +243,7 @@ extension NodeReconciler {
         }
         let ran = exit.at - started.startedAt
         // A container that was ended to be replaced is replaced, whatever its exit code.
-        guard replaced != nil || local.row.spec.restart.restarts(afterExitCode: exit.code)
+        guard replaced != nil || local.row.spec.restart.restarts(afterExitCode: exit.code) && local.hasRestartsLeft
         else {
             local.status.reason = cause
             local.exitedAt = exit.at
@@ -273,7 +279,8 @@ extension NodeReconciler {
         inventoryDue = now + Self.inventoryIntervalMilliseconds
         let byTask = Dictionary(grouping: inventory.containers, by: \.task)
         var actions: [Action] = []
-        if !isAdopted {
+        let isFirst: Bool = !isAdopted
+        if isFirst {
             isAdopted = true
             for id in locals.keys.sorted() { actions += adopt(id, byTask[id] ?? [], now: now) }
             for id in locals.keys.sorted() { adoptPod(id, byTask) }
@@ -298,6 +305,12 @@ extension NodeReconciler {
         // These are not wanted on this node.
         let strays = Set(inventory.attached).union(byTask.keys).subtracting(locals.keys)
         for (task, ids) in Dictionary(grouping: strays, by: \.pod).sorted(by: { $0.key < $1.key }) {
+            if standalones.contains(task) {
+                guard let containers = byTask[task]?.map(\.id) else { continue }
+                // A later inventory may be outdated, and the next run may need the network already.
+                actions.append(isFirst ? .release(task, containers) : .discard(containers))
+                continue
+            }
             // A member that has only files left is named by a container, so that they are removed too.
             let containers = ids.flatMap { id in
                 byTask[id]?.map(\.id) ?? (id == task ? [] : [ContainerID(task: id, attempt: 0)])
@@ -319,12 +332,13 @@ extension NodeReconciler {
         let recorded = local.status.container?.parts?.attempt
         if local.row.goal == .run, local.status.state >= .stopping {
             // It had ended by itself and only its removal was under way: never start it again.
-            local.attempt = sorted.last?.attempt ?? recorded ?? 0
+            local.attempt = sorted.last?.attempt ?? recorded ?? local.firstAttempt
             local.leftovers = sorted.dropLast().map(\.id)
             Self.clean(&local, final: local.status.exitCode == 0 ? .stopped : .failed)
             return []
         }
-        guard let newest = sorted.last else {
+        guard let newest = sorted.last, newest.attempt >= local.firstAttempt else {
+            local.leftovers = sorted.map(\.id)
             Self.hasNone(&local, after: recorded, now: now)
             return []
         }
@@ -332,7 +346,7 @@ extension NodeReconciler {
         local.host = newest.networkOf.flatMap { id in
             locals[id].map { NetworkHost(task: id, address: $0.row.address) }
         }
-        local.status.restarts = newest.attempt
+        local.status.restarts = newest.attempt - local.firstAttempt
         local.leftovers = sorted.dropLast().map(\.id)
         switch newest.state {
         case .running(let pid):
@@ -358,13 +372,13 @@ extension NodeReconciler {
 
     /// No container: never started, or lost with the machine's containers.
     private static func hasNone(_ local: inout Local, after recorded: Int?, now: Timestamp) {
-        local.attempt = recorded.map { $0 + 1 } ?? 0
+        local.attempt = recorded.map { $0 + 1 } ?? local.firstAttempt
         if let recorded, local.row.goal == .run, !local.row.spec.restart.restarts(afterExitCode: 255) {
             local.attempt = recorded
             local.status.reason = Reason(.killed, "its container disappeared from the container runtime")
             clean(&local, final: .failed)
         } else {
-            local.status.restarts = local.attempt
+            local.status.restarts = local.attempt - local.firstAttempt
             local.status.ready = false
             local.status.pid = nil
             local.phase = .waiting(until: now)

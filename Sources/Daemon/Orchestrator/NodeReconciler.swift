@@ -45,6 +45,8 @@ public struct NodeReconciler: Sendable {
         var incident: TaskIncident?
         /// Of the container after which no other comes.
         var exitedAt: Timestamp?
+        /// Reported for a standalone container.
+        var lastExit: ContainerExit?
         /// Where its container, or the next one, has its network from; nil for one with its own.
         var host: NetworkHost?
         /// Why the container that runs is being ended for another one.
@@ -69,6 +71,7 @@ public struct NodeReconciler: Sendable {
         ) {
             phase = .up(started, since: clock)
             self.health = health
+            if row.spec.standalone != nil { self.health?.makeAdvisory() }
             freeze = Freeze(isFrozen: isPaused)
             status.state = max(status.state, .running)
             status.container = container
@@ -97,6 +100,10 @@ public struct NodeReconciler: Sendable {
     var locals: [TaskID: Local] = [:]
     /// Tasks whose row has ended: their logs are kept.
     var endedRows: Set<TaskID> = []
+    /// Standalone containers, whose file systems are kept as long as they have a row.
+    var standalones: Set<TaskID> = []
+    /// When to delete the logs of removed standalone containers.
+    var expiringLogs: [TaskID: Timestamp] = [:]
     var deletingVolumes: [ObjectKey: VolumeDeletion] = [:]
     /// Tasks that mount one of these do not start: the volume may have been restored elsewhere while this node was away.
     var heldVolumes: Set<ObjectKey> = []
@@ -135,6 +142,10 @@ public struct NodeReconciler: Sendable {
     public mutating func update(_ rows: [TaskID: TaskRow?], now: Timestamp) -> [Action] {
         var actions: [Action] = []
         for (id, row) in rows.sorted(by: { $0.key < $1.key }) {
+            if row == nil, standalones.contains(id) {
+                actions.append(removeStandalone(id, now: now))
+                continue
+            }
             guard let row else {
                 let others = removeMembers(of: id)
                 if let local = locals.removeValue(forKey: id), local.phase != .ended {
@@ -144,12 +155,13 @@ public struct NodeReconciler: Sendable {
                 actions.append(.forgetLogs(id))
                 continue
             }
+            if row.spec.standalone != nil, beginsRun(row, now: now) { continue }
             if row.status.state.isTerminal {
                 endedRows.insert(id)
                 removeMembers(of: id)
                 // The cluster gave it up while this node was cut off: its container must not run until the next inventory.
                 if let local = locals.removeValue(forKey: id), local.phase != .ended, isAdopted {
-                    actions.append(.clean(id, local.leftovers + [local.container]))
+                    actions.append(local.cleaning)
                 }
             } else if var local = locals[id] {
                 if row.goal == .stop, local.row.goal == .run {

@@ -14,6 +14,8 @@ public struct Reachability: Sendable {
         public var service: String
         /// Nil for all callers.
         public var networks: [String]?
+        /// The networks of a standalone container that accepts all callers. It may call their other members.
+        fileprivate var visitedNetworks: [String]?
         public var isConfined: Bool
         /// Sorted.
         public var addresses: [IPv4Address]
@@ -26,6 +28,11 @@ public struct Reachability: Sendable {
             app = run.map { ObjectKey(namespace: row.app.namespace, name: $0.app) } ?? row.app
             service = run?.service ?? row.name
             networks = row.spec.networks
+            if let own = row.spec.standalone {
+                let joined: [String] = own.endpoints.map(\.network)
+                networks = own.isOpen ? nil : joined
+                visitedNetworks = own.isOpen ? joined : nil
+            }
             isConfined = row.spec.confined == true
             self.addresses = addresses
         }
@@ -117,7 +124,7 @@ public struct Reachability: Sendable {
         byNamespace = Dictionary(grouping: members.indices) { members[$0].app.namespace }
         var byNetwork: [ObjectKey: [Int]] = [:]
         for (index, member) in members.enumerated() {
-            for network in member.networks ?? [] {
+            for network in member.networks ?? member.visitedNetworks ?? [] {
                 byNetwork[ObjectKey(namespace: member.app.namespace, name: network), default: []].append(index)
             }
         }
@@ -170,7 +177,7 @@ public struct Reachability: Sendable {
     private func admission(of caller: Member, to callee: Member, _ policies: [NetworkPolicyRow]) -> Passage {
         if caller.app == callee.app, caller.service == callee.service { return .open }
         if let networks = callee.networks {
-            let shares = caller.networks?.contains(where: networks.contains) ?? false
+            let shares = (caller.networks ?? caller.visitedNetworks)?.contains(where: networks.contains) ?? false
             guard shares, caller.app.namespace == callee.app.namespace else { return .refused }
         }
         guard isRestricted(callee, policies) else { return .open }

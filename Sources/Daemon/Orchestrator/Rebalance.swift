@@ -45,7 +45,7 @@ public enum Rebalance {
     /// what runs once is not begun a second time.
     private static func isMovable(_ service: ServiceRow) -> Bool {
         !service.removed && !service.spec.isGlobal && !service.spec.isBoundToNodes
-            && service.spec.resources.reservedDevices == nil && !service.spec.runsOnce
+            && service.spec.resources.reservedDevices == nil && !service.spec.runsOnce && service.spec.standalone == nil
     }
 }
 

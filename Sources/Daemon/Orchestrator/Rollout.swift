@@ -69,6 +69,7 @@ public struct Rollout: Sendable {
 
     private func step(_ judgement: Judgement) -> Step {
         if picture.app.deleting { return deletion() }
+        if picture.services.first?.spec.standalone != nil { return Step() }
         if let job = picture.job { return JobRun.next(picture, job, now: now) }
         if isToBeRemoved { return Step(changes: [.deleteApp(AppChange(app: picture.app.key))]) }
         if picture.isStopped { return standstill() }

@@ -187,6 +187,10 @@ extension NodeReconciler {
     /// Of the newest task of its host that runs here, one without such a guest before others; nil while there is none.
     func networkHost(for row: TaskRow) -> NetworkHost? {
         guard let name = row.spec.options?.networkOf else { return nil }
+        if row.spec.standalone != nil {
+            guard let host = locals[TaskID(name)], host.row.goal == .run, case .up = host.phase else { return nil }
+            return NetworkHost(task: host.row.id, address: host.row.address)
+        }
         var taken: Set<TaskID> = []
         for local in locals.values where local.row.app == row.app && local.row.service == row.service {
             if local.row.goal == .run, local.row.id != row.id, let host = local.host { taken.insert(host.task) }

@@ -6,7 +6,11 @@ public import Store
 public enum Tables {
     /// A task gets traffic while it is wanted and its container is up, unless another release has it.
     static func isEndpoint(_ task: TaskRow) -> Bool {
-        task.goal == .run && task.status.ready && !task.isPaused && !task.isQuiet && task.spec.isInCluster
+        // A standalone container has its names and ports from before its start until its exit, whatever its health.
+        if task.spec.standalone != nil {
+            return task.spec.isInCluster && (task.status.state < .stopping || task.status.pid != nil)
+        }
+        return task.goal == .run && task.status.ready && !task.isPaused && !task.isQuiet && task.spec.isInCluster
     }
 
     /// - Parameter node: whose own ports are part of it.
@@ -116,8 +120,11 @@ public enum Tables {
             name.hosts = hosts(service.spec, name.replicas)
             name.domainName = service.spec.options?.domainName
             name.discovery = service.removed ? nil : service.spec.discovery
+            name.networks = service.spec.networks
+            name.standalone = namedEndpoints(of: service.spec)
+            if name.standalone != nil, ready.isEmpty { continue }
             named.append(name)
-            for former in aliases[service.app] ?? [] {
+            for former in aliases[service.app] ?? [] where name.standalone == nil {
                 named += formerly(former, name, siblings: Set(siblings.map(\.name)))
             }
             if let vip = service.vip {
@@ -136,8 +143,11 @@ public enum Tables {
             .map { task in
                 // What is run by hand beside a service asks as that does.
                 let app = RunOf(task.spec).map { ObjectKey(namespace: task.app.namespace, name: $0.app) }
-                return NameClient(
+                var client: NameClient = NameClient(
                     address: task.address, app: app ?? task.app, servers: NameForwarding.named(by: task.spec))
+                client.networks = task.spec.standalone?.endpoints.map(\.network) ?? task.spec.networks
+                client.links = task.spec.standalone.map { $0.links ?? [:] }
+                return client
             }
             .sorted { $0.address < $1.address }
         return (
@@ -146,6 +156,16 @@ public enum Tables {
                 index: index, services: balanced.sorted { $0.vip < $1.vip },
                 pinned: pinned.sorted { ($0.port, $0.endpoint) < ($1.port, $1.endpoint) })
         )
+    }
+
+    /// The endpoints of a standalone container, with its name and host name among the aliases.
+    private static func namedEndpoints(of spec: ServiceSpec) -> [StandaloneSpec.Endpoint]? {
+        guard let own = spec.standalone else { return nil }
+        return own.endpoints.map { endpoint in
+            var named: StandaloneSpec.Endpoint = endpoint
+            named.aliases += [own.name, spec.hostname ?? own.name]
+            return named
+        }
     }
 
     /// Who has each number among the tasks of one service. Of two, as during an update, the one that serves, then the newer.

@@ -352,8 +352,10 @@ public struct ScaleService: Hashable, Codable, Sendable {
 
 public struct AppChange: Hashable, Codable, Sendable {
     public var app: ObjectKey
-    /// Only a deletion looks at it.
+    /// Only a deletion and a standalone container check it.
     public var condition: Precondition?
+    /// Only for a standalone container, which needs feature level 6.
+    public var stop: StandaloneSpec.Stop?
     public init(app: ObjectKey, condition: Precondition? = nil) {
         self.app = app
         self.condition = condition
@@ -442,6 +444,10 @@ public struct TaskReport: Hashable, Codable, Sendable {
     public var reloaded: UInt64?
     /// When its last process ended by itself, by the clock of its node; kept for jobs, from feature level 5 on.
     public var exitedAt: Timestamp?
+    /// `StandaloneSpec.run` as the node knows it; nil for other tasks.
+    public var run: Int?
+    /// The last exit in that run.
+    public var exit: ContainerExit?
 
     public init(task: TaskID, status: TaskStatus, health: TaskHealth? = nil, incident: TaskIncident? = nil) {
         self.task = task

@@ -89,6 +89,7 @@ extension ContainerdRuntime {
         var readiness = Readiness.of(container.service, image.config)
         // The main container of a pod waits for the published ports, whichever container listens on them.
         if container.task.memberIndex != nil, case .listening = readiness { readiness = .running }
+        if container.service.standalone != nil, case .listening = readiness { readiness = .running }
         try files.write(readiness, of: container.id)
         try TaskFiles.makeDirectories("\(logStore.directory)/\(container.task.raw)")
         // With the new one, five attempts stay.
@@ -101,12 +102,16 @@ extension ContainerdRuntime {
             create.rootfs = mounts
             create.stdout = logURI(container)
             create.stderr = create.stdout
+            var held: [Int32] = []
+            defer { for file in held { close(file) } }
             if container.service.attach == .console {
                 let directory = files.directory(container.id)
                 create.stdin = try OpenTerminal.make(in: directory)
                 create.stdout += "&terminal=\(Self.escaped(OpenTerminal.path(in: directory)))"
                 create.stderr = ""
                 create.terminal = true
+            } else if container.service.standalone?.hasInput == true {
+                (create.stdin, create.stdout, create.stderr) = try makePipes(for: container, holding: &held)
             } else if let mode = container.service.attach {
                 (create.stdin, create.stdout, create.stderr) = try consoles.make(
                     container.id, in: files.directory(container.id), hasTerminal: mode == .terminal,
@@ -131,7 +136,9 @@ extension ContainerdRuntime {
                 do {
                     try await remove(container.id)
                     // A task that has run keeps what it wrote.
-                    if container.attempt == 0 { try await deleteSnapshot(container.task.raw) }
+                    if container.attempt == 0, container.service.standalone == nil {
+                        try await deleteSnapshot(container.task.raw)
+                    }
                 } catch {
                     log.warning(
                         "cannot clean up partially created container",
@@ -191,7 +198,7 @@ extension ContainerdRuntime {
     }
 
     /// What the containers of a task write outside of volumes: each goes on where the one before ended, as in Docker.
-    private func prepareSnapshot(_ task: TaskID, image: UnpackedImage) async throws -> [Containerd_Types_Mount] {
+    func prepareSnapshot(_ task: TaskID, image: UnpackedImage) async throws -> [Containerd_Types_Mount] {
         var request = Containerd_Services_Snapshots_V1_PrepareSnapshotRequest()
         request.snapshotter = configuration.snapshotter
         request.key = task.raw
@@ -279,6 +286,7 @@ extension ContainerdRuntime {
         let size = LogSize(container.service.options?.logSize)
         return "binary://\(Self.escaped(logProgram))?path=\(Self.escaped(path))"
             + "&max_bytes=\(size.fileBytes)&files=\(size.files)"
+            + (container.service.standalone == nil ? "" : "&clients=\(Self.escaped(clientDirectory(container.task)))")
     }
 
     /// For output that containerd does not hand to the log program.
@@ -514,6 +522,7 @@ extension ContainerdRuntime {
                 try files.remove(id)
             }
             nfs.removeOrphans()
+            removeClientPipes()
             for id in memory.all() where !ids.contains(id.raw) { try memory.remove(id) }
             // Those of a task, without a dot in their name, wait for its next container.
             let known = Set(records.map(\.snapshotKey))

@@ -8,9 +8,11 @@ struct Capture {
     private var file: RotatingFile
     private var splitters: [LineSplitter]
     private let terminal: OpenTerminal?
+    private var clients: AttachedClients?
 
     init(options: Options) {
         file = RotatingFile(options: options)
+        clients = options.clients.map { AttachedClients(directory: $0) }
         terminal = options.terminal.map { OpenTerminal(path: $0) }
         splitters = ["stdout", "stderr"].map { LineSplitter(stream: $0, isTerminal: options.terminal != nil) }
     }
@@ -35,6 +37,7 @@ struct Capture {
                 let count = read(sources[index].fd, &buffer, buffer.count)
                 if count > 0 {
                     terminal?.show(buffer[..<count])
+                    clients?.send(buffer[..<count], stream: index)
                     splitters[index].take(buffer[..<count], at: LineTime.now()) { file.append($0) }
                     if count == buffer.count, count < Self.readBytesMax {
                         buffer = [UInt8](repeating: 0, count: Self.readBytesMax)
@@ -48,5 +51,6 @@ struct Capture {
             file.flush()
         }
         file.flush()
+        clients?.accept()
     }
 }

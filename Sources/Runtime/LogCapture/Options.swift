@@ -10,6 +10,8 @@ struct Options {
     var filesMax: Int
     /// Of the pipes of a terminal that stays open; nil for output that is logged alone.
     var terminal: String?
+    /// The directory of `AttachedClients`; nil if clients cannot attach.
+    var clients: String?
 
     struct Problem: Error { var message: String }
 
@@ -32,9 +34,10 @@ struct Options {
                 }
                 options.filesMax = number
             case "terminal": options.terminal = value
+            case "clients": options.clients = value
             default:
                 return .failure(
-                    Problem(message: "unknown key `\(key)`: expected path, max_bytes, files or terminal"))
+                    Problem(message: "unknown key `\(key)`: expected path, max_bytes, files, terminal or clients"))
             }
         }
         guard options.path.hasPrefix("/") else {

@@ -18,6 +18,7 @@ extension Applier {
         guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let key = change.app
         guard let app = try appRow(key), !app.deleting else { return .refused(unknownApp(key)) }
+        if let outcome = try changeRun(.stop, change, of: app) { return outcome }
         if let problem = try refusal(ofChanging: key) { return .refused(problem) }
         guard try StateView(db: db).stopTime(of: key) == nil else { return .done(.unchanged) }
         try db.run("INSERT INTO stopped_apps VALUES (?, ?, ?)", [key.namespace, key.name, now.milliseconds])
@@ -42,6 +43,7 @@ extension Applier {
         guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let key = change.app
         guard let app = try appRow(key), !app.deleting else { return .refused(unknownApp(key)) }
+        if let outcome = try changeRun(.start, change, of: app) { return outcome }
         guard try forgetStop(of: key) else { return .done(.unchanged) }
         try touchApp(key)
         touched.apps.insert(key)

@@ -25,6 +25,7 @@ extension Applier {
                 [RolloutView.State.superseded.rawValue, now.milliseconds, rollout.id])
         }
         touched.apps.insert(change.app)
+        try deleteStandalone(change)
         return .done(.changed)
     }
 

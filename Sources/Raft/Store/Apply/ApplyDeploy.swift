@@ -24,6 +24,7 @@ extension Applier {
         let existing = try appRow(key)
         if let problem = try refusal(of: &change, existing, isWhole: isWhole) { return .refused(problem) }
 
+        if let outcome = try putStandalone(change, over: existing) { return outcome }
         let present = Present(
             services: try serviceRows(key), rollout: try currentRollout(key), broken: try servicesWithFailedTasks(key))
         // Who deploys an app wants it to run.
@@ -85,7 +86,7 @@ extension Applier {
     }
 
     /// - Returns: the number of its next release.
-    private func putRow(of key: ObjectKey, _ existing: AppRow?) throws -> Int {
+    func putRow(of key: ObjectKey, _ existing: AppRow?) throws -> Int {
         let release = (existing?.release ?? 0) + 1
         if existing == nil {
             try db.run(

@@ -6,6 +6,7 @@ extension Applier {
     /// - Parameter only: the one service that gets new tasks; nil for all.
     func restartApp(_ change: AppChange, only: String? = nil) throws -> Applied.Outcome {
         guard let app = try appRow(change.app), !app.deleting else { return .refused(unknownApp(change.app)) }
+        if let outcome = try changeRun(.restart, change, of: app) { return outcome }
         if let problem = try refusal(ofChanging: change.app) { return .refused(problem) }
         if let problem = try refusal(ofRestarting: change.app) { return .refused(problem) }
         // Stopped while its release rested: that comes as far as it was to, with new tasks all the same.

@@ -10,6 +10,7 @@ extension Applier {
         else {
             return .refused(Problem(.notFound, "app `\(change.app)` has no service `\(change.service)`"))
         }
+        if service.spec.standalone != nil { return .refused(Self.standaloneRefusal(change.app)) }
         if service.spec.isGlobal {
             return .refused(
                 Problem(

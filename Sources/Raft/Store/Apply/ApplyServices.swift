@@ -22,7 +22,7 @@ extension Applier {
         _ key: ObjectKey, _ spec: ServiceSpec, generation: Int, previous: ServiceRow?
     ) throws -> Problem? {
         var vip = previous?.vip
-        if vip == nil {
+        if vip == nil, spec.standalone == nil {
             guard let address = try takeVirtualAddress(owner: "service/\(key.namespace)/\(key.name)/\(spec.name)")
             else {
                 return Problem(

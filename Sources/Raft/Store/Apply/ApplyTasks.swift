@@ -22,7 +22,7 @@ extension Applier {
                     isStopped ? nil : try appRow(task.app).map { ($0, try serviceRows(task.app)) })
             }
             if nodes[task.node] == nil { nodes[task.node] = try takesTasks(task.node, change.decidedAt) }
-            guard let (app, services) = apps[task.app] ?? nil, !app.deleting,
+            guard let (app, services) = apps[task.app] ?? nil, !app.deleting, services.first?.spec.standalone == nil,
                 let (service, release) = try self.release(of: task, services, app),
                 try mayStart(task, service.spec, moved, isTaken: nodes[task.node] == true),
                 try mayHave(task.devices, service.spec, on: task.node),
@@ -166,7 +166,8 @@ extension Applier {
         let keepsHealth = try StateMachine.level(db) >= .level5
         var endedApps: Set<ObjectKey> = []
         for report in change.reports {
-            guard let task = try taskHead(report.task) else { continue }
+            guard let task = try taskHead(report.task), try !isOfEarlierRun(report) else { continue }
+            if let exit = report.exit { try recordExit(exit) }
             if keepsHealth, let incident = report.incident, try recordIncident(incident, of: report.task) {
                 try happened(
                     .task, ObjectKey(namespace: task.app.namespace, name: report.task.raw),
@@ -219,6 +220,7 @@ extension Applier {
             note(.task, task.app.namespace, report.task.raw, .updated)
             touched.tasks.insert(report.task)
             touched.apps.insert(task.app)
+            try finishRun(after: report, of: task.app)
         }
         for app in endedApps.sorted() { try updateVolumeUsers(app) }
         return .done(.changed)

@@ -13,6 +13,7 @@ extension Applier {
         guard let service = try serviceRows(key).first(where: { $0.name == change.service && !$0.removed }) else {
             return .refused(Problem(.notFound, "app `\(key)` has no service `\(change.service)`"))
         }
+        if service.spec.standalone != nil { return .refused(Self.standaloneRefusal(key)) }
         let row: ServiceSizeRow? = try StateView(db: db).serviceSizes(of: key).first { $0.service == service.name }
         switch change.step {
         case .setRule(let rule):

@@ -25,11 +25,11 @@ struct ImageRoot: Sendable {
     /// - Throws: why the program can never start; `userNotFound`; `volumeFailed` when a volume cannot be filled; `noSpace`.
     /// - Complexity: one mount, plus the size of what is copied.
     func look(
-        program: ProgramCheck, users known: UserDatabase?, user: String, seeds: [Seed]
+        program: ProgramCheck?, users known: UserDatabase?, user: String, seeds: [Seed]
     ) async throws(RuntimeError) -> UserDatabase {
         let (users, sources) = try await PrivateThread.run { () throws(RuntimeError) -> (UserDatabase, [Int32?]) in
             try enter()
-            if let fault = program.fault() { throw RuntimeError(fault) }
+            if let fault = program?.fault() { throw RuntimeError(fault) }
             let users =
                 known
                 ?? UserDatabase(
@@ -109,7 +109,7 @@ struct ImageRoot: Sendable {
     }
 
     /// Ends in `/`.
-    private static func commonDirectory(_ paths: [String]) -> String {
+    static func commonDirectory(_ paths: [String]) -> String {
         guard let first = paths.first else { return "/" }
         var prefix = first[...]
         for path in paths.dropFirst() {

@@ -17,6 +17,9 @@ struct ContainerFiles: Sendable {
 
     /// - Parameter pid: of the container's first process.
     init(pid: pid_t) { (directory, mustStay) = ("/proc/\(pid)/root", false) }
+    /// - Parameter root: an open root directory of a container that does not run.
+    init(root: Int32) { (directory, mustStay) = ("/proc/self/fd/\(root)", false) }
+
     init(below directory: String) { (self.directory, mustStay) = (directory, true) }
 
     private func root() throws(RuntimeError) -> Int32 {

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import FoundationEssentials
+internal import GRDB
+public import Model
+
+/// The end of one attempt of a standalone container.
+///
+/// The newest exits outlive their tasks, so a waiting client learns the exit code of a container that was already restarted or removed.
+public struct ContainerExit: Hashable, Codable, Sendable {
+    /// The kind of their feature records, which are named by container ID.
+    public static let kind: String = "container-exit"
+    static let keptMax: Int = 256
+
+    public var container: ContainerID
+    public var code: Int
+    public var at: Timestamp
+    public var isOutOfMemory: Bool
+    /// Why the container did not start; nil if it ran.
+    public var failure: Reason?
+
+    public init(container: ContainerID, code: Int, at: Timestamp, isOutOfMemory: Bool = false, failure: Reason? = nil) {
+        self.container = container
+        self.code = code
+        self.at = at
+        self.isOutOfMemory = isOutOfMemory
+        self.failure = failure
+    }
+
+    public var attempt: Int { container.parts?.attempt ?? 0 }
+}
+
+extension StateView {
+    /// Oldest first.
+    public func exits(of task: TaskID) throws -> [ContainerExit] {
+        try records(ContainerExit.kind, prefix: "\(task.raw).")
+            .map { try JSON.decodeExact(ContainerExit.self, from: Data($0.value.utf8)) }
+            .sorted { $0.attempt < $1.attempt }
+    }
+
+    /// The task of the standalone container with this name.
+    public func standalone(named name: String, in namespace: String) throws -> TaskID? {
+        try db.row(
+            """
+            SELECT json_extract(spec, '$.standalone.task') AS task FROM specs
+            WHERE namespace = ?1 AND instr(spec, ?2) > 0 AND json_extract(spec, '$.standalone.name') = ?2
+            """, [namespace, name]
+        ).map { TaskID($0.text("task")) }
+    }
+}
+
+extension Applier {
+    /// The first report of an exit counts.
+    func recordExit(_ exit: ContainerExit) throws {
+        guard try StateView(db: db).record(ContainerExit.kind, exit.container.raw) == nil else { return }
+        let value: String = String(decoding: try JSON.encodeExact(exit), as: UTF8.self)
+        _ = try changeRecords(
+            ChangeRecords(
+                [.put(ContainerExit.kind, exit.container.raw, value: value)],
+                keepNewest: [ContainerExit.kind: ContainerExit.keptMax]))
+    }
+}
