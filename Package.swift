@@ -147,6 +147,7 @@ let targets: [Target] = [
     module("Raft", "Sources/Raft/Consensus", optimized: true),
     module("Store", "Sources/Raft/Store", optimized: true, uses: ["Model", "Raft", "Threads", "Crypto", "GRDB"]),
     module("Orchestrator", "Sources/Daemon/Orchestrator", optimized: true, uses: ["Model", "Raft", "Store"]),
+    module("StandbyPlan", "Sources/Daemon/StandbyPlan", uses: ["APIModel", "Model", "Orchestrator", "StandbyAPI", "Store"]),
     module(
         "ResourcePlan", "Sources/Daemon/ResourcePlan",
         uses: ["JSONSchema", "JSONTree", "Model", "ResourceAPI", "Store"]),
@@ -330,6 +331,15 @@ let targets: [Target] = [
             "APIModel", "Backend", "CProfiler", "DaemonSupport", "HTTPAPI", "Model", "ProfileAPI", "Replication",
             "Store", "HTTPTypes",
         ]),
+    module("VolumeDelta", "Sources/Daemon/VolumeDelta", optimized: true, imports: .loose, uses: ["CLinux", "Model", "Crypto"]),
+    module("Fencing", "Sources/Daemon/Fencing", imports: .loose, uses: ["DaemonSupport", "Model", "Programs"]),
+    module(
+        "Standby", "Sources/Daemon/Standby", imports: .loose,
+        uses: [
+            "APIModel", "Backend", "ContainerRuntime", "DaemonSupport", "Fencing", "HTTPAPI", "Model", "Orchestrator",
+            "Raft", "Replication", "Secrets", "Sessions", "StandbyAPI", "StandbyPlan", "Store", "VolumeDelta",
+            "HTTPTypes", "Logging", "ServiceLifecycle",
+        ]),
     module(
         "Sizing", "Sources/Daemon/Sizing", imports: .loose,
         uses: [
@@ -388,7 +398,7 @@ let targets: [Target] = [
             "NodeDiscovery",
             "Compliance",
             "APIModel", "Alerts", "Backend", "CLinux", "ClusterMembership", "ContainerNetwork", "ContainerRuntime",
-            "Sizing",
+            "Sizing", "Standby",
             "Controllers", "DaemonSupport", "Discovery", "HTTPAPI", "Images", "LogShipper", "Logs", "Model",
             "ModelWeights", "NodeAgent", "NodeMetrics", "OfflineTools", "Orchestrator", "Programs", "Raft",
             "BuildStamp", "CustomResources", "HelmReleases", "KubernetesAPI", "OIDCLogin", "Profiler", "Realtime",
@@ -427,6 +437,7 @@ let targets: [Target] = [
     module(
         "DaemonTools", "Sources/CLI/DaemonTools",
         uses: [
+            "Fencing",
             "ByteText", "APIClient", "APIModel", "BackupFormat", "Console", "Daemon", "DaemonSupport", "DaemonVerbs",
             "Model",
             "ModelFiles", "OfflineTools", "Parse", "Projects", "ArgumentParser", "Yams",
@@ -459,6 +470,7 @@ let targets: [Target] = [
     module(
         "StorageCommands", "Sources/CLI/StorageCommands",
         uses: [
+            "StandbyAPI",
             "APIClient", "APIModel", "Admission", "Archive", "ByteText", "CommandSupport", "Compose", "Console",
             "Model",
             "ModelFiles", "Parse",
@@ -788,7 +800,7 @@ let targets: [Target] = [
     module("DiskSimulation", "Tests/DiskSimulation", optimized: true, uses: ["Store", "TestSupport"]),
     program(
         "simulate", "Tests/Simulation", optimized: true,
-        uses: ["DiskSimulation", "Model", "OIDCPlan", "Orchestrator", "Raft", "Store", "TestSupport"]),
+        uses: ["DiskSimulation", "Model", "OIDCPlan", "Orchestrator", "Raft", "StandbyAPI", "StandbyPlan", "Store", "TestSupport"]),
     tests(
         "CLITests", exclude: ["Golden"],
         uses: [
@@ -812,6 +824,7 @@ let targets: [Target] = [
     tests(
         "FeatureTests",
         uses: [
+            "StandbyAPI", "StandbyPlan", "VolumeDelta",
             "APIClient", "APIModel", "Admission", "Backend", "Compliance", "ComplianceAPI", "Controllers",
             "DaemonSupport", "Discovery", "FleetLinkAPI", "FleetLinkPlan", "FleetProtocol", "HTTPAPI", "HelmAPI",
             "HelmCharts", "JSONTree", "Model", "ModelFiles", "ModelWeights", "NodeDiscovery", "NodeDiscoveryAPI",

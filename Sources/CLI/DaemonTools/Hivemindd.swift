@@ -4,6 +4,7 @@ internal import ArgumentParser
 internal import Console
 internal import DaemonSupport
 internal import DaemonVerbs
+internal import Fencing
 internal import Glibc
 internal import Model
 
@@ -72,6 +73,7 @@ struct Hivemindd: AsyncParsableCommand {
 /// The entry point of `hivemindd`.
 package func runDaemonProgram() async -> Never {
     QueryProcess.serveIfChild()
+    Watchdog.serveIfChild()
     let status = await Hivemindd.execute(Array(CommandLine.arguments.dropFirst()))
     fflush(nil)
     _exit(status)

@@ -18,6 +18,7 @@ internal import Routes
 internal import Scanning
 internal import SecretSources
 internal import Sizing
+internal import Standby
 
 extension RouteTable {
     /// All routes of a node. Each feature has one line here.
@@ -27,6 +28,7 @@ extension RouteTable {
             SizingRoutes.routes(backend),
             TaskRoutes.routes(backend),
             VolumeRoutes.routes(backend),
+            StandbyRoutes.routes(backend),
             ImageRoutes.routes(backend),
             ScanRoutes.routes(backend),
             ConfigRoutes.routes(backend),

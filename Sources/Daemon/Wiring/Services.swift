@@ -34,6 +34,7 @@ internal import ServiceLifecycle
 internal import Sessions
 internal import SimulatedEffects
 internal import Sizing
+internal import Standby
 internal import Store
 internal import VolumeData
 internal import WebRouting
@@ -57,6 +58,7 @@ struct Services {
     private let coreFailure = CoreFailure()
     private let restart = NodeRestart()
     private let removal = RemovalNotice()
+    private let standbyHost: StandbyHost
 
     init(
         _ configuration: DaemonConfiguration, _ cluster: PeerConfiguration?, _ identity: NodeIdentity,
@@ -70,6 +72,10 @@ struct Services {
         self.core = core
         var effects = running.effects
         effects.volumes = RenamedVolumes(base: effects.volumes, state: state, node: identity.id)
+        standbyHost = StandbyHost(
+            node: identity.id, state: state, runtime: effects.runtime, volumes: effects.volumes,
+            dataDirectory: configuration.dataDirectory, log: log)
+        effects.volumes = standbyHost.volumes(forContainers: false)
         self.effects = effects
         images = running.images
         nameServerPort = try await running.startNameServer()
@@ -174,6 +180,8 @@ struct Services {
             backend: backend, dataDirectory: configuration.dataDirectory, minHealthy: configuration.minHealthy,
             stopNode: { [restart] in restart.request() })
         upgrades.register()
+        let standbys: StandbyService = StandbyService(host: standbyHost, backend: backend)
+        standbys.register(sessions)
         let fleet = LinkService(backend: backend, routes: routes, metrics: metrics)
         fleet.register()
 
@@ -188,6 +196,7 @@ struct Services {
                 calls: calls,
                 sources: [
                     { try await fleet.alerts(known: $0, now: $1) },
+                    { _, _ in try await standbys.alerts() },
                     { [state] _, now in try await SecretRefresher.alerts(state, now: now) },
                     { _, now in try await ScanSchedule.alerts(backend, now: now) },
                 ], log: log),
@@ -230,6 +239,7 @@ struct Services {
         }
         services.append(VerticalAutoscaler(backend: backend))
         if let keeper = LimitKeeper(backend: backend) { services.append(keeper) }
+        services.append(standbys)
         services += containerServices(routes, backend, metrics, identities)
         if let runtime = effects.runtime as? any DeviceFinding {
             services.append(DeviceWatcher(node: identity.id, core: core, state: state, runtime: runtime, log: log))
@@ -345,7 +355,9 @@ struct Services {
     ) -> (agent: Agent, publisher: Publisher, release: EndpointRelease) {
         let (core, coreFailure) = (core, coreFailure)
         let (duties, follower) = (peers?.duties, peers?.follower)
-        let agent = Agent(effects: effects, files: files, log: log, report: { core.observed($0) })
+        var gated: Effects = effects
+        gated.volumes = standbyHost.volumes(forContainers: true)
+        let agent = Agent(effects: gated, files: files, log: log, report: { core.observed($0) })
         let publisher = Publisher(
             networking: effects.networking, names: effects.names, log: log,
             hasSharedIPv6: { follower?.hasSharedIPv6 ?? true },

@@ -13,6 +13,7 @@ PURE = (
     "Sources/Daemon/Orchestrator/",
     "Sources/Daemon/ResourcePlan/",
     "Sources/Daemon/SizingPlan/",
+    "Sources/Daemon/StandbyPlan/",
     "Sources/Fleet/LinkPlan/",
     "Sources/Raft/Consensus/",
     "Sources/Raft/Store/",

@@ -9,7 +9,7 @@ package struct VolumeCommand: ParsableCommand {
         subcommands: [
             VolumeCreate.self, VolumeList.self, VolumeInfo.self, VolumeListFiles.self, VolumeBackup.self,
             VolumeRestore.self, VolumeImport.self, VolumeMove.self, VolumeRename.self, VolumeClone.self,
-            VolumeDelete.self,
+            VolumeStandby.self, VolumeFailover.self, VolumeDelete.self,
             VolumePrune.self,
         ])
 }

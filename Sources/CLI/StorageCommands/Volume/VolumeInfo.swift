@@ -39,6 +39,7 @@ package struct VolumeInfo: AsyncParsableCommand {
         block.add("lost", volume.oldCopyOf == nil ? volume.lost?.message : nil)
         block.add("hint", volume.oldCopyOf == nil ? volume.lost?.hint : nil)
         block.add("old copy of", volume.oldCopyOf)
+        volume.standby?.describe(in: &block)
         block.add("path", volume.path)
         block.add("limit", volume.sizeBytes > 0 ? Format.bytes(volume.sizeBytes) : "none")
         block.add("used", volume.usedBytes.map { Format.bytes($0) })

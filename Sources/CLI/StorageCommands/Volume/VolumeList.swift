@@ -45,18 +45,24 @@ struct VolumeList: AsyncParsableCommand {
         let items = volumes.value.items
         let users = output.format.isForPrograms ? items.map(\.usedBy) : try await VolumeUsers.names(of: items, client)
         var table = Table(["NAME", .wide("NAMESPACE"), "DRIVER", "NODE", "USED BY", "AGE", .wide("PATH")])
+        let hasStandbys: Bool = items.contains { $0.standby != nil }
+        if hasStandbys { table.columns.append("STANDBY") }
         if size { table.columns.append(Table.Column("SIZE", right: true)) }
         table.columns[1].isWide = !AppText.spansNamespaces(volumes.value.items.map(\.namespace))
         table.rows = zip(items, users).map { volume, users in
-            let cells = [
+            var cells = [
                 Cell(volume.name), Cell(volume.namespace), Cell(volume.driver), Cell(volume.node),
                 Cell(users.joined(separator: ", ")), Cell(Format.age(volume.createdAt, now: now)),
                 Cell(volume.path),
             ]
+            if hasStandbys { cells.append(Cell(volume.standby?.summary)) }
             return size ? cells + [Cell(volume.usedBytes.map { Format.bytes($0) })] : cells
         }
         try output.show(json: volumes.body, names: volumes.value.items.map(\.name)) { table.rendered($0) }
         for volume in items where !output.format.isForPrograms {
+            if let reason = volume.standby?.reason {
+                output.note("warning: standby of `\(volume.name)`: \(reason.message.printable)")
+            }
             if let origin = volume.oldCopyOf {
                 output.note(
                     "note: `\(volume.name)` is an old copy of `\(origin)`; save it with `volume backup`, "

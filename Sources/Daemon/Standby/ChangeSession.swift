@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
+internal import FoundationEssentials
+internal import Model
+internal import Sessions
+internal import StandbyAPI
+internal import Synchronization
+internal import VolumeDelta
+
+/// The source's side of one copy.
+final class ChangeSession: ReadOnlySession {
+    /// A bounded queue from the thread that reads the files to the session's reader.
+    private final class Queue: Sendable {
+        let isClosed: Atomic<Bool> = Atomic(false)
+        private let items: Mutex<[Result<SessionOutput, Problem>]> = Mutex([])
+        private let hasRoom: Signal = Signal()
+        private let hasItem: Signal = Signal()
+
+        func check() throws { if isClosed.load(ordering: .relaxed) { throw CancellationError() } }
+
+        func add(_ item: Result<SessionOutput, Problem>) {
+            items.withLock { $0.append(item) }
+            hasItem.raise()
+        }
+
+        func send(_ chunk: [UInt8]) throws {
+            while items.withLock({ $0.count >= 8 }) {
+                try check()
+                hasRoom.wait(milliseconds: 200)
+            }
+            add(.success(.output(chunk)))
+        }
+
+        func take() async throws -> SessionOutput {
+            while true {
+                if let item = items.withLock({ $0.isEmpty ? nil : $0.removeFirst() }) {
+                    hasRoom.raise()
+                    return try item.get()
+                }
+                guard !isClosed.load(ordering: .relaxed) else { throw Problem(.busy, "the copy was cancelled") }
+                try await blocking { self.hasItem.wait(milliseconds: 1000) }
+            }
+        }
+    }
+
+    private let queue: Queue
+    private let work: Task<Void, Never>
+    private let hasEnded: Atomic<Bool> = Atomic(false)
+
+    /// - Parameter earlier: sessions for the same volumes, which end first.
+    init(_ request: StandbyCall.Changes, of volumes: [ObjectKey], after earlier: [ChangeSession], _ host: StandbyHost) {
+        let queue: Queue = Queue()
+        self.queue = queue
+        work = Task {
+            for session in earlier { await session.close() }
+            do {
+                let summary: CopySummary = try await Self.send(request, volumes, host, queue)
+                queue.add(.success(.errorOutput(Array(try JSON.encode(summary)))))
+                queue.add(.success(.ended(code: 0)))
+            } catch {
+                let cause: Reason = reason(for: error)
+                let code: Problem.Code = error is CancellationError ? .busy : .conflict
+                queue.add(.failure(error as? Problem ?? Problem(code, cause.message, hint: cause.hint)))
+            }
+        }
+    }
+
+    private static func send(
+        _ request: StandbyCall.Changes, _ volumes: [ObjectKey], _ host: StandbyHost, _ queue: Queue
+    ) async throws -> CopySummary {
+        let start: Int64 = Clock.monotonic()
+        var sources: [(path: String, base: CopyState)] = []
+        for (key, base) in zip(volumes, request.bases) {
+            sources.append((try await host.volumes(forContainers: false).ensure(key).path, base))
+        }
+        let sender: DeltaSender = try await blocking { [sources] in
+            try DeltaSender(sources, store: host.store, check: { try queue.check() }, send: { try queue.send($0) })
+        }
+        var summary: CopySummary = CopySummary()
+        if try await blocking({ try sender.precopy() }) {
+            summary.delayMilliseconds = Clock.monotonic() - start
+            summary.cost.frozenMilliseconds = try await host.fence.freezing(volumes) {
+                try await blocking { try sender.capture(within: NodeFence.freezeLimit) }
+            }
+            summary.cost.method = sender.usesReflinks ? .reflink : .freeze
+        }
+        try await blocking { try sender.finish(as: request.version) }
+        return summary
+    }
+
+    func read() async throws -> SessionOutput? {
+        if hasEnded.load(ordering: .relaxed) { return nil }
+        let output: SessionOutput = try await queue.take()
+        if case .ended = output { hasEnded.store(true, ordering: .relaxed) }
+        return output
+    }
+
+    func close() async {
+        queue.isClosed.store(true, ordering: .relaxed)
+        await work.value
+    }
+}
