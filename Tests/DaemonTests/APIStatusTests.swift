@@ -170,6 +170,11 @@ import Testing
                 ("POST", "/v1/volumes/data/clone", #"{"name":"copy"}"#, 201),
                 ("POST", "/v1/volumes/data/clone", #"{"name":"A copy"}"#, 400),
                 ("PUT", "/v1/volumes/new", "", 201), ("PUT", "/v1/volumes/new", "", 200),
+                ("GET", "/v1/standbys", "", 200), ("GET", "/v1/volumes/new/standby", "", 404),
+                ("PUT", "/v1/volumes/new/standby", #"{"every_seconds":0}"#, 422),
+                ("PUT", "/v1/volumes/new/standby", #"{"every_seconds":60}"#, 200),
+                ("POST", "/v1/volumes/new/standby/sync", "", 202), ("POST", "/v1/volumes/new/failover", "", 409),
+                ("DELETE", "/v1/volumes/new/standby", "", 204),
                 ("POST", "/v1/volumes/new/rename", #"{"name":"My notes"}"#, 400),
                 ("POST", "/v1/volumes/new/rename", #"{"name":"notes"}"#, 200), ("DELETE", "/v1/volumes/notes", "", 204),
             ])

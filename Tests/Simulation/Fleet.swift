@@ -77,6 +77,7 @@ final class Fleet {
     private(set) var refusals: [ObjectKey: Reason] = [:]
     var check: FleetCheck
     var books = JobBooks()
+    var standbys = StandbyBooks()
     private(set) var leaderChanges = 0
     var stops = 0
     var isChurning = false
@@ -418,6 +419,7 @@ final class Fleet {
         let rows = check.nodes.values.sorted { $0.name < $1.name }
         let items = detector.judge(rows, at: Int64(now))
         if !items.isEmpty { propose(.setLiveness(SetLiveness(items: items))) }
+        try keepStandbys()
         if let fault = try check.look(at: self) { throw fault }
     }
 }

@@ -248,7 +248,7 @@ extension Fleet {
         let now = time
         let restore: (key: ObjectKey, node: NodeID)? = try state.read { state in
             guard stops.isMultiple(of: 3), try state.meta().level >= .level6,
-                let key = try state.lostVolumes().first?.volume.key,
+                let key = try state.lostVolumes().map(\.volume.key).first(where: { $0.namespace != "standby" }),
                 let node = try VolumeRecovery.target(for: key, preferred: nil, in: state, now: now)
             else { return nil }
             return (key, node.id)
@@ -316,6 +316,7 @@ extension Fleet {
         _ = try run(milliseconds: 500) { false }
         try settle(120_000, "deployed")
         filled()
+        try addStandbys()
         isChurning = true
         for _ in 0..<size.jobs { runJob() }
         put(.churn, after: 1)
@@ -345,7 +346,7 @@ func runFleet(_ arguments: [String]) -> Int32 {
             say(
                 "fleet SEED=\(seed) holds: \(size.nodes) nodes, \(fleet.check.placed) tasks placed, full after \(filledAt) ms, "
                     + "\(fleet.books.endedCount) jobs over, \(fleet.leaderChanges) leaders and \(fleet.stops) nodes stopped, "
-                    + "\(fleet.steps) steps, trace \(String(fleet.trace, radix: 16))")
+                    + "\(fleet.standbys.failovers) volume failovers, \(fleet.steps) steps, trace \(String(fleet.trace, radix: 16))")
             // Apart from the line above, which is the same whenever the seed is.
             say("in \(clock.now - begun), \(filledIn) of it until it was full")
             return 0

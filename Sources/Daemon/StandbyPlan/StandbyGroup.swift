@@ -29,7 +29,11 @@ package struct StandbyGroup: Sendable {
         members = try keys.map { try StoredStandby($0, view) ?? StoredStandby(new: $0, home: volume?.node, index: index) }
         users = services.flatMap { (service: ServiceRow) -> [ServiceRow] in
             guard service.spec.hasReplicaVolumes else { return [service] }
-            return ReplicaVolumes.numbers(of: service.replicas).map { service.replica($0) }
+            return ReplicaVolumes.numbers(of: service.replicas).map { (number: Int) -> ServiceRow in
+                var own: ServiceRow = service
+                own.spec = service.spec.replica(number)
+                return own
+            }
         }.filter { !names.isDisjoint(with: $0.spec.volumes(of: [Int]())) }
     }
 

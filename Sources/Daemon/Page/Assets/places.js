@@ -14,13 +14,19 @@ import { follow } from './shell.js';
 import { imageTabs } from './registries.js';
 import { all, forget, isRead, keep, keyOf, known, may, mayAll, need, one, renew } from './state.js';
 import { table } from './table.js';
-import { bytes, plural, prose, shortImage, state, when } from './words.js';
+import { bytes, plural, prose, shortImage, span, state, when } from './words.js';
 
 const newVolume = () => open({
   title: 'New volume', action: 'Create', form: { name: '' }, test: 'volume-form',
   body: form => field('Name', input(form, 'name', { autofocus: true, placeholder: 'data' }), 'The volume is created on the node where an app first uses it. Apps also create the volumes that they mount automatically.'),
   submit: async form => { keep('volume', await ask('PUT', at('volumes', form.name.trim()), { query: { namespace: known.me?.namespace ?? 'default' } })); },
 });
+
+/** Ages change without an event, so they are polled. */
+const standbys = () => need('standbys', () => get('/v1/standbys'), { every: 5000 }).value?.items ?? [];
+const standbyOf = volume => standbys().find(item => item.volume === volume.name && item.namespace === volume.namespace)?.status;
+const copyAge = status => (status.age_seconds === undefined ? 'no copy yet' : `${span(status.age_seconds)} old`);
+const standbyState = status => state({ tone: status.reason ? 'warn' : status.state === 'current' ? 'good' : 'busy', word: [status.node, copyAge(status)].filter(Boolean).join(', ') });
 
 export const volumeList = () => [dataTabs('volumes'), table({
   id: 'volumes', label: 'Volumes', items: all('volume'), isRead: isRead('volume'), keyOf, href: volumeLink,
@@ -30,6 +36,7 @@ export const volumeList = () => [dataTabs('volumes'), table({
     { id: 'name', name: 'Name', width: 'minmax(140px, 2fr)', narrow: 'minmax(0, 1fr)', by: volume => volume.name, cell: volume => [h('a', { href: volumeLink(volume) }, volume.name), volume.namespace !== 'default' && h('small', volume.namespace)] },
     { id: 'used', name: 'Used by', width: 'minmax(120px, 2fr)', narrow: 'minmax(0, 1fr)', by: volume => volume.used_by[0] ?? '~', cell: volume => (volume.used_by.length ? volume.used_by.map((name, index) => [index > 0 && ', ', h('a', { href: appLink({ name, namespace: volume.namespace }) }, name)]) : h('span.dim', 'none')) },
     { id: 'node', name: 'Node', width: '130px', narrow: '80px', by: volume => volume.node, cell: volume => volume.node },
+    ...(standbys().length ? [{ id: 'standby', name: 'Standby', width: '190px', by: volume => standbyOf(volume)?.age_seconds ?? -1, cell: volume => (standbyOf(volume) ? standbyState(standbyOf(volume)) : h('span.dim', 'none')) }] : []),
     { id: 'made', name: 'Created', width: '110px', by: volume => volume.created_at, cell: volume => when(volume.created_at) },
   ],
   tools: may('operator') && button('New volume', { icon: 'plus', kind: 'primary', 'data-test': 'new-volume', onclick: newVolume }),
@@ -75,6 +82,7 @@ export function volumeView(namespace, name) {
   const volume = one('volume', `${namespace}/${name}`);
   if (!volume) return { title: name, body: isRead('volume') ? empty(`Volume \`${name}\` was not found.`) : waiting() };
   const measured = need(`volume/${namespace}/${name}`, () => get(at('volumes', name), { namespace, consistency: 'local' }), { every: 20_000 });
+  const standby = standbyOf(volume);
   return {
     title: name, label: `Volume ${name}`, head: state(volume.used_by.length ? { tone: 'good', word: 'In use' } : { tone: 'idle', word: 'Unused' }),
     tools: may('operator') && [button('Rename', { 'data-test': 'rename', onclick: () => rename(volume) }), button('Clone', { icon: 'copy', busy: `clone/${keyOf(volume)}`, 'data-test': 'clone', onclick: () => clone(volume) }),
@@ -84,8 +92,9 @@ export function volumeView(namespace, name) {
         forget('volume', `${namespace}/${name}`);
         location.hash = '#/volumes';
       } }) })],
-    body: h('div.pad', onItsWay(volume), facts([['Size', measured.value ? bytes(measured.value.used_bytes) : 'measuring…'], volume.size_bytes > 0 && ['Size limit', bytes(volume.size_bytes)],
+    body: h('div.pad', onItsWay(volume), why(standby?.reason), facts([['Size', measured.value ? bytes(measured.value.used_bytes) : 'measuring…'], volume.size_bytes > 0 && ['Size limit', bytes(volume.size_bytes)],
       ['Used by', volume.used_by.length ? volume.used_by.map(app => h('div', h('a', { href: appLink({ name: app, namespace }) }, app))) : 'none'],
+      standby && ['Standby', [standbyState(standby), h('div.dim', `Copied every ${span(standby.every_seconds)}, ${standby.failover} failover`)]],
       ['Node', h('a', { href: `#/nodes/${encodeURIComponent(volume.node)}` }, volume.node)], ['Path on the node', h('code', volume.path)], ['Created', when(volume.created_at)]]),
     files(volume), backups(volume)),
   };
