@@ -147,7 +147,8 @@ let targets: [Target] = [
     module("Raft", "Sources/Raft/Consensus", optimized: true),
     module("Store", "Sources/Raft/Store", optimized: true, uses: ["Model", "Raft", "Threads", "Crypto", "GRDB"]),
     module("Orchestrator", "Sources/Daemon/Orchestrator", optimized: true, uses: ["Model", "Raft", "Store"]),
-    module("StandbyPlan", "Sources/Daemon/StandbyPlan", uses: ["APIModel", "Model", "Orchestrator", "StandbyAPI", "Store"]),
+    module(
+        "StandbyPlan", "Sources/Daemon/StandbyPlan", uses: ["APIModel", "Model", "Orchestrator", "StandbyAPI", "Store"]),
     module(
         "ResourcePlan", "Sources/Daemon/ResourcePlan",
         uses: ["JSONSchema", "JSONTree", "Model", "ResourceAPI", "Store"]),
@@ -331,7 +332,9 @@ let targets: [Target] = [
             "APIModel", "Backend", "CProfiler", "DaemonSupport", "HTTPAPI", "Model", "ProfileAPI", "Replication",
             "Store", "HTTPTypes",
         ]),
-    module("VolumeDelta", "Sources/Daemon/VolumeDelta", optimized: true, imports: .loose, uses: ["CLinux", "Model", "Crypto"]),
+    module(
+        "VolumeDelta", "Sources/Daemon/VolumeDelta", optimized: true, imports: .loose,
+        uses: ["CLinux", "Model", "Crypto"]),
     module("Fencing", "Sources/Daemon/Fencing", imports: .loose, uses: ["DaemonSupport", "Model", "Programs"]),
     module(
         "Standby", "Sources/Daemon/Standby", imports: .loose,
@@ -800,7 +803,10 @@ let targets: [Target] = [
     module("DiskSimulation", "Tests/DiskSimulation", optimized: true, uses: ["Store", "TestSupport"]),
     program(
         "simulate", "Tests/Simulation", optimized: true,
-        uses: ["DiskSimulation", "Model", "OIDCPlan", "Orchestrator", "Raft", "StandbyAPI", "StandbyPlan", "Store", "TestSupport"]),
+        uses: [
+            "DiskSimulation", "Model", "OIDCPlan", "Orchestrator", "Raft", "StandbyAPI", "StandbyPlan", "Store",
+            "TestSupport",
+        ]),
     tests(
         "CLITests", exclude: ["Golden"],
         uses: [

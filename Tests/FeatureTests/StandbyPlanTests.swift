@@ -20,14 +20,16 @@ import Testing
             try apply(
                 .putNode(
                     NodeRow(
-                        id: NodeID("n\(number)"), name: "n\(number)", member: UInt64(number), address: "10.0.0.\(number)",
+                        id: NodeID("n\(number)"), name: "n\(number)", member: UInt64(number),
+                        address: "10.0.0.\(number)",
                         subnet: subnet, cpuMillis: 1000, memoryBytes: 1 << 30, version: BuildInfo.version)))
         }
         try apply(.initializeCluster(InitializeCluster(clusterID: "test", ranges: .standard)))
         try apply(.raiseLevel(RaiseLevel(level: .newest)))
         for name in ["a", "b"] { try apply(.putVolume(PutVolume(volume: ObjectKey(name: name), node: "n1"))) }
         let mounts = ["a", "b"].map { MountSpec(source: .volume($0), target: "/\($0)") }
-        try apply(.putApp(PutApp(spec: AppSpec(key: key, services: [ServiceSpec(name: "a", image: "a:1", mounts: mounts)]))))
+        try apply(
+            .putApp(PutApp(spec: AppSpec(key: key, services: [ServiceSpec(name: "a", image: "a:1", mounts: mounts)]))))
         try plan { try $0.setRule(StandbyRule(failover: .auto), of: key, $1) }
         try plan { group, _ in
             group.edit { ($0.copy, $0.isArmed) = (.init(node: "n2", taken: clock, cost: StandbySync()), true) }
@@ -36,7 +38,9 @@ import Testing
 
     private func apply(_ change: Change) throws {
         index += 1
-        _ = try state.apply([StateMachine.Input(index: index, term: 1, command: Command(at: clock.wall, change: change))])
+        _ = try state.apply([
+            StateMachine.Input(index: index, term: 1, command: Command(at: clock.wall, change: change))
+        ])
     }
 
     private func plan(absent: Set<NodeID> = [], _ edit: (inout StandbyGroup, StateView) throws -> Void) throws {
@@ -58,7 +62,9 @@ import Testing
     private func takeover(after milliseconds: Int64) throws -> ChangeRecords? {
         var book = LeaseBook()
         book.observe(try all(), on: "n2", now: 0)
-        return try state.read { try StandbyGroup(of: key, $0).takeover(by: "n2", book, $0, now: clock.advanced(by: milliseconds)) }
+        return try state.read {
+            try StandbyGroup(of: key, $0).takeover(by: "n2", book, $0, now: clock.advanced(by: milliseconds))
+        }
     }
 
     @Test func `all volumes fail over after the lease, and the direction reverses`() throws {

@@ -8,8 +8,22 @@ import time
 from pathlib import Path
 
 from nodes import NodeTest, eventually, run
-from standbys import (beats, check_stores, connect, cut_power, deploy, describe, files, inside, old_copy, resume, standby,
-    sync, wait_lost, wait_writing)
+from standbys import (
+    beats,
+    check_stores,
+    connect,
+    cut_power,
+    deploy,
+    describe,
+    files,
+    inside,
+    old_copy,
+    resume,
+    standby,
+    sync,
+    wait_lost,
+    wait_writing,
+)
 
 MIB = 1 << 20
 LEASE = 15
@@ -40,7 +54,9 @@ class Failover(NodeTest):
         written, pid = beats(home), app_pid(home)
         self.assertEqual(sync(spare)["status"]["node"], spare.name)
         start = time.monotonic()
-        {"partition": lambda: connect(cluster, home, False), "daemon": home.kill, "power": lambda: cut_power(home)}[fault]()
+        {"partition": lambda: connect(cluster, home, False), "daemon": home.kill, "power": lambda: cut_power(home)}[
+            fault
+        ]()
         eventually(lambda: standby(spare)["source"] == spare.name, "the failover")
         print(f"{fault}: failed over after {time.monotonic() - start:.1f} s")
         last = beats(home)

@@ -346,7 +346,8 @@ func runFleet(_ arguments: [String]) -> Int32 {
             say(
                 "fleet SEED=\(seed) holds: \(size.nodes) nodes, \(fleet.check.placed) tasks placed, full after \(filledAt) ms, "
                     + "\(fleet.books.endedCount) jobs over, \(fleet.leaderChanges) leaders and \(fleet.stops) nodes stopped, "
-                    + "\(fleet.standbys.failovers) volume failovers, \(fleet.steps) steps, trace \(String(fleet.trace, radix: 16))")
+                    + "\(fleet.standbys.failovers) volume failovers, \(fleet.steps) steps, trace \(String(fleet.trace, radix: 16))"
+            )
             // Apart from the line above, which is the same whenever the seed is.
             say("in \(clock.now - begun), \(filledIn) of it until it was full")
             return 0

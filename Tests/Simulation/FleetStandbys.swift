@@ -36,7 +36,9 @@ extension Fleet {
             let groups: [StandbyGroup] = try StandbyGroup.all(view)
             let all: [StoredStandby] = groups.flatMap(\.members)
             for machine in machines.values {
-                if !machine.isUp || standbys.daemons[machine.id]?.life != machine.life { standbys.daemons[machine.id] = nil }
+                if !machine.isUp || standbys.daemons[machine.id]?.life != machine.life {
+                    standbys.daemons[machine.id] = nil
+                }
                 guard machine.isUp, machine.hears else { continue }
                 var book: LeaseBook = standbys.daemons[machine.id]?.book ?? StandbyBooks.empty
                 book.observe(all, on: machine.id, now: Int64(now))
@@ -63,7 +65,9 @@ extension Fleet {
     }
 
     private func nextChange(of group: StandbyGroup, _ view: StateView) throws -> ChangeRecords? {
-        func isConnected(_ node: NodeID?) -> Bool { node.flatMap { machines[$0] }.map { $0.isUp && $0.isReachable } ?? false }
+        func isConnected(_ node: NodeID?) -> Bool {
+            node.flatMap { machines[$0] }.map { $0.isUp && $0.isReachable } ?? false
+        }
         var standby: StoredStandby = group.members[0]
         let record: StandbyRecord = standby.record
         let clock: ClockReading = ClockReading(boot: "", uptimeMilliseconds: Int64(now), wall: time)

@@ -28,7 +28,8 @@ package struct Freezer: Hashable, Sendable {
         guard let wanted = Self.read("\(path)/cgroup.freeze"), let events = Self.read("\(path)/cgroup.events") else {
             return .gone
         }
-        return wanted.hasPrefix("0") ? .thawed : events.split(separator: "\n").contains("frozen 1") ? .frozen : .freezing
+        return wanted.hasPrefix("0")
+            ? .thawed : events.split(separator: "\n").contains("frozen 1") ? .frozen : .freezing
     }
 
     /// `state` shows whether it has taken effect.

@@ -80,7 +80,9 @@ package enum Watchdog {
                 guard end > 0, let next = try? JSON.decode(Orders.self, from: Data(input[..<end])) else { continue }
                 let known: [TaskID: Int64] = deadlines
                 (orders, heardAt, deadlines) = (next, now, [:])
-                for lease in next.leases { deadlines[lease.task] = [known[lease.task], lease.until].compactMap { $0 }.max() }
+                for lease in next.leases {
+                    deadlines[lease.task] = [known[lease.task], lease.until].compactMap { $0 }.max()
+                }
             }
             let isAlone: Bool = kill(orders.daemon, 0) != 0 || now - heardAt > idleMilliseconds
             let due: Set<ContainerID> = Set(orders.thaws.filter { isAlone || $0.at <= now }.map(\.container))

@@ -61,9 +61,13 @@ actor CopyKeeper {
             let members: [StandbyRecord] = group.map(\.record)
             if group[0].home == node, members[0].isArriving {
                 start(members) { try await self.failingOver(group) { try await self.install(group) } }
-            } else if members.allSatisfy({ $0.copy?.node == node && book.allowsTakeover(of: $0, now: Clock.monotonic()) }) {
+            } else if members.allSatisfy({
+                $0.copy?.node == node && book.allowsTakeover(of: $0, now: Clock.monotonic())
+            }) {
                 start(members) { try await self.failingOver(group) { try await self.takeOver(group, book) } }
-            } else if group.allSatisfy({ $0.record.target == node && $0.record.claim == nil && $0.home == $0.record.source }),
+            } else if group.allSatisfy({
+                $0.record.target == node && $0.record.claim == nil && $0.home == $0.record.source
+            }),
                 dueTime(group) <= Clock.monotonic(),
                 Set(jobs.values.filter { $0.epoch != nil }.map(\.task)).count < Self.transfersMax
             {
@@ -79,7 +83,9 @@ actor CopyKeeper {
         }.min() ?? 0
     }
 
-    private func start(_ records: [StandbyRecord], isTransfer: Bool = false, _ work: @escaping @Sendable () async throws -> Void) {
+    private func start(
+        _ records: [StandbyRecord], isTransfer: Bool = false, _ work: @escaping @Sendable () async throws -> Void
+    ) {
         let task: Task<Void, Never> = Task {
             do { try await work() } catch {
                 if !Task.isCancelled {
@@ -110,7 +116,8 @@ actor CopyKeeper {
         }
         let copy: StandbyRecord.Copy
         do { copy = try await fetch(group, from: source, index: index) } catch {
-            let isBrief: Bool = Task.isCancelled || error is PeerError || [.busy, .notFound].contains((error as? Problem)?.code)
+            let isBrief: Bool =
+                Task.isCancelled || error is PeerError || [.busy, .notFound].contains((error as? Problem)?.code)
             // A failure that repeats must not keep the app frozen or the network busy.
             let pause: Int64 = min(600_000, max(5000, 10 * (Clock.monotonic() - start)))
             retry(after: isBrief ? (hasFailedBefore ? 10_000 : 1000) : pause)
@@ -119,7 +126,9 @@ actor CopyKeeper {
                 (error as? DeltaError)?.reason.code ?? .volumeFailed,
                 "the copy failed \(error is DeltaError ? "on standby node `\(backend.identity.name)`" : "at node `\(source.name)`"): "
                     + failureText(error), hint: (error as? Problem)?.hint ?? (error as? DeltaError)?.reason.hint)
-            try await backend.updateStandbys(group) { record, old in (record.failure, record.served) = (failure, old.requested) }
+            try await backend.updateStandbys(group) { record, old in
+                (record.failure, record.served) = (failure, old.requested)
+            }
             throw error
         }
         retry(after: 10_000)
@@ -146,7 +155,8 @@ actor CopyKeeper {
         try await blocking { try receiver.settle() }
         var summary: CopySummary = try result.get()
         summary.cost.durationMilliseconds = Clock.monotonic() - start.uptimeMilliseconds
-        return StandbyRecord.Copy(node: host.node, taken: start.advanced(by: summary.delayMilliseconds), cost: summary.cost)
+        return StandbyRecord.Copy(
+            node: host.node, taken: start.advanced(by: summary.delayMilliseconds), cost: summary.cost)
     }
 
     private static func receive(_ session: RemoteSession, _ receiver: DeltaReceiver) async throws -> CopySummary {
@@ -189,7 +199,8 @@ actor CopyKeeper {
         }
         guard let change else { return }
         try await backend.write(.changeRecords(change))
-        backend.log.notice("volumes failed over to this node", metadata: ["volumes": "\(group.map(\.volume.description))"])
+        backend.log.notice(
+            "volumes failed over to this node", metadata: ["volumes": "\(group.map(\.volume.description))"])
     }
 
     /// Can be repeated after a crash: no container gets a volume before its copy has left the ledger.

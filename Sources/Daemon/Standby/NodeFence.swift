@@ -88,7 +88,8 @@ actor NodeFence {
                 continue
             }
             // A container that the user paused must be resumed through containerd.
-            guard !row.isPaused, try await !runtime.containers().contains(where: { $0.id == freezer.container && $0.isPaused }),
+            guard !row.isPaused,
+                try await !runtime.containers().contains(where: { $0.id == freezer.container && $0.isPaused }),
                 try await state.read({ try $0.task(freezer.task)?.status.state.isTerminal }) == false,
                 isDue(freezer)
             else { continue }
@@ -125,7 +126,8 @@ actor NodeFence {
             do {
                 try await Self.freeze(writers)
                 try await body()
-                guard try await self.writers(of: volumes).0 == writers, writers.allSatisfy({ $0.state == .frozen }) else {
+                guard try await self.writers(of: volumes).0 == writers, writers.allSatisfy({ $0.state == .frozen })
+                else {
                     throw Problem(.busy, "a container that uses the volume started or stopped during the copy")
                 }
             } catch {
@@ -147,7 +149,9 @@ actor NodeFence {
     /// - Returns: the containers to thaw afterwards.
     private func announce(_ writers: Set<Freezer>) throws -> [Freezer] {
         let own: [Freezer] = writers.filter { $0.state == .thawed }
-        for freezer in own { copying[freezer.container] = Clock.monotonic() + (Self.freezeLimit.components.seconds + 3) * 1000 }
+        for freezer in own {
+            copying[freezer.container] = Clock.monotonic() + (Self.freezeLimit.components.seconds + 3) * 1000
+        }
         do { try publish() } catch {
             for freezer in own { copying[freezer.container] = nil }
             throw error
@@ -162,7 +166,8 @@ actor NodeFence {
             for freezer in writers { freezer.set(frozen: true) }
             if writers.allSatisfy({ $0.state == .frozen || $0.state == .gone }) { return }
             guard Clock.monotonic() < end else {
-                throw Problem(.busy, "a container did not freeze within 2 s", hint: "check the node for a slow disk or mount")
+                throw Problem(
+                    .busy, "a container did not freeze within 2 s", hint: "check the node for a slow disk or mount")
             }
             try await Task.sleep(for: .milliseconds(1))
         }

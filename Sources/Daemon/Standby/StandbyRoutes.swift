@@ -67,7 +67,8 @@ package enum StandbyRoutes {
         guard try view.volume(key) != nil else {
             return Problem(.notFound, "no volume `\(key)`", hint: "run `hivemind volume ls` to list the volumes")
         }
-        return Problem(.notFound, "volume `\(key)` has no standby", hint: VolumeRecovery.command("standby", key, "--every 1m"))
+        return Problem(
+            .notFound, "volume `\(key)` has no standby", hint: VolumeRecovery.command("standby", key, "--every 1m"))
     }
 }
 

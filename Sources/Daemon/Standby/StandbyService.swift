@@ -36,7 +36,9 @@ package final class StandbyService: Service {
             case .standbyClock: return .init(clock: NodeClocks.own)
             case .standbyLeases:
                 let (all, caller): ([StoredStandby], NodeID) = try await read(for: member)
-                let allowed: [StoredStandby] = all.filter { $0.record.grantor == host.node && $0.allowsLease(for: caller) }
+                let allowed: [StoredStandby] = all.filter {
+                    $0.record.grantor == host.node && $0.allowsLease(for: caller)
+                }
                 return .init(granted: allowed.map(\.record.id))
             case .standbyChanges(let request):
                 return .init(session: try await sessions.add(try await open(request, for: member), for: member))
@@ -71,13 +73,15 @@ package final class StandbyService: Service {
 
     private func open(_ request: StandbyCall.Changes, for member: MemberID) async throws -> ChangeSession {
         _ = await backend.core.proposals.applied(through: request.index, deadline: Clock.monotonic() + 3000)
-        for name in request.bases.map(\.name) + [request.version] where !name.allSatisfy({ $0.isLetter || $0.isNumber }) {
+        for name in request.bases.map(\.name) + [request.version] where !name.allSatisfy({ $0.isLetter || $0.isNumber })
+        {
             throw Problem(.badRequest, "invalid version \(Validation.shown(name))")
         }
         let (all, caller): ([StoredStandby], NodeID) = try await read(for: member)
         let ids: [String] = request.bases.map(\.id)
         let members: [StoredStandby] = try ids.map { (id: String) -> StoredStandby in
-            guard let found = all.first(where: { $0.record.id == id }), found.home == host.node, found.record.target == caller
+            guard let found = all.first(where: { $0.record.id == id }), found.home == host.node,
+                found.record.target == caller
             else { throw Problem(.busy, "the volume or its standby has moved") }
             return found
         }
@@ -160,9 +164,12 @@ package final class StandbyService: Service {
         let records: [StandbyRecord] = try await leased().map(\.record)
         guard !records.isEmpty else { return }
         let nodes: [NodeRow] = try await host.state.read { try Set(records.compactMap(\.grantor)).compactMap($0.node) }
-        for (node, answer) in await backend.calls.answers(to: StandbyCall.standbyLeases, of: nodes, deadline: .seconds(2)) {
+        for (node, answer) in await backend.calls.answers(
+            to: StandbyCall.standbyLeases, of: nodes, deadline: .seconds(2))
+        {
             guard case .success(let reply) = answer, let granted = reply.granted else { continue }
-            await host.fence.renew(records.filter { $0.grantor == node.id }.map(\.id).filter { granted.contains($0) }, askedAt: askedAt)
+            await host.fence.renew(
+                records.filter { $0.grantor == node.id }.map(\.id).filter { granted.contains($0) }, askedAt: askedAt)
         }
         try await host.fence.refresh()
     }
@@ -192,7 +199,8 @@ package final class StandbyService: Service {
 
     private func propose(_ change: ChangeRecords?) async throws {
         guard let change else { return }
-        do { try await backend.core.propose(.changeRecords(change), deadline: .seconds(3)) } catch let problem as Problem
+        do { try await backend.core.propose(.changeRecords(change), deadline: .seconds(3)) } catch let problem
+            as Problem
             where problem.code == .preconditionFailed
         {
             // The next round decides again.

@@ -26,7 +26,9 @@ package struct StandbyGroup: Sendable {
         let names: Set<String> = Set(keys.map(\.name))
         home = volume?.node
         exists = volume?.deleting == false
-        members = try keys.map { try StoredStandby($0, view) ?? StoredStandby(new: $0, home: volume?.node, index: index) }
+        members = try keys.map {
+            try StoredStandby($0, view) ?? StoredStandby(new: $0, home: volume?.node, index: index)
+        }
         users = services.flatMap { (service: ServiceRow) -> [ServiceRow] in
             guard service.spec.hasReplicaVolumes else { return [service] }
             return ReplicaVolumes.numbers(of: service.replicas).map { (number: Int) -> ServiceRow in
@@ -163,19 +165,24 @@ package struct StandbyGroup: Sendable {
         }
         if let database = users.first(where: { $0.spec.labels["hivemind.operator"] != nil }) {
             throw Problem(
-                .conflict, "volume `\(key)` belongs to a database of app `\(database.app.name)`, which replicates its own data",
+                .conflict,
+                "volume `\(key)` belongs to a database of app `\(database.app.name)`, which replicates its own data",
                 hint: "run `hivemind database ls` to see its replicas")
         }
         if new.failover == .auto, let reason = bindMount { throw Problem(.conflict, reason.message, hint: reason.hint) }
         // After a failover, the node that the rule names has the volume itself.
-        guard let name = new.node, name != members.first(where: { $0.volume == key })?.record.ownRule?.node else { return }
+        guard let name = new.node, name != members.first(where: { $0.volume == key })?.record.ownRule?.node else {
+            return
+        }
         guard let node = try view.nodes().first(where: { $0.name == name }) else {
-            throw Problem(.notFound, "no node \(Validation.shown(name))", hint: "run `hivemind node ls` to list the nodes")
+            throw Problem(
+                .notFound, "no node \(Validation.shown(name))", hint: "run `hivemind node ls` to list the nodes")
         }
         // A Compose file cannot know where the scheduler puts the volume.
         guard new.declared != true else { return }
         guard node.id != home else {
-            throw Problem(.conflict, "volume `\(key)` is on node `\(name)`", hint: "choose another node for its standby")
+            throw Problem(
+                .conflict, "volume `\(key)` is on node `\(name)`", hint: "choose another node for its standby")
         }
         if let other = members.first(where: { $0.volume != key && $0.record.ownRule?.node ?? name != name }) {
             throw Problem(

@@ -17,18 +17,22 @@ extension StandbyGroup {
                 state: .pending, everySeconds: record.rule.everySeconds, failover: record.rule.failover.rawValue)
             status.node = try name(record.copy?.node ?? record.target)
             if let copy = record.copy {
-                let age: Int64 = (clocks[copy.node]?.milliseconds(since: copy.taken) ?? max(0, now - copy.taken.wall)) / 1000
+                let age: Int64 =
+                    (clocks[copy.node]?.milliseconds(since: copy.taken) ?? max(0, now - copy.taken.wall)) / 1000
                 (status.ageSeconds, status.copiedAt) = (age, copy.taken.wall)
                 status.state = age > 2 * record.rule.everySeconds + 15 ? .stale : .current
             }
             if record.claim != nil || record.isArriving { status.state = .failingOver }
             let obstacle: Reason? = record.isArriving ? nil : try copyObstacle(record, view)
             let failure: Reason? = obstacle ?? record.failure
-            status.reason = try loss == nil ? failure ?? warning(member, status, view) : nextStep(member, view, now: now)
+            status.reason =
+                try loss == nil ? failure ?? warning(member, status, view) : nextStep(member, view, now: now)
             if let age = status.ageSeconds, let node = status.node {
-                status.reason?.message += "; the copy on node `\(node)` is \(DurationText.text(milliseconds: age * 1000)) old"
+                status.reason?.message +=
+                    "; the copy on node `\(node)` is \(DurationText.text(milliseconds: age * 1000)) old"
             }
-            var result: StandbyView = StandbyView(volume: member.volume, rule: record.ownRule ?? record.rule, status: status)
+            var result: StandbyView = StandbyView(
+                volume: member.volume, rule: record.ownRule ?? record.rule, status: status)
             result.inherited = record.ownRule == nil
             result.group = members.map(\.volume.name)
             result.source = try loss?.nodeName ?? name(home)

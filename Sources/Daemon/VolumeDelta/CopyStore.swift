@@ -41,7 +41,8 @@ package final class CopyStore: Sendable {
 
     package func ids(_ part: Part) throws -> [String] {
         guard exists else { return [] }
-        return try OpenFile(directory: path).open(part.rawValue)?.names().map { String(decoding: $0, as: UTF8.self) } ?? []
+        return try OpenFile(directory: path).open(part.rawValue)?.names().map { String(decoding: $0, as: UTF8.self) }
+            ?? []
     }
 
     /// Nil if there is no complete copy.
@@ -77,7 +78,8 @@ package final class CopyStore: Sendable {
         let copy: StoredCopy = try StoredCopy(id, in: self)
         guard try state(of: id) != nil else { throw DeltaError.damaged }
         for name in ["tree", "tree.new"] { try copy.directory.remove(name) }
-        try TreeBuilder.build(try copy.manifest(), objects: copy.objects, in: try copy.directory.ensureDirectory("tree.new"))
+        try TreeBuilder.build(
+            try copy.manifest(), objects: copy.objects, in: try copy.directory.ensureDirectory("tree.new"))
         try copy.directory.syncFileSystem()
         try checked(renameat(copy.directory.raw, "tree.new", copy.directory.raw, "tree"), "rename a directory")
     }

@@ -113,7 +113,9 @@ struct ByteReader {
         }
     }
 
-    mutating func entry() throws -> TreeEntry { try TreeEntry(numbers: value(), linkTarget: list(), attributes: list()) }
+    mutating func entry() throws -> TreeEntry {
+        try TreeEntry(numbers: value(), linkTarget: list(), attributes: list())
+    }
 
     private mutating func record() throws -> DeltaRecord {
         switch try count() {

@@ -56,7 +56,8 @@ package final class DeltaSender: @unchecked Sendable {
                 try check()
                 guard ContinuousClock.now > end else { return }
                 throw DeltaError(
-                    .deadlineExceeded, "the changed files cannot be read within a freeze of \(limit.components.seconds) s",
+                    .deadlineExceeded,
+                    "the changed files cannot be read within a freeze of \(limit.components.seconds) s",
                     hint: "put the data directory on XFS or Btrfs, which copy large files instantly")
             }
             try volume.pass(isFrozen: true)

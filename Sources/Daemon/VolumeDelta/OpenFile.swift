@@ -83,7 +83,9 @@ final class OpenFile: Sendable {
     /// Removes a directory with its contents. A missing name is no error.
     func remove(_ name: [UInt8]) throws {
         if unlinkat(raw, name.terminated, 0) == 0 || errno == ENOENT { return }
-        if let inner = try open(name, O_RDONLY | O_DIRECTORY) { for child in try inner.names() { try inner.remove(child) } }
+        if let inner = try open(name, O_RDONLY | O_DIRECTORY) {
+            for child in try inner.names() { try inner.remove(child) }
+        }
         try checked(unlinkat(raw, name.terminated, AT_REMOVEDIR), "delete a directory")
     }
 
@@ -144,7 +146,9 @@ final class OpenFile: Sendable {
     func write(_ bytes: ArraySlice<UInt8>, at offset: Int) throws {
         var written: Int = 0
         while written < bytes.count {
-            let done: Int = bytes.dropFirst(written).withUnsafeBytes { pwrite(raw, $0.baseAddress, $0.count, offset + written) }
+            let done: Int = bytes.dropFirst(written).withUnsafeBytes {
+                pwrite(raw, $0.baseAddress, $0.count, offset + written)
+            }
             if done < 0, errno == EINTR { continue }
             written += try checked(done, "write a file")
         }

@@ -31,14 +31,17 @@ enum TreeBuilder {
         let numbers: TreeEntry.Numbers = entry.numbers
         // The owner comes first: changing it clears the setuid bit and the capabilities.
         try checked(
-            fchownat(parent.raw, name, uid_t(clamping: numbers.owner), gid_t(clamping: numbers.group), AT_SYMLINK_NOFOLLOW),
+            fchownat(
+                parent.raw, name, uid_t(clamping: numbers.owner), gid_t(clamping: numbers.group), AT_SYMLINK_NOFOLLOW),
             "set the owner of a file")
         var reader: ByteReader = ByteReader(rest: entry.attributes[...])
         while !reader.rest.isEmpty {
             let (key, value): ([UInt8], [UInt8]) = (try reader.list(), try reader.list())
             let result: Int32 = hm_set_attribute(parent.raw, name, key.terminated, value, value.count)
             // A file system without such attributes must not prevent a failover.
-            guard result == 0 || result == -ENOTSUP else { throw DeltaError("set an extended attribute", number: -result) }
+            guard result == 0 || result == -ENOTSUP else {
+                throw DeltaError("set an extended attribute", number: -result)
+            }
         }
         if entry.type != S_IFLNK {
             try checked(fchmodat(parent.raw, name, mode_t(numbers.mode & 0o7777), 0), "set the mode of a file")

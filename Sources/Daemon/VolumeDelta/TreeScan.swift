@@ -30,7 +30,8 @@ struct TreeScan {
         try check()
         guard depth <= Self.depthMax, items.count < Self.itemsMax else {
             throw DeltaError(
-                .volumeFailed, "the volume has more than \(Self.itemsMax) files or \(Self.depthMax) levels of directories",
+                .volumeFailed,
+                "the volume has more than \(Self.itemsMax) files or \(Self.depthMax) levels of directories",
                 hint: "use backups for this volume")
         }
         let text: [CChar] = name.terminated
@@ -39,7 +40,8 @@ struct TreeScan {
         var entry: TreeEntry = TreeEntry(
             numbers: TreeEntry.Numbers(
                 mode: Int(status.raw.st_mode), owner: Int(status.raw.st_uid), group: Int(status.raw.st_gid),
-                seconds: status.raw.st_mtim.tv_sec, nanoseconds: status.raw.st_mtim.tv_nsec, device: status.raw.st_rdev))
+                seconds: status.raw.st_mtim.tv_sec, nanoseconds: status.raw.st_mtim.tv_nsec, device: status.raw.st_rdev)
+        )
         if let old = known[path], stamp != 0, old.stamp == stamp, old.inode == status.inode {
             (entry.linkTarget, entry.attributes) = (old.entry.linkTarget, old.entry.attributes)
         } else {

@@ -50,7 +50,8 @@ final class VolumeDiff {
                 guard let object = objects[item.name.inode] else { continue }
                 if done.insert(object).inserted, try !update(object, item, &cursor, isFrozen: isFrozen) {
                     guard !isFrozen else {
-                        throw DeltaError(.volumeFailed, "a process outside the volume's containers is changing its files")
+                        throw DeltaError(
+                            .volumeFailed, "a process outside the volume's containers is changing its files")
                     }
                     objects[item.name.inode] = nil
                     continue
@@ -98,9 +99,12 @@ final class VolumeDiff {
     }
 
     /// - Returns: false if the file was deleted or replaced after the scan.
-    private func update(_ object: Int, _ item: TreeScan.Item, _ cursor: inout PathCursor, isFrozen: Bool) throws -> Bool {
+    private func update(_ object: Int, _ item: TreeScan.Item, _ cursor: inout PathCursor, isFrozen: Bool) throws -> Bool
+    {
         var content: SourceIndex.Content = index.objects[object] ?? SourceIndex.Content(inode: item.name.inode)
-        if content.stamp != 0, (content.inode, content.stamp, content.size) == (item.name.inode, item.name.stamp, item.size) {
+        if content.stamp != 0,
+            (content.inode, content.stamp, content.size) == (item.name.inode, item.name.stamp, item.size)
+        {
             return true
         }
         try check()

@@ -40,13 +40,16 @@ struct VolumeFailover: AsyncParsableCommand {
         }
         if try await client.call(VolumeAPI.get, name).value.lost == nil {
             try output.terminal.confirm("move \(names) to `\(node)` and restart the apps there", yes: yes)
-            var move: VolumeMove = try await VolumeMove.asyncParse([name, "--to", node, "--namespace", before.namespace])
+            var move: VolumeMove = try await VolumeMove.asyncParse([
+                name, "--to", node, "--namespace", before.namespace,
+            ])
             move.global = global
             move.noWait = noWait
             return try await move.run()
         }
         if before.status.ageSeconds != nil {
-            try output.terminal.confirm("replace \(names) with the copy on `\(node)`, which is \(before.status.ageText)", yes: yes)
+            try output.terminal.confirm(
+                "replace \(names) with the copy on `\(node)`, which is \(before.status.ageText)", yes: yes)
         }
         var answer: Answer<StandbyView> = try await client.call(StandbyAPI.failover, name)
         var text: String = "failing over \(names) to `\(node)`"
@@ -55,10 +58,12 @@ struct VolumeFailover: AsyncParsableCommand {
             answer = try await VolumeStandby.wait(answer, client, output) {
                 $0.status.state == .failingOver && $0.failure?.code != .startFailed
             }
-            guard let done = answer.value.lastFailover, done != before.lastFailover, answer.value.status.state != .failingOver
+            guard let done = answer.value.lastFailover, done != before.lastFailover,
+                answer.value.status.state != .failingOver
             else {
                 throw CLIError(
-                    .general, answer.value.failure?.message ?? "the failover was cancelled: the volume's node is up again",
+                    .general,
+                    answer.value.failure?.message ?? "the failover was cancelled: the volume's node is up again",
                     hint: answer.value.failure?.hint ?? "hivemind volume info \(name)")
             }
             text = "\(names) failed over to `\(node)` with the data of \(done.copiedAt)"

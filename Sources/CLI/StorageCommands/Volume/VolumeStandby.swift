@@ -60,7 +60,8 @@ struct VolumeStandby: AsyncParsableCommand {
         }
         if off { return try await turnOff(name, present?.value, client, output) }
         if changesRule {
-            present = try await client.call(StandbyAPI.put, name, body: try changed(present?.value.rule ?? StandbyRule()))
+            present = try await client.call(
+                StandbyAPI.put, name, body: try changed(present?.value.rule ?? StandbyRule()))
         }
         if now { present = try await client.call(StandbyAPI.sync, name) }
         guard var answer = present else { return }
@@ -93,7 +94,8 @@ struct VolumeStandby: AsyncParsableCommand {
             throw CLIError.usage("invalid --failover \(Validation.shown(failover ?? ""))", hint: "use manual or auto")
         }
         let rule: StandbyRule = StandbyRule(
-            everySeconds: try every.map { try DurationParser.milliseconds($0, flag: "--every") / 1000 } ?? old.everySeconds,
+            everySeconds: try every.map { try DurationParser.milliseconds($0, flag: "--every") / 1000 }
+                ?? old.everySeconds,
             failover: mode, node: anyNode ? nil : node ?? old.node)
         do throws(Problem) { try rule.validate() } catch { throw CLIError.usage(error.detail, hint: error.hint) }
         return rule
@@ -102,8 +104,10 @@ struct VolumeStandby: AsyncParsableCommand {
     private func turnOff(_ name: String, _ old: StandbyView?, _ client: Client, _ output: Output) async throws {
         let reply: APIReply = try await client.send(StandbyAPI.delete, name)
         let rest: [StandbyView] = try await client.call(StandbyAPI.list).value.items
-        let others: [String] = rest.filter { $0.namespace == old?.namespace && !$0.inherited && $0.group.contains(name) }
-            .map(\.volume)
+        let others: [String] = rest.filter {
+            $0.namespace == old?.namespace && !$0.inherited && $0.group.contains(name)
+        }
+        .map(\.volume)
         try output.show(json: reply.body, names: [name]) { _ in
             others.isEmpty
                 ? "the standby of volume `\(name)` is off\n"
@@ -130,7 +134,8 @@ struct VolumeStandby: AsyncParsableCommand {
             return answer
         }
         guard let last else {
-            throw CLIError(.interrupted, "stopped waiting; the cluster continues", hint: "hivemind volume standby \(name)")
+            throw CLIError(
+                .interrupted, "stopped waiting; the cluster continues", hint: "hivemind volume standby \(name)")
         }
         return last
     }
@@ -139,7 +144,8 @@ struct VolumeStandby: AsyncParsableCommand {
         var block: Block = Block()
         block.add("volume", view.volume)
         block.add("node", view.source)
-        block.add("copied with", view.group.count > 1 ? view.group.filter { $0 != view.volume }.joined(separator: ", ") : nil)
+        block.add(
+            "copied with", view.group.count > 1 ? view.group.filter { $0 != view.volume }.joined(separator: ", ") : nil)
         view.status.describe(in: &block)
         block.add("next standby", view.target == view.status.node ? nil : view.target)
         block.add(
@@ -147,7 +153,8 @@ struct VolumeStandby: AsyncParsableCommand {
             view.lastSync.map {
                 "sent \(Format.bytes($0.sentBytes)) in \($0.durationMilliseconds) ms, frozen for \($0.frozenMilliseconds) ms"
             })
-        block.add("last failover", view.lastFailover.map { "\($0.at) from \($0.from), with the data of \($0.copiedAt)" })
+        block.add(
+            "last failover", view.lastFailover.map { "\($0.at) from \($0.from), with the data of \($0.copiedAt)" })
         return block
     }
 }
