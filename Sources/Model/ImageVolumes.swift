@@ -10,6 +10,8 @@ public enum ImageVolumes {
     public static func mounts(
         _ paths: [String], for service: ServiceSpec, of app: String, kept: [MountSpec] = []
     ) -> [MountSpec] {
+        // A shared volume would tie the replicas that are added later to one node.
+        guard service.operatorName == nil else { return [] }
         guard service.replicas <= 1, !service.isGlobal, service.attach == nil || service.attach == .console else {
             return []
         }

@@ -6,6 +6,7 @@ extension ServiceSpec {
     public var level: FeatureLevel {
         if hasCopiedFiles || automation != nil { return .level6 }
         if standalone != nil { return .level6 }
+        if operatorName != nil { return .level6 }
         if usesPodFields { return .level6 }
         if options?.dockerSocket != nil { return .level6 }
         if imageOwner != nil { return .level6 }

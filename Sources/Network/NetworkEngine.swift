@@ -376,6 +376,11 @@ actor NetworkEngine {
             // The rules are in force, and whoever waits for that need not wait for this. What fails is done, or told, by `look`.
             Task { try? forgetStaleFlows() }
         }
+        for address in before?.deposed(by: state) ?? [] {
+            // The client's next packet then gets a reset. Direct connections, such as replication, stay.
+            try handles.flows.delete(.answeredBy(address)) { $0.isTranslated && $0.answering == address }
+            try handles.twins?.flows.delete(.answeredBy(address)) { $0.isTranslated && $0.answering == address }
+        }
         return (Array(refused) + doubled).sorted()
     }
 

@@ -50,8 +50,9 @@ package struct APIServer: Service {
     /// - Throws: `APIServerError` when the socket is another daemon's or cannot be made.
     package func run() async throws {
         // Containers see the directory of theirs: one that held the lock would keep the daemon from starting again.
-        let lock = try SocketLock(
-            socketPath: socketPath, lockPath: isForContainers ? "\(dataDirectory)/api.lock" : nil)
+        let name: Substring = socketPath.split(separator: "/").last ?? ""
+        let lockPath: String = "\(dataDirectory)/\(name == "hivemind.sock" ? "api" : name).lock"
+        let lock = try SocketLock(socketPath: socketPath, lockPath: isForContainers ? lockPath : nil)
         let spool = Spool(dataDirectory: dataDirectory, limits: limits)
         // The other one has made it ready.
         if !isForContainers { try spool.prepare() }

@@ -71,7 +71,7 @@ extension Authorization {
                 hint: "remove `docker_socket: write`, or ask an operator to deploy it")
         }
         // Whatever runs there could print them.
-        if let service = services.first(where: { !$0[.secret].isEmpty }) {
+        if let service = services.first(where: { !$0[.secret].isEmpty || $0.operatorName != nil }) {
             try require(.secret, of: caller, to: "deploy `\(service.name)`, which has secrets")
         }
         for service in services.flatMap(\.containers) {

@@ -54,6 +54,7 @@ package final class NodeBackend: Sendable {
     let readModel: ServedModelReader
     package let sessions = OpenSessions()
     let sharedReads = SharedReads()
+    let operators = Mutex<[any ServiceOperator]>([])
     package let standbys = StandbyReports()
     package let log: Logger
     /// For reads of a few rows.
@@ -118,6 +119,7 @@ package final class NodeBackend: Sendable {
     ) async throws -> (index: UInt64, effect: Applied.Effect) {
         try await permit(change)
         try await enforcePolicies(on: change)
+        for serviceOperator in serviceOperators { try await serviceOperator.admit(change, self) }
         if let run = DryRun.current { throw try await tried(change, run) }
         let context = RequestContext.current
         var act = context?.carried

@@ -17,6 +17,7 @@ extension NodeBackend {
     ) async throws -> (any ContainerSession, node: String) {
         try await catchUp()
         let isTest = request.test == true
+        if !isTest { try await permit(toOverwrite: key) }
         let (needsHome, exists, level) = try await state.read {
             (try $0.needsHome(key), try $0.volume(key) != nil, try $0.meta().level)
         }

@@ -71,7 +71,9 @@ public struct AlertPlan: Sendable {
         return change.present.isEmpty && change.over.isEmpty ? nil : change
     }
 
-    private func patience(of alert: Alert) -> Int64 { alert.rule == "app_short" ? Self.patienceMilliseconds : 0 }
+    private func patience(of alert: Alert) -> Int64 {
+        ["app_short", "database_degraded"].contains(alert.rule) ? Self.patienceMilliseconds : 0
+    }
 
     // MARK: - Rules
 

@@ -35,6 +35,8 @@ public struct AppPicture: Hashable, Sendable {
     public var closed: [NodeID: String] = [:]
     /// Per service with a volume for each replica, the numbers whose volumes are on such nodes.
     public var away: [String: Set<Int>] = [:]
+    /// By name, for the services that have an operator.
+    public var roles: [String: ServiceRoles] = [:]
     /// Per global service, the nodes that are to have a task of it, and those that may keep the one they have.
     public var globals: [String: GlobalNodes] = [:]
     /// Why tasks it lacks found no node when the leader last looked for one.
@@ -120,13 +122,18 @@ public struct AppPicture: Hashable, Sendable {
         if services.contains(where: \.spec.hasReplicaVolumes) {
             let closed = nodes.filter { $0.availability != .active || $0.liveness == .down }
             self.closed = Dictionary(closed.map { ($0.id, $0.name) }, uniquingKeysWith: { first, _ in first })
-            let homes = closed.isEmpty ? [:] : try state.volumeHomes()
+            roles = try state.roles(of: services)[key] ?? [:]
+            let homes = closed.isEmpty && roles.isEmpty ? [:] : try state.volumeHomes()
             for service in services where service.spec.hasReplicaVolumes && !service.removed {
                 away[service.name] = Set(
                     ReplicaVolumes.numbers(of: service.replicas).filter { number in
                         service.spec.volumes(of: [number]).contains { name in
-                            homes[ObjectKey(namespace: key.namespace, name: name)].map { self.closed[$0] != nil }
-                                ?? false
+                            guard let home = homes[ObjectKey(namespace: key.namespace, name: name)] else {
+                                return false
+                            }
+                            // An operator replaces the volume of a removed node once there is another node.
+                            return self.closed[home] != nil
+                                || service.spec.operatorName != nil && !nodes.contains { $0.id == home }
                         }
                     })
             }

@@ -48,7 +48,11 @@ extension Rollout {
         func isSurplus(_ task: TaskRow) -> Bool { (task.replica ?? .max) > service.replicas || isAstray(task) }
         let wanted = tasks(of: service).filter { $0.goal == .run }
         stop(wanted.filter(isLost), Reason(.nodeDown, "its node is not responding"))
-        stop(wanted.filter { !isLost($0) && isSurplus($0) }, Reason.scaledDown)
+        let roles: ServiceRoles? = picture.roles[service.name]
+        func mayStop(_ task: TaskRow) -> Bool { roles?.released.contains(task.id) ?? true }
+        stop(
+            wanted.filter { !isLost($0) && isSurplus($0) && mayStop($0) },
+            Reason.scaledDown)
         let running = wanted.filter { !isLost($0) && !isSurplus($0) }
 
         // What ends on a node that is down keeps its number there, and its volume: no other node takes that.
@@ -69,6 +73,15 @@ extension Rollout {
             }
         }
 
+        if roles != nil {
+            // The operator sets the order and the pace.
+            let released: [TaskRow] = running.filter(mayStop)
+            stop(released.filter { picture.drained.contains($0.node) }, Reason(.nodeDrained, "its node was drained"))
+            guard !isHalted, pauseEnd(service) == nil, new.count < share?.replicas ?? .max else { return }
+            return stop(
+                released.filter { $0.generation != service.generation && picture.closed[$0.node] == nil },
+                Reason(.replaced, "replaced by release \(picture.app.release)"))
+        }
         // One number at a time goes to a new release unless its rules say otherwise, the highest first.
         let current = new.filter { picture.closed[$0.node] == nil }
         guard isAway(missing, service), leaving.isEmpty, !isHalted, current.allSatisfy(isStable),

@@ -36,6 +36,9 @@ extension Rollout {
         // Whoever stopped it knows that the others lack it.
         if isStopped(other) { return true }
         let tasks = current(other.name)
+        if let roles = picture.roles[other.name], other.replicas > 0, dependency.condition != .completed {
+            return tasks.contains { $0.id == roles.primary && $0.status.ready }
+        }
         let wanted = other.spec.isGlobal ? min(1, tasks.count) : share(of: other)?.replicas ?? other.replicas
         guard tasks.count >= wanted else { return false }
         return tasks.allSatisfy { task in

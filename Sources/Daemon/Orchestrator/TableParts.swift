@@ -89,7 +89,7 @@ struct TableParts: Sendable {
         let (names, balancing) = Tables.make(
             index: 0, node: node, services: services, tasks: tasks, ailing: try Tables.ailing(tasks, state),
             ports: try state.ports(of: key), aliases: try state.aliases(of: key), silent: silent,
-            canaries: try CanaryWeight.all(services, tasks, state))
+            canaries: try CanaryWeight.all(services, tasks, state), roles: try state.roles(of: services))
         return (names, balancing, Tables.members(services, tasks))
     }
 

@@ -24,7 +24,7 @@ public enum Tables {
             silent: Dictionary(
                 try state.nodes().filter { $0.liveness != .ready }.map { ($0.id, $0.liveness) },
                 uniquingKeysWith: { first, _ in first }),
-            canaries: try CanaryWeight.all(services, tasks, state))
+            canaries: try CanaryWeight.all(services, tasks, state), roles: try state.roles(of: services))
         tables.balancing.guards = Reachability.guards(members(services, tasks), try Reachability.Rules(state))
         tables.names.externals = try externals(state)
         tables.names.tenants = try tenants(state)
@@ -76,7 +76,8 @@ public enum Tables {
     public static func make(
         index: UInt64, node: NodeID? = nil, services: [ServiceRow], tasks: [TaskRow],
         ailing: Set<TaskID> = [], ports: [PortRow], aliases: [ObjectKey: [String]] = [:],
-        silent: [NodeID: NodeRow.Liveness] = [:], canaries: [ObjectKey: [String: CanaryWeight]] = [:]
+        silent: [NodeID: NodeRow.Liveness] = [:], canaries: [ObjectKey: [String: CanaryWeight]] = [:],
+        roles: [ObjectKey: [String: ServiceRoles]] = [:]
     ) -> (names: NameTable, balancing: BalancingTable) {
         struct ServiceKey: Hashable {
             var app: ObjectKey
@@ -108,10 +109,14 @@ public enum Tables {
         var balanced: [BalancedService] = []
         for service in services {
             let key = ServiceKey(app: service.app, service: service.name)
-            let ready = (endpoints[key] ?? []).sorted()
+            let own: [TaskRow] = tasksOf[key] ?? []
+            let assigned: ServiceRoles? = roles[service.app]?[service.name]
+            // A primary keeps its traffic while its node's daemon restarts: the operator decides when it is lost.
+            let ready: [IPv4Address] =
+                assigned.map { roles in own.filter { $0.id == roles.primary && $0.goal == .run }.map(\.address) }
+                ?? (endpoints[key] ?? []).sorted()
             let siblings = perApp[service.app] ?? []
             let isDefault = service.name == service.app.name || (siblings.count == 1 && !service.removed)
-            let own: [TaskRow] = tasksOf[key] ?? []
             var name = NamedService(
                 app: service.app, service: service.name, isAppDefault: isDefault,
                 vip: service.spec.endpointMode == .vip ? service.vip : nil, endpoints: ready,
@@ -124,16 +129,23 @@ public enum Tables {
             name.standalone = namedEndpoints(of: service.spec)
             if name.standalone != nil, ready.isEmpty { continue }
             named.append(name)
+            if let assigned, !siblings.contains(where: { $0.name == ServiceSpec.readerName(of: service.name) }) {
+                let serving: [TaskRow] = own.filter {
+                    assigned.readers.contains($0.id) && $0.goal == .run && silent[$0.node] == nil
+                }
+                named.append(readers(serving.map(\.address), of: name))
+            }
             for former in aliases[service.app] ?? [] where name.standalone == nil {
                 named += formerly(former, name, siblings: Set(siblings.map(\.name)))
             }
             if let vip = service.vip {
-                let canary: CanaryWeight? = canaries[service.app]?[service.name]
+                let canary: CanaryWeight? = assigned == nil ? canaries[service.app]?[service.name] : nil
                 balanced.append(
                     BalancedService(
                         vip: vip, endpoints: canary?.slots(ready, of: own) ?? ready,
                         ports: (published[key] ?? []).map { service.spec.addressed($0.port) }.sorted(),
                         balance: service.spec.balance, forwarded: service.spec.discovery?.forwarded))
+                if assigned != nil { balanced[balanced.count - 1].isExclusive = true }
             }
         }
         let pinned = tasks.filter { $0.node == node && isEndpoint($0) }.flatMap { task in
@@ -166,6 +178,14 @@ public enum Tables {
             named.aliases += [own.name, spec.hostname ?? own.name]
             return named
         }
+    }
+
+    /// The reader name of a service. Without readers, the primary serves the reads.
+    private static func readers(_ addresses: [IPv4Address], of primary: NamedService) -> NamedService {
+        NamedService(
+            app: primary.app, service: ServiceSpec.readerName(of: primary.service), isAppDefault: false, vip: nil,
+            endpoints: addresses.isEmpty ? primary.endpoints : addresses.sorted(),
+            aliases: primary.isAppDefault ? [ServiceSpec.readerName(of: primary.app.name)] : [], ports: primary.ports)
     }
 
     /// Who has each number among the tasks of one service. Of two, as during an update, the one that serves, then the newer.

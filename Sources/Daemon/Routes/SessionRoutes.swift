@@ -59,6 +59,7 @@ package enum SessionRoutes {
                     throw Problem(
                         .badRequest, "parameter `to` must be `read` or `write`", hint: "add ?to=read or ?to=write")
                 }
+                if purpose == .write { try await backend.permit(toOverwrite: key) }
                 let (session, node) = try await backend.openVolume(key, purpose)
                 let id = try await backend.sessions.add(session, of: request.caller)
                 return try .json(SessionView(id: id, task: nil, node: node), .created)

@@ -52,6 +52,7 @@ package enum VolumeRoutes {
                 let copy = ObjectKey(namespace: key.namespace, name: wanted.name)
                 try Validation.key(copy, kind: "volume")
                 try await backend.permit(request.caller, toUseContentOf: copy)
+                try await backend.permit(toOverwrite: copy)
                 let (session, node) = try await backend.cloneVolume(key, wanted)
                 let id = try await backend.sessions.add(session, of: request.caller)
                 return try .json(SessionView(id: id, task: nil, node: node), .created)

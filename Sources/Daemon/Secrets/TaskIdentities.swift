@@ -55,10 +55,12 @@ package struct TaskIdentities: Sendable {
     }
 
     /// Those of the tasks of a node.
-    package init(dataDirectory: String, node: NodeID, state: StateMachine) throws {
+    /// - Parameter operatorName: a task that has an operator may call only the socket of that operator.
+    package init(dataDirectory: String, node: NodeID, state: StateMachine, operatorName: String? = nil) throws {
         try self.init(dataDirectory: dataDirectory) { id in
             try await state.read { view in
                 guard let task = try view.task(id), task.node == node, !task.status.state.isTerminal else { return nil }
+                guard task.spec.operatorName == operatorName else { return nil }
                 return task.spec.identity.map { Holder(app: task.app, service: task.service, role: $0) }
             }
         }

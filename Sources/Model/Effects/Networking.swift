@@ -285,6 +285,8 @@ public struct BalancedService: Hashable, Codable, Sendable {
     public var balance: BalanceMode?
     /// Ports of the VIP that are forwarded to other container ports; nil for none.
     public var forwarded: [ServiceDiscovery.Port]?
+    /// True if connections are reset when their endpoint leaves, so that clients do not wait for a lost primary.
+    public var isExclusive: Bool?
 
     public init(
         vip: IPv4Address, endpoints: [IPv4Address], ports: [PublishedPort], balance: BalanceMode? = nil,

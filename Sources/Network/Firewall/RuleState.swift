@@ -135,6 +135,13 @@ struct RuleState: Equatable, Sendable {
         return new.pinned.contains { $0.key.protocol == .udp && pinned[$0.key] == nil }
     }
 
+    /// The endpoints that exclusive services lose in `new`.
+    func deposed(by new: RuleState) -> [IPv4Address] {
+        services.filter { $0.isExclusive == true }.flatMap { old in
+            old.endpoints.filter { new.service(old.vip)?.endpoints.contains($0) != true }
+        }
+    }
+
     /// True for a UDP flow this state would not make: to an endpoint that left, or past the balancing to the host.
     ///
     /// TCP connections are left alone: they end when one of their ends does, and draining relies on it. But one that

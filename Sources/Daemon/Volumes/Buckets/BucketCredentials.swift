@@ -4,10 +4,10 @@ package import Model
 /// What opens a bucket, as a secret of the cluster has it.
 package struct BucketCredentials: Hashable, Sendable {
     /// Who asks: it goes over the wire as it is.
-    var id: String
-    var key: Secret
+    package var id: String
+    package var key: Secret
     /// Of credentials that end by themselves.
-    var token: Secret?
+    package var token: Secret?
 
     init(id: String, key: Secret, token: Secret? = nil) {
         self.id = id

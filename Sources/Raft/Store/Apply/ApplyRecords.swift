@@ -39,6 +39,9 @@ extension Applier {
         }
         if let takeover = change.takeover, let problem = try takeOverVolumes(takeover) { return .refused(problem) }
         for item in change.items { try write(item) }
+        for item in change.items where item.kind == ServiceRoles.kind {
+            if let app = ServiceRoles.app(ofRecord: item.name) { touched.apps.insert(app) }
+        }
         for (kind, count) in change.keepNewest {
             try db.run(
                 """
