@@ -135,6 +135,7 @@ let targets: [Target] = [
     module("NodeDiscoveryAPI", "Sources/CLI/NodeDiscoveryAPI", uses: ["APIModel", "Model"]),
     module("BuildStamp", "Sources/CLI/BuildStamp", uses: ["APIModel", "CBuildStamp", "Model"]),
     module("OIDCAPI", "Sources/CLI/OIDCAPI", uses: ["APIModel", "Model"]),
+    module("SourceAPI", "Sources/CLI/SourceAPI", uses: ["APIModel", "Model"]),
     module("BackupFormat", "Sources/Model/BackupFormat", uses: ["Model", "Crypto"]),
 
     // Pure decisions.
@@ -144,6 +145,7 @@ let targets: [Target] = [
     module("FleetLinkAPI", "Sources/Fleet/LinkAPI", uses: ["APIModel", "Model"]),
     module("FleetLinkPlan", "Sources/Fleet/LinkPlan", uses: ["FleetProtocol", "JSONTree", "Model"]),
     module("SizingPlan", "Sources/Daemon/SizingPlan", uses: ["Model", "SizingAPI"]),
+    module("SourcePlan", "Sources/Daemon/SourcePlan", uses: ["ByteText", "Model", "SourceAPI"]),
     module("Raft", "Sources/Raft/Consensus", optimized: true),
     module("Store", "Sources/Raft/Store", optimized: true, uses: ["Model", "Raft", "Threads", "Crypto", "GRDB"]),
     module("Orchestrator", "Sources/Daemon/Orchestrator", optimized: true, uses: ["Model", "Raft", "Store"]),
@@ -315,6 +317,13 @@ let targets: [Target] = [
             "HTTPTypes", "Logging", "ServiceLifecycle",
         ]),
     module(
+        "GitSources", "Sources/Daemon/GitSources", imports: .loose,
+        uses: [
+            "APIModel", "Backend", "Crypto", "DaemonSupport", "HTTPAPI", "HTTPTypes", "Images", "Logging", "Model",
+            "NIOCore", "Programs", "Raft", "Replication", "Secrets", "ServiceLifecycle", "SourceAPI", "SourcePlan",
+            "Store",
+        ]),
+    module(
         "SecretSources", "Sources/Daemon/SecretSources", imports: .loose,
         uses: [
             "APIModel", "Backend", "DaemonSupport", "HTTPAPI", "HTTPClient", "JSONTree", "Model", "Raft", "Replication",
@@ -398,6 +407,7 @@ let targets: [Target] = [
     module(
         "Daemon", "Sources/Daemon/Wiring", imports: .loose,
         uses: [
+            "GitSources",
             "NodeDiscovery",
             "Compliance",
             "APIModel", "Alerts", "Backend", "CLinux", "ClusterMembership", "ContainerNetwork", "ContainerRuntime",
@@ -510,8 +520,12 @@ let targets: [Target] = [
             "ArgumentParser",
         ]),
     module(
+        "SourceCommands", "Sources/CLI/SourceCommands",
+        uses: ["APIClient", "APIModel", "ArgumentParser", "CommandSupport", "Console", "Model", "Parse", "SourceAPI"]),
+    module(
         "AppCommands", "Sources/CLI/AppCommands",
         uses: [
+            "SourceCommands",
             "ResourceAPI", "ResourceCommands",
             "APIClient", "APIModel", "CommandSupport", "Compose", "Console", "JSONTree", "Kubernetes", "Model",
             "SizingAPI",
@@ -545,8 +559,15 @@ let targets: [Target] = [
             "ScanAPI",
         ]),
     module(
+        "CommitDeploy", "Sources/CLI/CommitDeploy", imports: .loose,
+        uses: [
+            "APIClient", "APIModel", "AppCommands", "ArgumentParser", "ByteText", "CommandSupport", "Compose",
+            "Console", "Crypto", "Model", "Programs", "Projects", "SourceAPI", "Transfers",
+        ]),
+    module(
         "RootCommand", "Sources/CLI/RootCommand",
         uses: [
+            "CommitDeploy",
             "SSHClient", "BuildStamp", "FleetLinkCommands",
             "APIClient", "APIModel", "AppCommands", "ClusterCommands", "CommandSupport", "Console", "ContainerCommands",
             "HelmCommands",
@@ -831,6 +852,7 @@ let targets: [Target] = [
         "FeatureTests",
         uses: [
             "StandbyAPI", "StandbyPlan", "VolumeDelta",
+            "SourceAPI", "SourcePlan",
             "APIClient", "APIModel", "Admission", "Backend", "Compliance", "ComplianceAPI", "Controllers",
             "DaemonSupport", "Discovery", "FleetLinkAPI", "FleetLinkPlan", "FleetProtocol", "HTTPAPI", "HelmAPI",
             "HelmCharts", "JSONTree", "Model", "ModelFiles", "ModelWeights", "NodeDiscovery", "NodeDiscoveryAPI",

@@ -403,8 +403,8 @@ import Testing
         }
         // Health, readiness, version, the authority, what became of a cluster, what a machine says that is to join, and
         // what a node says whose certificate opens nothing; what an app is made of; the page, its files, and the ways in and
-        // out of it; seven steps of single sign-on.
-        #expect(open.count == 23, "\(open)")
+        // out of it; seven steps of single sign-on; the webhook of a git source.
+        #expect(open.count == 24, "\(open)")
     }
 
     @Test func `a token does lacks the permissions it was made without, and gives them to no container`() async throws {

@@ -201,6 +201,18 @@ import Testing
         }
     }
 
+    @Test func `git sources are set, synced and deleted`() async throws {
+        try await withServer { server async throws in
+            let (source, body) = ("/v1/apps/web/source", #"{"git":"git://127.0.0.1:1/web"}"#)
+            try await server.expect([
+                ("GET", source, "", 404), ("PUT", source, "{}", 400), ("PUT", source, body, 201),
+                ("PUT", source, body, 200), ("GET", source, "", 200), ("GET", "/v1/sources", "", 200),
+                ("POST", "\(source)/sync", "", 202), ("POST", "\(source)/webhook", "{}", 401),
+                ("DELETE", source, "", 204),
+            ])
+        }
+    }
+
     @Test func `secrets are linked, refreshed and unlinked`() async throws {
         let store = try await LoopbackServer.start { bytes, _ in
             LoopbackServer.request(&bytes) == nil ? [] : [.say("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\npw")]

@@ -3,6 +3,7 @@ internal import APIClient
 internal import AppCommands
 internal import ArgumentParser
 internal import ClusterCommands
+internal import CommitDeploy
 internal import Console
 internal import ContainerCommands
 internal import DaemonVerbs
@@ -215,6 +216,7 @@ package func runClientProgram() async -> Never {
     if !isManager, arguments.first == "daemon", (try? DaemonCommand.parse(Array(arguments.dropFirst()))) != nil {
         do { try DaemonProgram.exec(arguments) } catch { _exit(Terminal.current.report(error)) }
     }
+    if let status: Int32 = await CommitProgram.run(arguments) { _exit(status) }
     let program: String = isManager ? ManagerName.program : Output.program
     do {
         try await Output.$program.withValue(program) { try await PluginLaunch.execIfNamed(arguments) }

@@ -4,6 +4,7 @@ internal import Backend
 internal import Compliance
 internal import CustomResources
 internal import FleetLink
+internal import GitSources
 internal import GraphQL
 internal import HTTPAPI
 internal import HelmReleases
@@ -24,7 +25,8 @@ extension RouteTable {
     /// All routes of a node. Each feature has one line here.
     static func all(_ backend: NodeBackend, version: VersionView) -> RouteTable {
         let features: [[Route]] = [
-            AppRoutes.routes(backend),
+            SourceReports.extending(AppRoutes.routes(backend), backend),
+            SourceRoutes.routes(backend),
             SizingRoutes.routes(backend),
             TaskRoutes.routes(backend),
             VolumeRoutes.routes(backend),
@@ -48,7 +50,7 @@ extension RouteTable {
             ExternalServiceRoutes.routes(backend),
             PageRoutes.routes(backend),
             MetricsRoutes.routes(backend),
-            NodeRoutes.routes(backend),
+            SourceReports.extending(NodeRoutes.routes(backend), backend),
             ProfileRoutes.routes(backend),
             ClusterRoutes.routes(backend),
             MembershipRoutes.routes(backend),

@@ -9,6 +9,7 @@ internal import Controllers
 internal import CustomResources
 internal import DaemonSupport
 internal import FleetLink
+internal import GitSources
 internal import HTTPAPI
 internal import HelmReleases
 internal import Images
@@ -198,6 +199,7 @@ struct Services {
                     { try await fleet.alerts(known: $0, now: $1) },
                     { _, _ in try await standbys.alerts() },
                     { [state] _, now in try await SecretRefresher.alerts(state, now: now) },
+                    { [state] _, now in try await SourceReports.alerts(state, now: now) },
                     { _, now in try await ScanSchedule.alerts(backend, now: now) },
                 ], log: log),
             SecretRefresher(backend: backend),
@@ -254,6 +256,13 @@ struct Services {
             services.append(LogCopying(core: core, calls: calls, runtime: runtime, copies: copies, log: log))
         }
         services.append(AuditShipping(backend: backend, desk: logTargetDesk))
+        services.append(
+            SourceController(
+                backend: backend, routes: routes, metrics: metrics, disk: disk,
+                dataDirectory: configuration.dataDirectory))
+        if peers != nil, !(effects.runtime is SimulatedRuntime) {
+            services.append(ImageReplicator(disk: disk, calls: calls))
+        }
         services.append(DiscoveryService(backend: backend))
         services.append(fleet)
         if let lone { services.append(lone) }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import ArgumentParser
+internal import SourceCommands
 
 package struct AppCommand: ParsableCommand {
     package init() {}
@@ -13,6 +14,6 @@ package struct AppCommand: ParsableCommand {
             AppPromote.self, AppAbort.self,
             AppRestart.self, AppHistory.self, AppDiff.self, AppRollback.self, AppRebalance.self, AppLogs.self,
             AppRename.self, AppDelete.self, AppRun.self, AppBuild.self, AppConfig.self, AppCheck.self, AppExport.self,
-            AppSchema.self,
+            AppSchema.self, SourceCommand.self,
         ])
 }

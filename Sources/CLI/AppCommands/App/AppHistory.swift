@@ -52,7 +52,7 @@ struct AppHistory: AsyncParsableCommand {
     }
 
     static func table(_ releases: [ReleaseView], now: Timestamp) -> Table {
-        Table(
+        var table = Table(
             ["RELEASE", "AGE", "IMAGE", "RESULT", "BY", "CHANGES"],
             releases.map { release in
                 var words = (release.changes ?? []).map(Format.change)
@@ -71,5 +71,11 @@ struct AppHistory: AsyncParsableCommand {
                     state.map(Cell.state) ?? Cell(nil), Cell(release.author), Cell(words.joined(separator: "; ")),
                 ]
             })
+        guard releases.contains(where: { $0.commit != nil }) else { return table }
+        table.columns.insert("COMMIT", at: 2)
+        for (index, release) in releases.enumerated() {
+            table.rows[index].insert(Cell(release.commit.map { String($0.prefix(12)) }), at: 2)
+        }
+        return table
     }
 }

@@ -3,7 +3,7 @@ internal import APIClient
 internal import APIModel
 package import ArgumentParser
 package import CommandSupport
-internal import Compose
+package import Compose
 package import Console
 internal import FoundationEssentials
 internal import Model
@@ -69,7 +69,10 @@ package struct UpCommand: AsyncParsableCommand {
         var changes: [SpecChange]
     }
 
-    package func run() async throws {
+    package func run() async throws { try await run(loaded: nil) }
+
+    /// - Parameter loaded: a project from a temporary checkout, whose paths cannot be mounted. Nil reads the options.
+    package func run(loaded: Project?) async throws {
         let terminal = Terminal.current
         let started = terminal.elapsed()
         let output = try global.result(namespace: scope.namespace)
@@ -88,7 +91,8 @@ package struct UpCommand: AsyncParsableCommand {
                 hint: "remove one of the two flags")
         }
         let deploy = try await ProjectDeploy(
-            try source.load(terminal, naming: names), client, isSocket: try global.isSocket(terminal), chosen: chosen,
+            try loaded ?? source.load(terminal, naming: names), client,
+            isSocket: try loaded == nil && global.isSocket(terminal), chosen: chosen,
             pull: pull, recreates: forceRecreate, renewsAnonymousVolumes: renewAnonVolumes)
         let (made, services) = (deploy.plan, deploy.services)
         // These two ways end before the release, which is where a plan is looked at otherwise.

@@ -139,7 +139,7 @@ extension ProjectPlan.Ground {
     package static func find(for project: Project, _ client: Client, isSocket: Bool, present: CurrentApp?) async throws
         -> Self
     {
-        var ground = Self(isThisMachine: false, files: .real, present: present?.services ?? [])
+        var ground = Self(isThisMachine: false, files: .current, present: present?.services ?? [])
         ground.formerNames = present?.formerNames ?? []
         if isSocket {
             let nodes = try await client.call(NodeAPI.list, query: [("consistency", "local")])

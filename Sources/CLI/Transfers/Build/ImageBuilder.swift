@@ -17,7 +17,7 @@ extension ImageBuild {
         }
 
         /// Command lines that make the image and write it into an archive.
-        func commands(_ build: ImageBuild, archive: String) -> [[String]] {
+        package func commands(_ build: ImageBuild, archive: String) -> [[String]] {
             var words = [rawValue, "build", "-t", build.image]
             for tag in build.tags { words += ["-t", tag] }
             if let file = build.file { words += ["-f", file] }

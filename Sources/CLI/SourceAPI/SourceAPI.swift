@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+package import APIModel
+package import Model
+
+/// The endpoints for apps that the cluster deploys from git.
+package enum SourceAPI {
+    package static let list = Endpoint<NoBody, ItemList<SourceView>>(
+        .get, "/v1/sources", access: .read(.app), group: .apps, summary: "List the git sources of apps")
+    package static let get = Endpoint<NoBody, SourceView>(
+        .get, "/v1/apps/{name}/source", access: .read(.app), group: .apps, summary: "Show the git source of an app")
+    package static let set = Endpoint<SourceSettings, SourceView>(
+        .put, "/v1/apps/{name}/source", access: .write(.app), group: .apps,
+        summary: "Deploy an app from a git repository", statuses: [200, 201])
+    package static let delete = Endpoint<NoBody, NoBody>(
+        .delete, "/v1/apps/{name}/source", access: .write(.app), group: .apps,
+        summary: "Stop deploying an app from git, and delete its previews", statuses: [204])
+    package static let sync = Endpoint<NoBody, SourceView>(
+        .post, "/v1/apps/{name}/source/sync", access: .write(.app), group: .apps,
+        summary: "Deploy the newest commit now", statuses: [202])
+    package static let webhook = Endpoint<RawBody, NoBody>(
+        .post, "/v1/apps/{name}/source/webhook", access: .public, group: .apps,
+        summary: "Receive a signed webhook from a git server", query: ["namespace"], bodyType: "application/json",
+        statuses: [202])
+}
+
+/// The settings of a source. In a request, nil keeps a value and an empty value removes it. `git` resets `branch` and `path`.
+package struct SourceSettings: Hashable, Codable, Sendable {
+    package var git: String?
+    package var branch: String?
+    /// A Compose file or its directory, relative to the repository.
+    package var path: String?
+    package var interval: String?
+    package var deployTimeout: String?
+    package var buildMemoryBytes: Int64?
+    /// The name of a secret with a token, `USER:PASSWORD` or a private SSH key.
+    package var credentials: String?
+    package var knownHosts: String?
+    /// PEM of the certificate authorities to trust for https.
+    package var ca: String?
+    /// The name of a secret.
+    package var webhookSecret: String?
+    package var previewDomain: String?
+    /// Branch names in which `*` matches any text.
+    package var previewBranches: [String]?
+    package var previewTtl: String?
+    /// `NAME` or `NAME=SECRET`: secrets that each preview gets a copy of.
+    package var previewSecrets: [String]?
+    /// The content of a `.env` file. Replies never contain these two.
+    package var env: Secret?
+    package var previewEnv: Secret?
+
+    package init(git: String? = nil) { self.git = git }
+}

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+package import Model
+
+package enum SourceState: String, Hashable, Codable, Sendable {
+    case pending, deploying, synced, drifted, failed, paused, deleting, expired
+}
+
+/// The reason why a repository was not read or a commit was not deployed.
+package struct SourceFailure: Error, Hashable, Codable, Sendable {
+    package var message: String
+    package var hint: String?
+    /// Nil if no commit is to blame.
+    package var commit: String?
+    /// The last lines that the build and the deploy printed.
+    package var log: [String]?
+    /// Trying the same commit again would not help, or would disturb the app.
+    package var permanent: Bool
+
+    package init(_ message: String, hint: String? = nil, permanent: Bool = false) {
+        self.message = message
+        self.hint = hint
+        self.permanent = permanent
+    }
+}
+
+package struct SourceView: Hashable, Codable, Sendable {
+    package struct Preview: Hashable, Codable, Sendable {
+        package var app: String
+        package var namespace: String
+        package var state: SourceState
+        package var branch: String?
+        package var domain: String?
+        package var commit: String?
+        package var expiresAt: Timestamp?
+        package var error: SourceFailure?
+
+        package init(_ key: ObjectKey, state: SourceState) {
+            app = key.name
+            namespace = key.namespace
+            self.state = state
+        }
+    }
+
+    package var app: String
+    package var namespace: String
+    package var settings: SourceSettings
+    /// The user whose permissions the deploys have.
+    package var owner: String
+    package var state: SourceState = .pending
+    package var branch: String?
+    /// The last commit that was deployed successfully.
+    package var commit: String?
+    package var subject: String?
+    package var release: Int?
+    package var deployedAt: Timestamp?
+    package var deployingCommit: String?
+    package var error: SourceFailure?
+    /// The differences between the app and `commit`.
+    package var drift: [String] = []
+    package var notes: [String] = []
+    package var previews: [Preview] = []
+    package var webhookPath: String?
+    /// Each `set` and `sync` raises it. The result is known once `observedRevision` has reached it.
+    package var revision: Int = 0
+    package var observedRevision: Int = 0
+
+    package init(_ key: ObjectKey, settings: SourceSettings, owner: String) {
+        app = key.name
+        namespace = key.namespace
+        self.settings = settings
+        self.owner = owner
+    }
+}

@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import ContainerRuntime
+internal import DaemonSupport
+internal import Logging
+internal import Model
+package import Replication
+internal import ServiceLifecycle
+internal import Store
+
+/// Gives another node a copy of each built or imported image that is in use and that only this node has. No registry
+/// has such an image, so its app could not fail over.
+package struct ImageReplicator: Service {
+    private enum Call: NodeCall {
+        case copyImage(name: String, digest: String)
+
+        struct Answer: Codable, Sendable {}
+    }
+
+    /// The copies are checked again when this changes.
+    private struct Situation: Equatable, Sendable {
+        var releases: [ObjectKey: Int]
+        var nodes: Set<NodeID>
+    }
+
+    private static let freeBytesMin: Int64 = 1 << 30
+
+    private let disk: NodeDisk
+    private let calls: NodeCalls
+
+    /// Also makes the node accept copies.
+    package init(disk: NodeDisk, calls: NodeCalls) {
+        self.disk = disk
+        self.calls = calls
+        calls.register(Call.self) { call, _ in
+            switch call {
+            case .copyImage(let name, let digest):
+                guard (disk.room?.freeBytes ?? .max) >= Self.freeBytesMin else {
+                    throw Problem(.noSpace, "the node's disk is nearly full")
+                }
+                try await disk.runtime.pull(image: name, digest: digest)
+                return Call.Answer()
+            }
+        }
+    }
+
+    package func run() async throws {
+        await cancelWhenGracefulShutdown {
+            var checked: Situation?
+            var dueAt: Int64 = 0
+            while true {
+                do { try await Task.sleep(for: .seconds(2)) } catch { return }
+                do {
+                    guard let now: Situation = try await situation(), now != checked || Clock.monotonic() >= dueAt
+                    else { continue }
+                    (checked, dueAt) = (now, Clock.monotonic() + 15_000)
+                    if try await replicate(to: now.nodes) { dueAt = Clock.monotonic() + 120_000 }
+                } catch {
+                    if !Task.isCancelled {
+                        disk.log.warning(
+                            "cannot check the copies of images", metadata: ["error": "\(failureText(error))"])
+                    }
+                }
+            }
+        }
+    }
+
+    /// Nil if no other node can take a copy. A drained node is likely to be shut down, so it does not count.
+    private func situation() async throws -> Situation? {
+        try await disk.state.read { view -> Situation? in
+            let nodes: [NodeRow] = try view.nodes().filter {
+                $0.id != disk.own && $0.liveness != .down && $0.availability != .drained
+            }
+            guard !nodes.isEmpty, try view.meta().level >= .level6 else { return nil }
+            return Situation(
+                releases: Dictionary(try view.apps().map { ($0.key, $0.release) }) { $1 }, nodes: Set(nodes.map(\.id)))
+        }
+    }
+
+    /// - Returns: whether every image has its copy.
+    private func replicate(to wanted: Set<NodeID>) async throws -> Bool {
+        let (needs, nodes): (Needs, [NodeRow]) = try await disk.state.read { view in
+            let services: [(app: ObjectKey, spec: ServiceSpec)] = try view.services().map { ($0.app, $0.spec) }
+            let jobs: [(app: ObjectKey, spec: ServiceSpec)] = try view.comingJobs().map { ($0.key, $0.spec) }
+            return (Needs(services + jobs), try view.nodes().filter { wanted.contains($0.id) })
+        }
+        var isComplete: Bool = true
+        for image in try await disk.runtime.images() where needs.contains(image) {
+            guard try await disk.runtime.held(image: image.name)?.importedAt != nil else { continue }
+            if try await !ensureCopy(of: image, among: nodes) { isComplete = false }
+        }
+        return isComplete
+    }
+
+    /// All holders try the nodes in the same order, so the copies do not spread further and one call is usually enough.
+    private func ensureCopy(of image: ImageSummary, among nodes: [NodeRow]) async throws -> Bool {
+        func rank(_ node: NodeRow) -> UInt64 { StableHash.of("\(node.id)\(image.digest)".utf8) }
+        let ranked: [NodeRow] = nodes.sorted { rank($0) < rank($1) }
+        let question = ImageCall.image("\(try ImageReference(image.name).name)@\(image.digest)")
+        var lacking: [NodeRow] = []
+        for group in [ranked.prefix(1), ranked.dropFirst()] {
+            for case (let node, .success(let answer)) in await calls.answers(
+                to: question, of: Array(group), deadline: .seconds(3))
+            {
+                if let held: HeldImage = answer.image { return held.arrival == nil }
+                lacking.append(node)
+            }
+        }
+        for node in lacking.prefix(3) {
+            let metadata: Logger.Metadata = ["image": "\(image.name)", "node": "\(node.name)"]
+            do {
+                try await calls.ask(
+                    Call.copyImage(name: image.name, digest: image.digest), of: node, deadline: .seconds(300),
+                    isLong: true)
+                disk.log.info("copied an image to a second node", metadata: metadata)
+                return true
+            } catch {
+                try Task.checkCancellation()
+                disk.log.warning(
+                    "cannot copy an image to a second node",
+                    metadata: metadata.merging(["error": "\(failureText(error))"]) { $1 })
+            }
+        }
+        return false
+    }
+}

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+package import Model
+
+/// The address of a repository. Git and ssh cannot mistake it for an option, a local path or a helper program.
+package struct GitURL: Hashable, Sendable {
+    package enum Scheme: String, CaseIterable, Sendable { case https, http, ssh, git }
+
+    package let text: String
+    package let scheme: Scheme
+    /// The scheme, host and port.
+    package let origin: String
+
+    /// - Throws: `badRequest`, without repeating the text, which may contain a password.
+    package init(_ text: String) throws(Problem) {
+        let invalid = Problem(
+            .badRequest, "invalid git URL: it must name a repository on an https, http, ssh or git server",
+            hint: "use a URL such as https://git.example.com/team/shop.git or git@git.example.com:team/shop.git")
+        let named: Scheme? = Scheme.allCases.first { text.hasPrefix("\($0.rawValue)://") }
+        let rest: Substring = text.dropFirst(named.map { $0.rawValue.count + 3 } ?? 0)
+        let authority: Substring = rest.prefix { $0 != (named == nil ? ":" : "/") }
+        let path: Substring = rest.dropFirst(authority.count + 1)
+        let parts: [Substring] = authority.split(separator: "@", omittingEmptySubsequences: false)
+        let scheme: Scheme = named ?? .ssh
+        guard parts.count == 1 || scheme == .ssh && !parts[0].contains(":") else {
+            throw Problem(
+                .badRequest, "the git URL must not contain a user name, password or token",
+                hint: "store it with `hivemind secret set NAME`, and add --credentials NAME")
+        }
+        // Git decodes percent signs in the other schemes, which would let control characters through.
+        let signs: String = scheme == .https || scheme == .http ? "/._-~+@%" : "/._-~+@"
+        guard text.utf8.count <= 1_000, parts.count <= 2, let host = parts.last, RegistryName.isValid(host),
+            parts.count == 1 || Self.isPlain(parts[0], allowing: "._-"), Self.isPlain(path, allowing: signs),
+            named != nil || !path.isEmpty && !path.hasPrefix("//")
+        else { throw invalid }
+        self.text = text
+        self.scheme = scheme
+        origin = "\(scheme.rawValue)://\(host)"
+    }
+
+    private static func isPlain(_ text: Substring, allowing signs: String) -> Bool {
+        !text.hasPrefix("-") && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || signs.contains($0)) }
+    }
+}

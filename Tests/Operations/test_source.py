@@ -1,0 +1,106 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`app source` with real git servers and simulated containers. slow_source.py has builds, failover and the other cases."""
+
+import hmac
+import json
+
+from git_servers import SourceTest, compose
+from nodes import Node
+
+
+class Sources(SourceTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.one = cls.enterClassContext(Node("--min-healthy", "100ms", env={"NODE_ONLY": "of the node"}))
+
+    def test_pushes_are_deployed_and_faults_leave_the_release(self):
+        first = self.repo.push(compose())
+        self.set()
+        self.assertIn(first[:12], self.one.cli("app", "history", self.app).stdout)
+        broken = self.repo.push({"compose.yaml": "services: ["})
+        self.failed(broken)
+        self.assertIn(f"commit {broken[:12]} failed", self.why())
+        self.repo.git("reset", "--hard", first)
+        forced = self.repo.push(compose("web:2"), "--amend")
+        self.deployed(forced)
+        self.assertIn("a force-push", self.why())
+        self.repo.git("-C", self.repo.bare, "branch", "-m", "main", "master")
+        self.failed("branch `main` does not exist")
+        self.repo.stop()
+        self.failed("cannot read git repository")
+        self.assertIn(self.repo.url, self.why())
+        self.source("rm")
+        self.assertEqual([release["commit"] for release in self.history()], [forced, first])
+        self.assertEqual(self.spec()["image"], "web:2")
+
+    def test_drift_is_reported_and_sync_undoes_it(self):
+        self.repo.push({"deploy/live.yaml": compose()["compose.yaml"]}, branch="live")
+        self.set("--branch", "live", "--path", "deploy/live.yaml", interval="1h")
+        self.one.cli("app", "update", self.app, "--env", "A=1", "--replicas", "2")
+        self.assertEqual(self.view()["drift"], ["service web: env A, replicas changed"])
+        self.assertIn("drifted", self.one.cli("app", "source", "ls").stdout)
+        self.source("sync")
+        self.assertEqual((self.view()["state"], self.spec()["environment"]), ("synced", {}))
+
+    def test_only_a_signed_webhook_causes_a_check(self):
+        first = self.repo.push(compose())
+        self.one.cli("secret", "set", "hook", stdin="s3cret\n")
+        self.set("--webhook-secret", "hook", interval="1h")
+        path, body = self.view()["webhook_path"], json.dumps({"after": first})
+        signature = hmac.new(b"s3cret", body.encode(), "sha256").hexdigest()
+        second = self.repo.push(compose("web:2"))
+        for headers in ({}, {"X-Gitlab-Token": "wrong"}, {"X-Hub-Signature-256": f"sha256={signature}"}):
+            self.assertEqual(self.one.http("POST", path, body + " ", headers)[0], 401)
+        self.assertIn("wrong signature", self.why())
+        self.assertEqual(self.view()["commit"], first)
+        # The body names the old commit, as a replayed webhook would.
+        valid = {
+            "X-Hub-Signature-256": f"sha256={signature}",
+            "X-Gitea-Signature": signature,
+            "X-Gitlab-Token": "s3cret",
+        }
+        for name, value in valid.items():
+            self.assertEqual(self.one.http("POST", path, body, {name: value})[0], 202)
+        self.deployed(second)
+
+    def test_bad_settings_and_dry_runs_store_nothing(self):
+        for flag in ("--git=--version", f"--git={self.repo.bare}", "--branch=--all", "--path=../x", "--interval=0s"):
+            self.set(flag, code=2)
+        self.set("--webhook-secret", "absent", code=6)
+        self.assertIn("would create", self.set("--dry-run").stdout)
+        self.source("info", code=6)
+
+    def test_a_commit_gets_its_variables_and_nothing_of_the_node(self):
+        (self.one.directory / "private.env").write_text("A=private\n")
+        (self.repo.work / "link.env").symlink_to(self.one.directory / "private.env")
+        self.repo.push(compose(env_file="link.env"))
+        self.assertIn("outside the repository", self.set("--env-file", "-", stdin="GIVEN=yes\n", code=9).stderr)
+        self.assertIn("outside the repository", self.why())
+        commit = self.repo.push(compose(environment={"A": "$NODE_ONLY$PATH", "B": "$GIVEN $HIVEMIND_GIT_COMMIT"}))
+        self.deployed(commit)
+        self.assertEqual(self.spec()["environment"], {"A": "", "B": f"yes {commit}"})
+
+    def test_a_preview_shares_nothing_with_production_and_goes_with_its_branch(self):
+        backup = {"backup": {"schedule": "@daily", "to": str(self.repo.directory)}}
+        keys = {"ports": ["8080"], "volumes": ["data:/data"], "x-hivemind": {"routes": ["shop.test"]}}
+        self.repo.push(compose(top={"volumes": {"data": {"name": "data"}}}, **keys))
+        self.repo.push(
+            compose("web:2", top={"volumes": {"data": {"name": "data", "x-hivemind": backup}}}, **keys),
+            branch="feature/Cart",
+        )
+        self.set("--preview-domain", "preview.test")
+        preview = self.until(lambda view: view["previews"][0]["state"] == "synced")["previews"][0]
+        spec = self.spec(preview["app"], preview["namespace"])
+        self.assertEqual((spec["image"], spec["ports"], spec.get("automation")), ("web:2", [], None))
+
+        def places(kind, key):
+            return {item["namespace"]: item[key] for item in self.one.api("GET", f"/v1/{kind}")["items"]}
+
+        self.assertEqual(
+            places("routes", "domain"), {"default": "shop.test", preview["namespace"]: "feature-cart.preview.test"}
+        )
+        self.assertEqual(places("volumes", "name"), {"default": "data", preview["namespace"]: "data"})
+        self.repo.git("push", self.repo.bare, ":feature/Cart")
+        self.until(lambda view: not view["previews"] and places("volumes", "name") == {"default": "data"})
+        self.assertEqual(places("routes", "domain"), {"default": "shop.test"})
+        self.assertEqual((self.view()["state"], self.spec()["image"]), ("synced", "web:1"))
