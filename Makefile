@@ -26,7 +26,7 @@ test: ## Run the unit tests, part of the simulation and an end-to-end test of ev
 	@scripts/test
 
 test-all: ## Run every test, including the slow fault suites and heavy third-party servers (as root)
-	@scripts/setup test charts gitea hops-slow connectors hops-services
+	@scripts/setup test charts docker gitea hops-slow connectors hops-services
 	@scripts/test --all
 	@python3 -B Tests/Scripts/slow_build.py
 

@@ -341,6 +341,31 @@ let targets: [Target] = [
             "APIModel", "Backend", "CProfiler", "DaemonSupport", "HTTPAPI", "Model", "ProfileAPI", "Replication",
             "Store", "HTTPTypes",
         ]),
+    .target(name: "CSocketMount", path: "Sources/Daemon/Docker/CSocketMount"),
+    module(
+        "DockerHTTP", "Sources/Daemon/Docker/HTTP", optimized: true, imports: .loose,
+        uses: [
+            "APIModel", "ByteText", "Crypto", "DaemonSupport", "HTTPAPI", "JSONTree", "Logging", "Model", "NIOCore",
+            "NIOHTTP1", "NIOPosix", "Store",
+        ]),
+    module(
+        "DockerReading", "Sources/Daemon/Docker/Reading", optimized: true, imports: .loose,
+        uses: [
+            "APIModel", "Backend", "ByteText", "ContainerRuntime", "DaemonSupport", "DockerHTTP", "HTTPAPI", "JSONTree",
+            "Logging", "Logs", "Model", "NodeAgent", "Orchestrator", "Replication", "Store",
+        ]),
+    module(
+        "DockerStorage", "Sources/Daemon/Docker/Storage", imports: .loose,
+        uses: [
+            "APIModel", "Archive", "Backend", "ByteText", "ContainerRuntime", "DaemonSupport", "DockerHTTP",
+            "DockerReading", "HTTPAPI", "JSONTree", "Model", "NIOCore", "Programs", "Replication", "Store",
+        ]),
+    module(
+        "DockerSockets", "Sources/Daemon/Docker/Sockets", imports: .loose,
+        uses: [
+            "Backend", "CSocketMount", "DaemonSupport", "DockerHTTP", "DockerReading", "HTTPAPI", "Logging", "Model",
+            "NIOCore", "NodeAgent", "ServiceLifecycle", "Store",
+        ]),
     module(
         "VolumeDelta", "Sources/Daemon/VolumeDelta", optimized: true, imports: .loose,
         uses: ["CLinux", "Model", "Crypto"]),
@@ -408,6 +433,7 @@ let targets: [Target] = [
         "Daemon", "Sources/Daemon/Wiring", imports: .loose,
         uses: [
             "GitSources",
+            "DockerHTTP", "DockerReading", "DockerSockets", "DockerStorage",
             "NodeDiscovery",
             "Compliance",
             "APIModel", "Alerts", "Backend", "CLinux", "ClusterMembership", "ContainerNetwork", "ContainerRuntime",

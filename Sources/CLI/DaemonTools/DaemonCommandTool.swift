@@ -49,6 +49,7 @@ extension DaemonCommand: DaemonTool {
         var result = DaemonConfiguration()
         if let path = settings.path(dataDir, "data-dir") { result.dataDirectory = path }
         if let path = settings.path(socket, "socket") { result.socketPath = path }
+        result.dockerSocketPath = settings.path(dockerSocket, "docker-socket")
         if let text = settings.value(listen, "listen") {
             guard let address = ListenAddress(text) else {
                 throw .usage(

@@ -12,7 +12,7 @@ internal import Yams
 /// The content of a new `daemon.yaml`.
 struct DaemonConfigFile {
     private static let lists: Set<String> = ["insecure-registry", "registry-ca", "registry-mirror"]
-    private static let paths: Set<String> = ["data-dir", "socket", "peers", "containerd"]
+    private static let paths: Set<String> = ["data-dir", "socket", "peers", "containerd", "docker-socket"]
 
     private(set) var values: [String: [String]] = [:]
     private let terminal: Terminal
@@ -28,7 +28,7 @@ struct DaemonConfigFile {
             "log-level": flags.logLevel, "log-format": flags.logFormat, "compare-interval": flags.compareInterval,
             "snapshot-interval": flags.snapshotInterval, "min-healthy": flags.minHealthy,
             "container-subnet": flags.containerSubnet, "virtual-subnet": flags.virtualSubnet,
-            "web-ports": flags.webPorts,
+            "web-ports": flags.webPorts, "docker-socket": flags.dockerSocket,
         ]
         for (key, value) in single { if let value { set(key, value) } }
         if flags.ipv6 { set("ipv6", "true") }

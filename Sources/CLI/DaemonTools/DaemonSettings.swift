@@ -14,6 +14,7 @@ struct DaemonSettings {
         "data-dir", "socket", "listen", "containerd", "runtime", "peers", "node-name", "log-level", "log-format",
         "compare-interval", "snapshot-interval", "min-healthy", "container-subnet", "virtual-subnet", "ipv6",
         "no-new-privileges", "web-ports", "insecure-registry", "registry-ca", "registry-mirror", "advertise",
+        "docker-socket",
     ]
 
     private let terminal: Terminal

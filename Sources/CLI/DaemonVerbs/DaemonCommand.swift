@@ -24,6 +24,9 @@ package struct DaemonCommand: DaemonVerb {
     @Option(help: ArgumentHelp("Path of the API socket (default: /run/hivemind/hivemind.sock).", valueName: "path"))
     package var socket: String?
     @Option(
+        help: ArgumentHelp("Also serve Docker's API on this socket, for DOCKER_HOST=unix://PATH.", valueName: "path"))
+    package var dockerSocket: String?
+    @Option(
         help: ArgumentHelp(
             "Also serve the API on this address, with TLS and token authentication (default port: 4483; in a cluster, "
                 + "the default is the node's address).",

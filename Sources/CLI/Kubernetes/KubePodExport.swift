@@ -80,6 +80,7 @@ struct KubePodExport: Sendable {
         if options.dns != nil || options.dnsSearch != nil || options.dnsOptions != nil {
             lose("DNS servers, search domains and resolver options are not exported; add a dnsConfig")
         }
+        if service.options?.dockerSocket != nil { lose("the Docker socket is not exported") }
         if let role = service.identity { lose("access to Hivemind's API as \(role.rawValue) is not exported") }
         if options.initProcess == true { lose("--init is not exported; add an init process to the image") }
         if service.resources.pidsMax != Resources().pidsMax {

@@ -64,6 +64,7 @@ package struct ComposeExport: Sendable {
                 route.spec.service.map { $0 == spec.name } ?? (services.count == 1 || spec.name == app)
             }
             var own = ReleaseMapping.entries(of: spec)
+            if spec.options?.dockerSocket?.access == .write { own[DockerSocketMapping.key] = "write" }
             if !mine.isEmpty { own["routes"] = .array(mine.map(\.entry)) }
             if !own.isEmpty { entry[RouteMapping.key] = .object(own) }
             entries[names.services[spec.name] ?? spec.name] = .object(entry)
@@ -232,9 +233,13 @@ package struct ComposeExport: Sendable {
     }
 
     private static func mounts(_ spec: ServiceSpec, _ names: Names) -> JSONValue? {
-        guard !spec.mounts.isEmpty else { return nil }
+        var all: [MountSpec] = spec.mounts
+        if let socket = spec.options?.dockerSocket {
+            all.append(MountSpec(source: .bind(DockerSocket.standardPath), target: socket.target))
+        }
+        guard !all.isEmpty else { return nil }
         return .array(
-            spec.mounts.map { mount in
+            all.map { mount in
                 var entry: [String: JSONValue] = ["target": .text(mount.target)]
                 if mount.readOnly { entry["read_only"] = .bool(true) }
                 switch mount.source {

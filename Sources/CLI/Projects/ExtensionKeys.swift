@@ -4,6 +4,7 @@
 enum ExtensionKeys {
     static let service: [String] = [
         ["routes"],
+        [DockerSocketMapping.key],
         ReleaseMapping.keys,
         ["database"],
     ].flatMap { (keys: [String]) -> [String] in keys }

@@ -97,7 +97,7 @@ enum KeyTable {
         "sysctls": (.honoured, ""),
         "tty": (.honoured, "connect to the terminal with `hivemind attach`"),
         "ulimits": (.honoured, ""),
-        "use_api_socket": (.refused, "nodes do not run Docker, so there is no Docker socket"),
+        "use_api_socket": (.refused, "mount /var/run/docker.sock instead, which gives a limited socket"),
         "user": (.honoured, ""),
         "userns_mode": (.ignored, "containers share the node's user namespace, as in Docker"),
         "uts": (.refused, "every container has its own UTS namespace (host name)"),

@@ -24,6 +24,7 @@ struct MountMapping: Sendable {
     private(set) var volumes: [String] = []
     private(set) var anonymous: [AnonymousVolume] = []
     private(set) var directoryMounts: [DirectoryMount] = []
+    private(set) var dockerSockets: [Project.Mount] = []
     /// What says which files are mounted by themselves: a container sees such a file, and not another one that an editor puts in its
     /// place.
     private(set) var fileMarks: [String] = []
@@ -135,7 +136,8 @@ struct MountMapping: Sendable {
     private mutating func bind(_ mount: Project.Mount) -> Verdict? {
         guard let source = mount.source else { return (.refused, "the bind mount has no source") }
         if source.hasSuffix("/docker.sock") {
-            return (.changed, "nodes do not run Docker, so programs that use the Docker socket find no containers")
+            dockerSockets.append(mount)
+            return nil
         }
         if let absent = ground.absent { return bind(mount, source, without: absent) }
         let kind = ground.files.kind(source)

@@ -137,6 +137,9 @@ package struct ProjectPlan: Sendable {
     ) {
         var spec = mapping.spec()
         networks.place(service, in: &spec)
+        let docker = DockerSocketMapping(
+            service, mounts: mapping.mounts.dockerSockets, isSupported: mapping.mounts.ground.copiesFiles)
+        docker.apply(to: &spec, present: mapping.mounts.ground.present)
         if !mapping.mounts.fileMarks.isEmpty {
             spec.labels[Self.filesLabel] = StableHash.short(
                 mapping.mounts.fileMarks.sorted().joined(separator: "\n"))
@@ -146,7 +149,7 @@ package struct ProjectPlan: Sendable {
         services.append(spec)
         pull[spec.name] = service.pull
         if service.pullPolicy == "build", let build = mapping.build { rebuilt.insert(build.image) }
-        let found = mapping.findings + release.findings
+        let found = mapping.findings + docker.findings + release.findings
         findings += found
         if !found.contains(where: { $0.verdict == .refused }) {
             // What no key is to blame for alone: a name, a path, two things in one place.

@@ -91,7 +91,10 @@ package struct RouteMapping: Sendable {
             let key = "\(isOwn ? "labels" : "deploy.labels")[\(rule.label)]"
             let place = service.place(of: isOwn ? "labels" : "deploy")
             guard !rule.addresses.isEmpty else {
-                say(.changed, key, "Traefik labels have no effect; see `hivemind route add`", at: place)
+                say(
+                    .changed, key,
+                    "this label needs a Traefik that mounts the Docker socket; without Traefik, see `hivemind route add`",
+                    at: place)
                 continue
             }
             let missing = rule.addresses.filter { address in !routes.contains { $0.address.description == address } }
@@ -102,7 +105,9 @@ package struct RouteMapping: Sendable {
             let port = rule.port.map { ", port: \($0)" } ?? ""
             let entries = missing.map { "{domain: \($0)\(port)}" }.joined(separator: ", ")
             say(
-                .changed, key, "Traefik labels have no effect; use \(Self.key): {routes: [\(entries)]}", at: place)
+                .changed, key,
+                "this label needs a Traefik that mounts the Docker socket; without Traefik, use \(Self.key): {routes: [\(entries)]}",
+                at: place)
         }
     }
 }

@@ -29,6 +29,7 @@ package struct Effects: Sendable {
 package final class Agent: Service {
     private let effects: Effects
     private let files: GivenFiles
+    private let sockets: any SocketProvider
     private let log: Logger
     private let report: @Sendable (Observation) -> Void
     private let actions: AsyncStream<Action>
@@ -48,10 +49,12 @@ package final class Agent: Service {
     private static let firstLookMilliseconds: Int64 = 200
 
     package init(
-        effects: Effects, files: GivenFiles, log: Logger, report: @escaping @Sendable (Observation) -> Void
+        effects: Effects, files: GivenFiles, sockets: any SocketProvider, log: Logger,
+        report: @escaping @Sendable (Observation) -> Void
     ) {
         self.effects = effects
         self.files = files
+        self.sockets = sockets
         self.log = log
         self.report = report
         // Bounded by construction: the reconciler has at most one action under way per task.
@@ -154,7 +157,10 @@ package final class Agent: Service {
             }
         case .clean(let task, let containers):
             let members = Set(containers.compactMap { $0.parts?.task }).subtracting([task]).sorted()
-            for id in members + [task] { files.forget(id) }
+            for id in members + [task] {
+                files.forget(id)
+                sockets.close(for: id)
+            }
             await attempt("clean", task: task, failed: { .cleanFailed(task, $0) }) {
                 for container in containers { try await self.effects.runtime.remove(container) }
                 for member in members { try await self.effects.runtime.removeFiles(task: member) }
@@ -342,6 +348,11 @@ package final class Agent: Service {
                 ContainerMount(
                     kind: .bind(source: files.identities.directory), target: ContainerIdentity.directory, readOnly: true
                 ))
+        }
+        if let socket = request.service.options?.dockerSocket {
+            let path: String = try sockets.open(
+                socket, for: request.task, app: request.app, service: request.service.name)
+            mounts.append(ContainerMount(kind: .bind(source: path), target: socket.target, readOnly: true))
         }
         for mount in request.service.mounts {
             switch mount.source {

@@ -2,6 +2,7 @@
 public import APIModel
 internal import ClusterMembership
 public import DaemonSupport
+internal import DockerSockets
 internal import Glibc
 internal import Logging
 internal import Model
@@ -26,6 +27,7 @@ public enum DaemonMain {
         umask(0o027)
         try await UpgradeProcess.begin(dataDirectory: configuration.dataDirectory, log: log)
         let lock = try DirectoryLock(configuration.dataDirectory)
+        if let path = configuration.dockerSocketPath { try SocketFile.requireFree(path) }
         let effects = EffectsLoader()
         do {
             while try await runNode(configuration, lock, effects, readers, log), !UpgradeProcess.isLeaving {

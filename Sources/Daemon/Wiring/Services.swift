@@ -136,13 +136,18 @@ struct Services {
         let identities = try TaskIdentities(
             dataDirectory: configuration.dataDirectory, node: identity.id, state: state)
         let logins = RegistryLogins(seal: seal)
-        effects.runtime.useLogins { try await logins.find($0, refused: $1) }
+        let docker = DockerWiring(configuration)
+        effects.runtime.useLogins { registry, refused in
+            if let sent = docker.logins.find(registry) { return sent }
+            return try await logins.find(registry, refused: refused)
+        }
         // The runtime outlives this node.
         defer { effects.runtime.useLogins { _, _ in nil } }
 
         let peers = try await connectPeers(calls, sessions, files, network, overlayFault: overlayFault)
         let lone = try await loneAuthority()
-        let (agent, publisher, release) = startCore(peers, GivenFiles(seal: seal, identities: identities))
+        let (agent, publisher, release) = startCore(
+            peers, GivenFiles(seal: seal, identities: identities), docker.sockets)
         let acts = ActRecorder(core: core, state: state, log: log)
         let notifier = Notifier(state: state, seal: seal, log: log)
         let metrics = APIMetrics()
@@ -243,6 +248,7 @@ struct Services {
         if let keeper = LimitKeeper(backend: backend) { services.append(keeper) }
         services.append(standbys)
         services += containerServices(routes, backend, metrics, identities)
+        services += try docker.services(backend, routes, metrics)
         if let runtime = effects.runtime as? any DeviceFinding {
             services.append(DeviceWatcher(node: identity.id, core: core, state: state, runtime: runtime, log: log))
         }
@@ -360,13 +366,13 @@ struct Services {
 
     /// Carries out what the core decides about this node, and tells it what came of that.
     private func startCore(
-        _ peers: Peers?, _ files: GivenFiles
+        _ peers: Peers?, _ files: GivenFiles, _ sockets: any SocketProvider
     ) -> (agent: Agent, publisher: Publisher, release: EndpointRelease) {
         let (core, coreFailure) = (core, coreFailure)
         let (duties, follower) = (peers?.duties, peers?.follower)
         var gated: Effects = effects
         gated.volumes = standbyHost.volumes(forContainers: true)
-        let agent = Agent(effects: gated, files: files, log: log, report: { core.observed($0) })
+        let agent = Agent(effects: gated, files: files, sockets: sockets, log: log, report: { core.observed($0) })
         let publisher = Publisher(
             networking: effects.networking, names: effects.names, log: log,
             hasSharedIPv6: { follower?.hasSharedIPv6 ?? true },

@@ -217,6 +217,7 @@ package enum AppText {
         block.add("pids", String(spec.resources.pidsMax))
         block.add("restart", spec.restart.rawValue)
         block.add("identity", spec.identity?.rawValue)
+        block.add("docker socket", spec.options?.dockerSocket.map { "\($0.target) (\($0.access.rawValue))" })
         block.add("health", spec.health.map { Format.health($0) })
         for (name, value) in spec.labels.sorted(by: { $0.key < $1.key }) { block.add("label", "\(name)=\(value)") }
     }

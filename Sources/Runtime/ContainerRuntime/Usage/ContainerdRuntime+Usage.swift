@@ -18,7 +18,7 @@ extension ContainerdRuntime {
                 let counters = groups.counters(of: group.container) { stacked.contains($0) }
                 let now = ProcessorReading.Entry(at: ProcessorReading.now(), cpuNanoseconds: counters.cpuNanoseconds)
                 let network = Self.network(of: group)
-                return TaskUsage(
+                var usage: TaskUsage = TaskUsage(
                     task: group.task, cpuPercent: before.percent(of: group.container, now: now),
                     memoryBytes: counters.memoryBytes,
                     memoryLimitBytes: min(counters.memoryLimitBytes ?? machineBytes, machineBytes),
@@ -26,6 +26,8 @@ extension ContainerdRuntime {
                     networkSentBytes: network.sent, diskReadBytes: counters.disk.read,
                     diskWrittenBytes: counters.disk.written, processes: group.processes.count,
                     threads: counters.threads)
+                usage.cpuMicroseconds = Int64(counters.cpuNanoseconds / 1000)
+                return usage
             }
             return TaskUsage.byPod(all, machineBytes: machineBytes)
         }

@@ -13,6 +13,7 @@ extension TaskUsage {
                 return
             }
             sum.cpuPercent += next.cpuPercent
+            sum.cpuMicroseconds = sum.cpuMicroseconds.map { $0 + (next.cpuMicroseconds ?? 0) }
             sum.memoryBytes += next.memoryBytes
             sum.memoryLimitBytes = min(sum.memoryLimitBytes + next.memoryLimitBytes, machineBytes)
             sum.memoryPeakBytes = sum.memoryPeakBytes.map { $0 + (next.memoryPeakBytes ?? 0) }

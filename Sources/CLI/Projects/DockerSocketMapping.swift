@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Compose
+internal import Model
+
+/// Replaces a mount of Docker's socket by a limited socket. `x-hivemind: {docker_socket: write}` asks for write access.
+struct DockerSocketMapping: Sendable {
+    static let key: String = "docker_socket"
+
+    private(set) var findings: [KeyFinding] = []
+    private var socket: DockerSocket?
+    private let containerName: String?
+
+    init(_ service: Project.Service, mounts: [Project.Mount], isSupported: Bool) {
+        containerName = service.containerName
+        var access: DockerSocket.Access = .read
+        if let value = service.extensions[RouteMapping.key]?[Self.key] {
+            let asked: DockerSocket.Access? = DockerSocket.Access(rawValue: value.text ?? "")
+            access = asked ?? .read
+            let fault: String? =
+                if asked == nil { "use read or write" } else if mounts.isEmpty {
+                    "the service does not mount \(DockerSocket.standardPath); add it to `volumes`"
+                } else { nil }
+            findings.append(
+                KeyFinding(
+                    fault == nil ? .honoured : .refused, service.name, "\(RouteMapping.key).\(Self.key)",
+                    fault ?? "gives the Docker socket \(access.rawValue) access", at: value.place))
+        }
+        for mount in mounts {
+            var message: String = "the Docker socket is not mounted, because not all nodes run version 0.3.0 yet"
+            if let socket {
+                message = "a container has only one Docker socket, at \(socket.target)"
+            } else if isSupported {
+                socket = DockerSocket(target: PathText.clean(mount.target), access: access)
+                message = Self.meaning(of: access)
+            }
+            findings.append(KeyFinding(.changed, service.name, "volumes[\(mount.target)]", message, at: mount.place))
+        }
+    }
+
+    private static func meaning(of access: DockerSocket.Access) -> String {
+        switch access {
+        case .read:
+            "the service gets a read-only Docker socket that is limited to its namespace and shows no secret values; "
+                + "to allow changes, add `\(RouteMapping.key): {\(key): write}`"
+        case .write:
+            "the service gets a Docker socket with write access to its namespace, without privileged containers or "
+                + "host mounts; deploying it requires all permissions of an operator"
+        }
+    }
+
+    /// - Parameter present: the services of the app's current release.
+    func apply(to spec: inout ServiceSpec, present: [ServiceSpec]) {
+        if let socket {
+            spec.options = spec.options ?? ContainerOptions()
+            spec.options?.dockerSocket = socket
+        }
+        guard let containerName else { return }
+        // Version 0.2.0 did not set the label, and it is not worth a restart of the service.
+        let isOld: Bool = present.contains {
+            $0.name == spec.name && $0.aliases == spec.aliases && $0.image == spec.image
+                && $0.labels[ServiceSpec.containerNameLabel] == nil
+        }
+        if !isOld { spec.labels[ServiceSpec.containerNameLabel] = containerName }
+    }
+}

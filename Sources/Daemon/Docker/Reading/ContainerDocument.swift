@@ -1,0 +1,238 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import DockerHTTP
+internal import JSONTree
+internal import Model
+
+/// The JSON of one container.
+struct ContainerDocument {
+    private typealias Members = [String: JSONValue]
+
+    let container: DockerContainer
+    /// The `config` of its image; nil if no node supplied it.
+    let image: JSONValue?
+    let volumes: [ObjectKey: DockerVolume]
+
+    private var spec: ServiceSpec { container.spec }
+
+    /// The entry of a list, without `Names` and `Status`.
+    var summary: JSONValue {
+        let words: [String] = (entrypoint + command).map { $0.utf8.contains(32) ? "'\($0)'" : $0 }
+        var entry: Members = ["Id": .text(container.id), "Image": .text(container.image)]
+        entry["ImageID"] = .text(spec.imageDigest ?? "")
+        entry["Command"] = .text(words.joined(separator: " "))
+        entry["Created"] = .integer(container.createdAt.milliseconds / 1000)
+        entry["Ports"] = .array(container.isUp ? listedPorts : [])
+        entry["Labels"] = .texts(container.labels)
+        entry["State"] = .text(container.listedState.rawValue)
+        entry["HostConfig"] = ["NetworkMode": networkMode]
+        entry["NetworkSettings"] = ["Networks": networks]
+        entry["Mounts"] = mounts
+        return .object(entry)
+    }
+
+    func details(name: String, hidesEnvironment: Bool) -> JSONValue {
+        let words: [String] = entrypoint + command
+        var all: Members = ["Driver": "overlayfs", "Platform": "linux", "ExecIDs": .null, "Mounts": mounts]
+        for key in [
+            "ResolvConfPath", "HostnamePath", "HostsPath", "LogPath", "MountLabel", "ProcessLabel", "AppArmorProfile",
+        ] {
+            all[key] = ""
+        }
+        all["Id"] = .text(container.id)
+        all["Name"] = .text("/\(name)")
+        all["Created"] = .time(container.createdAt)
+        all["Path"] = .text(words.first ?? "")
+        all["Args"] = .texts(Array(words.dropFirst()))
+        all["Image"] = .text(spec.imageDigest ?? "")
+        all["RestartCount"] = .number(container.restarts)
+        all["GraphDriver"] = ["Name": "overlayfs", "Data": [:]]
+        all["State"] = state
+        all["Config"] = config
+        all["HostConfig"] = hostConfig
+        all["NetworkSettings"] = networkSettings
+        all.merge(container.overrides) { own, given in
+            own.members.isEmpty ? given : .object(own.members.merging(given.members) { $1 == .null ? $0 : $1 })
+        }
+        if hidesEnvironment { all["Config"] = all["Config"].map(Redaction.config) }
+        return .object(all)
+    }
+
+    private var entrypoint: [String] { spec.entrypoint ?? image?["Entrypoint"]?.textList ?? [] }
+    private var command: [String] { spec.command ?? (spec.entrypoint == nil ? image?["Cmd"]?.textList : nil) ?? [] }
+
+    private var state: JSONValue {
+        var state: Members = ["Status": .text(container.state.rawValue), "Error": .text(container.error)]
+        state["Running"] = .bool(container.isUp || container.state == .restarting)
+        state["Paused"] = .bool(container.state == .paused)
+        state["Restarting"] = .bool(container.state == .restarting)
+        state["Dead"] = .bool(container.state == .dead)
+        state["OOMKilled"] = .bool(container.isOutOfMemory)
+        state["Pid"] = .number(container.pid ?? 0)
+        state["ExitCode"] = .number(container.isUp ? 0 : container.exitCode)
+        state["StartedAt"] = .time(container.startedAt)
+        state["FinishedAt"] = .time(container.finishedAt)
+        if container.health != .none {
+            let failures: Int = container.health == .unhealthy ? 1 : 0
+            state["Health"] = [
+                "Status": .text(container.health.rawValue), "FailingStreak": .number(failures), "Log": [],
+            ]
+        }
+        return .object(state)
+    }
+
+    private var config: JSONValue {
+        let inherited: [String] = (image?["Env"]?.textList ?? []).filter {
+            spec.environment[String($0.prefix { $0 != "=" })] == nil
+        }
+        var config: Members = ["AttachStdin": false, "AttachStdout": true, "AttachStderr": true, "StdinOnce": false]
+        config["Hostname"] = .text(container.hostname)
+        config["Domainname"] = .text(spec.options?.domainName ?? "")
+        config["User"] = .text(spec.user ?? image?["User"]?.text ?? "")
+        config["WorkingDir"] = .text(spec.workingDirectory ?? image?["WorkingDir"]?.text ?? "")
+        config["Tty"] = .bool(container.isTerminal)
+        config["OpenStdin"] = .bool(spec.attach != nil)
+        config["Env"] = .texts(spec.environment.map { "\($0.key)=\($0.value)" }.sorted() + inherited)
+        config["Cmd"] = command.isEmpty ? .null : .texts(command)
+        config["Entrypoint"] = entrypoint.isEmpty ? .null : .texts(entrypoint)
+        config["Image"] = .text(container.image)
+        config["Labels"] = .texts(container.labels)
+        config["Volumes"] = .object(image?["Volumes"]?.members ?? [:])
+        config["ExposedPorts"] = .object(Members(uniqueKeysWithValues: exposedPorts.map { ($0, .object([:])) }))
+        config["StopSignal"] = spec.stopSignal.map(JSONValue.text) ?? image?["StopSignal"]
+        config["StopTimeout"] = .number(spec.stopTimeoutMilliseconds / 1000)
+        config["Healthcheck"] = spec.health.map(Self.healthCheck) ?? image?["Healthcheck"]
+        return .object(config)
+    }
+
+    private static func healthCheck(_ check: HealthCheck) -> JSONValue {
+        var members: Members = ["Retries": .number(check.retries)]
+        if case .command(let words) = check.probe { members["Test"] = .texts(["CMD"] + words) }
+        if !check.isActive { members["Test"] = ["NONE"] }
+        members["Interval"] = .integer(check.intervalMilliseconds * 1_000_000)
+        members["Timeout"] = .integer(check.timeoutMilliseconds * 1_000_000)
+        members["StartPeriod"] = .integer(check.startPeriodMilliseconds * 1_000_000)
+        return .object(members)
+    }
+
+    private var hostConfig: JSONValue {
+        let options: ContainerOptions = spec.options ?? ContainerOptions()
+        var host: Members = ["AutoRemove": false, "PublishAllPorts": false, "Runtime": "runc", "IpcMode": "private"]
+        let binds: [String] = (mounts.array ?? []).filter { $0["Type"] != "tmpfs" }.map { mount in
+            let source: String = (mount["Name"] ?? mount["Source"])?.text ?? ""
+            return "\(source):\(mount["Destination"]?.text ?? ""):\(mount["RW"] == true ? "rw" : "ro")"
+        }
+        // The overrides of a standalone container have its mounts as the client sent them.
+        host["Binds"] = container.isStandalone ? .null : .texts(binds)
+        // docker-py reads logs only from this driver.
+        host["LogConfig"] = ["Type": "json-file", "Config": [:]]
+        host["NetworkMode"] = networkMode
+        host["PortBindings"] = .object(bindings)
+        host["RestartPolicy"] = ["Name": .text(spec.restart.rawValue), "MaximumRetryCount": 0]
+        host["CapAdd"] = .texts(spec.capabilitiesAdd)
+        host["CapDrop"] = .texts(spec.capabilitiesDrop)
+        host["Dns"] = .texts(options.dns ?? [])
+        host["ExtraHosts"] = .texts((options.extraHosts ?? []).map { "\($0.name):\($0.address)" })
+        host["PidMode"] = options.hostProcesses == true ? "host" : ""
+        host["Privileged"] = .bool(options.privileged == true)
+        host["ReadonlyRootfs"] = .bool(spec.readOnlyRoot)
+        host["ShmSize"] = .integer(options.shmSize ?? 64 << 20)
+        host["Memory"] = .integer(spec.resources.memoryBytes ?? 0)
+        host["MemoryReservation"] = .integer(spec.resources.reservedMemoryBytes ?? 0)
+        host["NanoCpus"] = .number((spec.resources.cpuMillis ?? 0) * 1_000_000)
+        host["PidsLimit"] = .integer(spec.resources.pidsMax)
+        return .object(host)
+    }
+
+    var mounts: JSONValue {
+        var all: [MountSpec] = spec.mounts
+        if let socket = spec.options?.dockerSocket {
+            all.append(
+                MountSpec(
+                    source: .bind(DockerSocket.standardPath), target: socket.target, readOnly: socket.access == .read))
+        }
+        return .array(all.map(mount))
+    }
+
+    private func mount(_ mount: MountSpec) -> JSONValue {
+        var entry: Members = ["Type": "tmpfs", "Source": "", "Propagation": "", "Destination": .text(mount.target)]
+        entry["RW"] = .bool(!mount.readOnly)
+        entry["Mode"] = mount.readOnly ? "ro" : "rw"
+        switch mount.source {
+        case .volume(let name):
+            (entry["Type"], entry["Driver"]) = ("volume", "local")
+            entry["Name"] = .text(volumes[ObjectKey(namespace: container.namespace, name: name)]?.name ?? name)
+        case .bind(let path): (entry["Type"], entry["Source"], entry["Propagation"]) = ("bind", .text(path), "rprivate")
+        case .nfs(let export): (entry["Type"], entry["Source"]) = ("volume", .text(export.source))
+        case .tmpfs, .emptyDirectory: break
+        }
+        return .object(entry.merging(container.mountOverrides?[mount.target]?.members ?? [:]) { $1 })
+    }
+
+    // MARK: Network
+
+    private var networkMode: JSONValue {
+        container.overrides["HostConfig"]?["NetworkMode"] ?? .text(container.networks.first?.name ?? "none")
+    }
+
+    /// Such as `80/tcp`, sorted.
+    var exposedPorts: [String] {
+        var all: Set<String> = Set(container.ports.map(Self.key))
+        for config in [image, container.overrides["Config"]] {
+            all.formUnion((config?["ExposedPorts"]?.members ?? [:]).keys.map { $0.contains("/") ? $0 : "\($0)/tcp" })
+        }
+        return all.sorted()
+    }
+
+    private static func key(_ port: PortSpec) -> String { "\(port.containerPort)/\(port.protocol.rawValue)" }
+    private static func hostAddress(_ port: PortSpec) -> JSONValue { .text(port.hostAddress?.description ?? "0.0.0.0") }
+
+    private var bindings: Members {
+        Dictionary(grouping: container.ports, by: Self.key).mapValues { ports in
+            .array(ports.map { ["HostIp": Self.hostAddress($0), "HostPort": .text(String($0.hostPort ?? 0))] })
+        }
+    }
+
+    private var listedPorts: [JSONValue] {
+        exposedPorts.flatMap { (key: String) -> [JSONValue] in
+            let parts: [Substring] = key.split(separator: "/")
+            guard parts.count == 2, let number = UInt16(parts[0]) else { return [] }
+            let entry: Members = ["PrivatePort": .number(number), "Type": .text(String(parts[1]))]
+            let published: [JSONValue] = container.ports.filter { Self.key($0) == key }.map { port in
+                .object(
+                    entry.merging(["IP": Self.hostAddress(port), "PublicPort": .number(port.hostPort ?? 0)]) { $1 })
+            }
+            return published.isEmpty ? [.object(entry)] : published
+        }
+    }
+
+    private var addressing: Members {
+        var members: Members = ["MacAddress": "", "IPv6Gateway": "", "GlobalIPv6Address": "", "GlobalIPv6PrefixLen": 0]
+        let hasAddress: Bool = container.address != nil
+        members["IPAddress"] = .text(container.address?.description ?? "")
+        members["IPPrefixLen"] = hasAddress ? 32 : 0
+        members["Gateway"] = hasAddress ? "169.254.1.1" : ""
+        members["EndpointID"] = .text(hasAddress ? container.id : "")
+        return members
+    }
+
+    private var networks: JSONValue {
+        var all: Members = [:]
+        for network in container.networks {
+            var entry: Members = addressing
+            for key in ["IPAMConfig", "Links", "DriverOpts"] { entry[key] = network.settings?[key] ?? .null }
+            entry["NetworkID"] = .text(network.id)
+            entry["Aliases"] = network.settings.map { $0["Aliases"] ?? .null } ?? .texts(network.aliases)
+            entry["DNSNames"] = .texts([container.name] + network.aliases.filter { $0 != container.name })
+            all[network.name] = .object(entry)
+        }
+        return .object(all)
+    }
+
+    private var networkSettings: JSONValue {
+        let exposed: Members = Members(uniqueKeysWithValues: exposedPorts.map { ($0, .null) })
+        var settings: Members = addressing.merging(["Bridge": "", "SandboxID": "", "SandboxKey": ""]) { $1 }
+        settings["Ports"] = .object(container.isUp ? exposed.merging(bindings) { $1 } : [:])
+        settings["Networks"] = networks
+        return .object(settings)
+    }
+}

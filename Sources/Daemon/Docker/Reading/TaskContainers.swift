@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import DockerHTTP
+internal import JSONTree
+internal import Model
+internal import Orchestrator
+internal import Store
+
+/// Translates tasks into containers, with the names and labels that Docker Compose would give them.
+struct TaskContainers {
+    private struct Slot: Hashable {
+        var app: ObjectKey
+        var service: String
+        var replica: Int?
+    }
+
+    /// All tasks of the cluster, newest first.
+    let rows: [TaskRow]
+    private let nodes: [NodeID: NodeRow]
+    private let health: [TaskID: TaskHealthRow]
+    private let incidents: [TaskID: [TaskIncident]]
+    private let services: [Slot: ServiceRow]
+
+    init(_ view: StateView) throws {
+        rows = try view.tasks().sorted { $0.sequence > $1.sequence }
+        nodes = Dictionary(try view.nodes().map { ($0.id, $0) }, uniquingKeysWith: { $1 })
+        health = try view.health()
+        incidents = try view.incidents()
+        services = Dictionary(
+            try view.services().map { (Slot(app: $0.app, service: $0.name), $0) }, uniquingKeysWith: { $1 })
+    }
+
+    /// A task that has ended counts as removed once it was replaced or scaled away.
+    func containers() -> [DockerContainer] {
+        var slots: Set<Slot> = []
+        var names: Set<ObjectKey> = []
+        var found: [DockerContainer] = []
+        // After a rollback, the task that stays is older than the one that ends.
+        for row in rows.filter({ $0.goal == .run }) + rows.filter({ $0.goal != .run }) {
+            let service: ServiceRow? = services[Slot(app: row.app, service: row.service)]
+            if let own = row.spec.standalone {
+                found.append(container(row, standalone: own))
+                continue
+            }
+            let isCurrent: Bool = slots.insert(Slot(app: row.app, service: row.service, replica: row.replica)).inserted
+            let isWanted: Bool = service.map { !$0.removed && row.replica ?? 1 <= $0.replicas } ?? false
+            if row.status.state.isTerminal, !(isCurrent && (isWanted || row.goal == .run)) { continue }
+            var container: DockerContainer = container(row, current: service?.spec ?? row.spec)
+            if !names.insert(ObjectKey(namespace: row.app.namespace, name: container.name)).inserted {
+                container.name = "\(container.id.prefix(12))_\(container.name)"
+            }
+            found.append(container)
+        }
+        return found
+    }
+
+    /// Copies the task's state, health, times and address into a container.
+    private func apply(_ row: TaskRow, to container: inout DockerContainer) {
+        let status: TaskStatus = row.status
+        let lastExit: TaskIncident? = incidents[row.id]?.first { $0.exitCode != nil }
+        container.task = row.id
+        container.attempt = status.startedAt == nil ? nil : status.container?.parts?.attempt
+        container.isStopping = row.goal == .stop
+        container.state = state(of: row)
+        container.startedAt = status.startedAt
+        container.finishedAt = row.endedAt ?? lastExit?.at
+        container.pid = container.isUp ? status.pid : nil
+        container.exitCode = status.exitCode ?? lastExit?.exitCode ?? (status.state == .failed ? 128 : 0)
+        container.restarts = status.restarts
+        container.isOutOfMemory = status.reason?.code == .outOfMemory
+        container.address = container.isUp && row.spec.isInCluster ? row.address : nil
+        container.health = container.isUp ? health[row.id]?.state ?? .none : .none
+        if container.state == .dead {
+            container.error = "its node is not responding"
+        } else if status.state == .failed, status.exitCode == nil {
+            container.error = status.reason?.message ?? ""
+        }
+    }
+
+    private func state(of row: TaskRow) -> DockerContainer.State {
+        if row.spec.standalone != nil, row.status.pid == nil {
+            if row.status.startedAt == nil { return .created }
+            if row.status.state != .running { return .exited }
+        }
+        if row.status.state.isTerminal { return .exited }
+        if nodes[row.node]?.liveness != .ready { return .dead }
+        if row.status.pid != nil { return row.status.reason?.code == .paused ? .paused : .running }
+        if row.status.state < .running { return .created }
+        return row.status.state == .running && row.goal == .run ? .restarting : .exited
+    }
+
+    private func container(_ row: TaskRow, standalone own: StandaloneSpec) -> DockerContainer {
+        var container: DockerContainer = DockerContainer(
+            id: DockerID.of(row.id.raw), name: own.name, app: row.app, node: row.node, spec: row.spec,
+            createdAt: row.createdAt)
+        apply(row, to: &container)
+        if container.state == .created { container.finishedAt = nil }
+        if row.status.state == .failed, container.state == .created {
+            container.error = row.status.reason?.message ?? ""
+        }
+        container.overrides = own.annotation.flatMap { JSONValue(parsing: $0) }?.members ?? [:]
+        container.mountOverrides = container.overrides.removeValue(forKey: "Mounts")
+        let settings: JSONValue? = container.overrides.removeValue(forKey: "Networks")
+        let endpoints: [StandaloneSpec.Endpoint] =
+            row.spec.options?.network.map { [StandaloneSpec.Endpoint(network: $0.rawValue)] } ?? own.endpoints
+        container.networks = endpoints.map { endpoint in
+            DockerContainer.Network(
+                name: endpoint.network, id: DockerID.network(endpoint.network, in: row.app.namespace),
+                aliases: endpoint.aliases, settings: settings?[endpoint.network] ?? [:])
+        }
+        return container
+    }
+
+    /// - Parameter current: has the ports, aliases and networks, which change without new tasks.
+    private func container(_ row: TaskRow, current: ServiceSpec) -> DockerContainer {
+        let project: String = row.spec.labels["com.docker.compose.project"] ?? row.app.name
+        let aliases: [String] = current.aliases ?? []
+        // `my_db` runs as `my-db`, and only its aliases keep the spelling of the Compose file.
+        let service: String = aliases.first { aliases.contains("\(project)_\($0)_1") } ?? row.service
+        let number: Int = row.replica ?? 1
+        let isOneOff: Bool = RunOf(row.spec) != nil || ReleaseCommand.service(ofTask: row.service) != nil
+        let chosen: String? = number == 1 && !isOneOff ? row.spec.labels[ServiceSpec.containerNameLabel] : nil
+        var container: DockerContainer = DockerContainer(
+            id: DockerID.of(row.id.raw), name: chosen ?? "\(project)-\(service)-\(number)", app: row.app,
+            node: row.node,
+            spec: row.ownSpec.mainContainer, createdAt: row.createdAt)
+        apply(row, to: &container)
+        let labels: [String: String] = [
+            "com.docker.compose.project": project, "com.docker.compose.service": service,
+            "com.docker.compose.container-number": String(number),
+            "com.docker.compose.oneoff": isOneOff ? "True" : "False",
+            "com.docker.compose.config-hash": "hivemind-\(row.generation)", "hivemind.namespace": row.app.namespace,
+            "hivemind.app": row.app.name, "hivemind.task": row.id.raw,
+            "hivemind.node": nodes[row.node]?.name ?? row.node.raw,
+        ]
+        container.labels.merge(labels) { $1 }
+        container.ports = current.ports
+        let networks: [String] =
+            row.spec.options?.network.map { [$0.rawValue] } ?? current.networks ?? ["\(project)_default"]
+        container.networks = networks.map {
+            DockerContainer.Network(
+                name: $0, id: DockerID.network($0, in: row.app.namespace), aliases: [row.service] + aliases)
+        }
+        guard container.isUp else { return container }
+        if let host = row.spec.options?.networkOf {
+            container.address =
+                rows.first { $0.app == row.app && $0.service == host && $0.node == row.node && $0.goal == .run }?
+                .address
+        }
+        if row.goal == .stop {
+            container.isDraining = row.spec.isRoutedByLabels
+            // A proxy that listed it a moment ago may not know its successor yet.
+            container.health = .none
+        } else if row.isQuiet || !row.status.ready, container.state == .running, container.health != .unhealthy {
+            // Proxies skip a container until it is healthy, so readiness appears as health.
+            container.health = .starting
+        }
+        return container
+    }
+}

@@ -1,0 +1,170 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Traefik, a registry and buildah with Docker's API. `scripts/setup docker` installs Traefik."""
+
+import http.client
+import io
+import json
+import subprocess
+import tarfile
+import threading
+
+from docker_clients import CACHE, Engine, docker, docker_node, filters
+from nodes import NodeTest, eventually, image_archive, run
+
+SITE = """
+name: site
+services:
+  web:
+    image: IMAGE
+    deploy: {replicas: 3}
+    labels: {traefik.enable: "true", traefik.http.routers.web.rule: "Host(`site.test`)"}
+"""
+
+
+class Traefik(NodeTest):
+    def test_no_request_fails_during_a_rolling_update_on_three_nodes(self):
+        cluster = self.real_cluster(3, "--min-healthy", "1s")
+        first = cluster[0]
+        old, new = cluster.import_image(), cluster.import_image(tag="1.1")
+
+        def up(image):
+            (first.directory / "compose.yaml").write_text(SITE.replace("IMAGE", image))
+            first.cli("up", timeout=300)
+
+        up(old)
+        flags = ["--providers.docker.exposedByDefault=false", "--entrypoints.web.address=:8000"]
+        proxy = {
+            "name": "traefik",
+            "image": old,
+            "entrypoint": ["/traefik", "--global.checkNewVersion=false", *flags],
+            "ports": [{"host_port": 8000, "container_port": 8000}],
+            "mounts": [
+                {
+                    "type": "bind",
+                    "source": str(CACHE / "docker-tools/bin/traefik"),
+                    "target": "/traefik",
+                    "read_only": True,
+                }
+            ],
+            "options": {"docker_socket": {"target": "/var/run/docker.sock", "access": "read"}},
+        }
+        first.api("PUT", "/v1/apps/traefik", {"services": [proxy]})
+
+        def fetch():
+            connection = http.client.HTTPConnection(first.address, 8000, timeout=30)
+            try:
+                connection.request("GET", "/", headers={"Host": "site.test"})
+                reply = connection.getresponse()
+                return f"{reply.status} {reply.read().decode()}"
+            except (OSError, http.client.HTTPException) as error:
+                return repr(error)
+            finally:
+                connection.close()
+
+        def replicas(version):
+            return len({text for text in (fetch() for _ in range(9)) if text.startswith(f"200 hello {version}")})
+
+        eventually(lambda: replicas("1.0") == 3, "Traefik to reach all replicas")
+        engine = Engine.inside(eventually(lambda: first.api("GET", "/v1/tasks?app=traefik")["items"][0]["pid"]))
+        listed = engine.get("/containers/json?" + filters(label=["traefik.enable"]))
+        self.assertEqual(len({entry["Labels"]["hivemind.node"] for entry in listed}), 3)
+        for entry in listed:
+            path = f"/containers/{entry['Id']}"
+            self.assertIn(b"listens on 8080", engine.get(f"{path}/logs?stdout=1"))
+            self.assertGreater(engine.get(f"{path}/stats?stream=0")["memory_stats"]["usage"], 0)
+            self.assertIn("httpd", str(engine.get(f"{path}/top")))
+
+        replies, done = [], threading.Event()
+
+        def load():
+            while not done.wait(0.02):
+                replies.append(fetch())
+
+        client = threading.Thread(target=load)
+        client.start()
+        try:
+            with engine.open("GET", f"{path}/logs?stdout=1&follow=1") as (followed, _):
+                up(new)
+                self.assertIn(b"listens on 8080", followed.read())
+            eventually(lambda: replicas("1.1") == 3 and len(engine.names("all=1")) == 4, "the old tasks to end")
+            first.cli("app", "scale", "site", "--replicas", "1")
+            eventually(lambda: len(engine.names("all=1")) == 2, "two replicas to end")
+        finally:
+            done.set()
+            client.join()
+        self.assertGreater(len(replies), 30)
+        self.assertEqual([text for text in replies if not text.startswith("200 hello")], [])
+
+    def test_the_image_of_a_task_on_another_node_is_described(self):
+        cluster = self.real_cluster(1, "--min-healthy", "0s")
+        cluster[0].cli("deploy", "web", "--image", cluster.import_image())
+        second = cluster.join(docker_node(cluster.new_node()).start())
+        eventually(lambda: "8080/tcp" in docker(second, "ps").stdout)
+        self.assertIn("hivemind/hello", docker(second, "images").stdout)
+
+
+class Images(NodeTest):
+    def setUp(self):
+        self.one = docker_node(self.network().node())
+        self.engine, home = Engine(self.one.docker_socket), self.one.directory
+        (home / "storage.conf").write_text(f'[storage]\ndriver="vfs"\ngraphroot="{home}/b"\nrunroot="{home}/b-run"\n')
+        self.one.env |= {"CONTAINERS_STORAGE_CONF": str(home / "storage.conf"), "BUILDAH_ISOLATION": "chroot"}
+        self.one.env["HIVEMIND_BUILDER"] = "buildah"
+        docker(self.one.start(), "load", "-i", image_archive())
+
+    def test_build_uses_a_loaded_base_image(self):
+        context = self.one.directory / "context"
+        context.mkdir()
+        (context / "note").write_text("copied\n")
+        steps = "ARG TAG=1.0\nFROM hivemind/hello:${TAG}\nARG WORD\nCOPY note /\nRUN echo $WORD >>/note\n"
+        (context / "Dockerfile").write_text(steps)
+        built = docker(self.one, "build", "--compress", "-t", "made:1", "--build-arg", "WORD=ran", "-m", "1g", context)
+        self.assertIn("ignores the build option `memory`", built.stdout)
+        self.assertEqual(
+            self.one.cli("run", "--rm", "--entrypoint", "cat", "made:1", "--", "/note").stdout, "copied\nran\n"
+        )
+
+        (context / "Dockerfile").write_text("FROM scratch\nCOPY note /\n")
+        untagged = docker(self.one, "build", "-q", context).stdout.strip()
+        self.assertEqual(self.engine.http("POST", "/images/prune")[1]["ImagesDeleted"], [{"Deleted": untagged}])
+        (context / "Dockerfile").write_text("FROM scratch\nCOPY absent /\n")
+        self.assertIn("absent", docker(self.one, "build", context, code=1).stderr)
+
+        escaping = io.BytesIO()
+        with tarfile.open(fileobj=escaping, mode="w") as tar:
+            tar.addfile(tarfile.TarInfo("../../escaped"))
+        self.assertEqual(self.engine.http("POST", "/build", escaping.getvalue())[0], 400)
+
+        self.one.run("tar", "-cf", "root.tar", "context")
+        docker(self.one, "import", "-c", "USER 7", "root.tar", "flat:1")
+        self.assertEqual(self.engine.get("/images/flat:1/json")["Config"]["User"], "7")
+        eventually(lambda: not list((self.one.data / "docker-builds").iterdir()), "the build directories to be deleted")
+
+    def test_login_push_and_pull(self):
+        home, name = self.one.directory, "127.0.0.1:5000/team/app:1"
+        hashed = run("perl", "-e", "print crypt('sesame', '$2y$04$' . 'u' x 22)").stdout
+        (home / "users").write_text(f"ada:{hashed}\n")
+        settings = {"version": "0.1", "storage": {"inmemory": {}}, "http": {"addr": "127.0.0.1:5000"}}
+        settings["auth"] = {"htpasswd": {"realm": "test", "path": str(home / "users")}}
+        (home / "registry.yml").write_text(json.dumps(settings))
+        quiet = {"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
+        server = self.enterContext(
+            subprocess.Popen([*self.one.enter, "docker-registry", "serve", home / "registry.yml"], **quiet)
+        )
+        self.addCleanup(server.kill)
+        eventually(lambda: self.one.get("http://127.0.0.1:5000/") == "")
+
+        login = ["login", "-u", "ada", "--password-stdin", "127.0.0.1:5000"]
+        docker(self.one, "tag", "hivemind/hello:1.0", name)
+        docker(self.one, "push", name, code=1)
+        docker(self.one, *login, stdin="wrong", code=1)
+        docker(self.one, *login, stdin="sesame")
+        self.assertIn("digest: sha256:", docker(self.one, "push", name).stdout)
+        docker(self.one, "rmi", name, "hivemind/hello:1.0")
+        self.assertIn("Downloaded newer image", docker(self.one, "pull", name).stdout)
+        self.assertIn("up to date", docker(self.one, "pull", name).stdout)
+        self.assertIn("Error response from daemon", docker(self.one, "pull", f"{name}0", code=1).stderr)
+        self.assertEqual(self.one.json("image", "logins")["items"], [])
+        docker(self.one, "rmi", name)
+        docker(self.one, "logout", "127.0.0.1:5000")
+        docker(self.one, "pull", name, code=1)
