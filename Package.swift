@@ -361,6 +361,12 @@ let targets: [Target] = [
             "DockerReading", "HTTPAPI", "JSONTree", "Model", "NIOCore", "Programs", "Replication", "Store",
         ]),
     module(
+        "DockerWriting", "Sources/Daemon/Docker/Writing", imports: .loose,
+        uses: [
+            "APIModel", "Archive", "Backend", "ContainerRuntime", "DaemonSupport", "DockerHTTP", "DockerReading",
+            "DockerStorage", "HTTPAPI", "JSONTree", "Model", "NodeAgent", "Replication", "Store",
+        ]),
+    module(
         "DockerSockets", "Sources/Daemon/Docker/Sockets", imports: .loose,
         uses: [
             "Backend", "CSocketMount", "DaemonSupport", "DockerHTTP", "DockerReading", "HTTPAPI", "Logging", "Model",
@@ -433,7 +439,7 @@ let targets: [Target] = [
         "Daemon", "Sources/Daemon/Wiring", imports: .loose,
         uses: [
             "GitSources",
-            "DockerHTTP", "DockerReading", "DockerSockets", "DockerStorage",
+            "DockerHTTP", "DockerReading", "DockerSockets", "DockerStorage", "DockerWriting",
             "NodeDiscovery",
             "Compliance",
             "APIModel", "Alerts", "Backend", "CLinux", "ClusterMembership", "ContainerNetwork", "ContainerRuntime",

@@ -44,6 +44,8 @@ final class SimulatedNode {
     private(set) var containers: [ContainerID: Container] = [:]
     private(set) var attached: Set<TaskID> = []
     private(set) var logged: Set<TaskID> = []
+    /// Standalone containers that have a file system.
+    private(set) var filed: Set<TaskID> = []
     var behaviours: [String: Behaviour] = [:]
 
     // The disk.
@@ -245,6 +247,7 @@ final class SimulatedNode {
         case .start(let request):
             starts.append(request.container)
             logged.insert(request.task)
+            if request.service.standalone != nil { filed.insert(request.task) }
             // By what it runs, else by its image.
             let words = request.service.command?.joined(separator: " ") ?? ""
             let behaviour = behaviours[words] ?? behaviours[request.service.image] ?? .runs
@@ -289,6 +292,7 @@ final class SimulatedNode {
         case .clean(let task, let ids), .release(let task, let ids):
             for id in ids { containers[id] = nil }
             attached.remove(task)
+            if case .clean = action { filed.remove(task) }
             report(.cleaned(task), after: 5...60)
         case .forgetLogs(let task): logged.remove(task)
         case .deleteVolume(let key): report(.volumeDeleted(key), after: 1...20)
@@ -297,7 +301,7 @@ final class SimulatedNode {
                 .inventory(
                     Inventory(
                         token: token, containers: containers.values.map(\.observed).sorted { $0.id < $1.id },
-                        attached: attached.sorted(), logged: logged.sorted())), after: 1...30)
+                        attached: attached.union(filed).sorted(), logged: logged.sorted())), after: 1...30)
         }
     }
 

@@ -363,6 +363,10 @@ extension NodeReconciler {
             return old.isEmpty ? [] : [.discard(old)]
         case .exited(let exit):
             let started = StartedContainer(pid: 0, startedAt: newest.startedAt ?? local.status.startedAt ?? exit.at)
+            if local.row.spec.standalone != nil, local.status.container != newest.id {
+                // Its start was never reported.
+                (local.status.container, local.status.startedAt) = (newest.id, started.startedAt)
+            }
             local.status.state = max(local.status.state, .running)
             Self.ended(&local, started, exit, now: now)
         case .created: Self.hasNotBegun(&local, newest, now: now)

@@ -5,6 +5,7 @@ internal import DockerHTTP
 internal import DockerReading
 internal import DockerSockets
 internal import DockerStorage
+internal import DockerWriting
 internal import HTTPAPI
 internal import ServiceLifecycle
 
@@ -23,6 +24,7 @@ struct DockerWiring: Sendable {
         let catalog: ContainerCatalog = ContainerCatalog(backend: backend)
         let routes: [DockerRoute] =
             ReadingRoutes.routes(catalog) + StorageRoutes.routes(catalog, logins: logins, configuration)
+            + WritingRoutes.routes(catalog, socketPath: configuration.dockerSocketPath)
         let server: DockerServer = DockerServer(
             routes: routes, api: LocalAPI(routes: table, node: backend, metrics: metrics, logger: backend.log),
             node: backend, dataDirectory: configuration.dataDirectory, log: backend.log)

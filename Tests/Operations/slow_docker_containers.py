@@ -1,0 +1,174 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The docker CLI, Docker Compose and Testcontainers, unmodified, against real nodes."""
+
+import json
+
+from assembled_images import busybox_image, postgres_image
+from docker_clients import CACHE, docker, docker_node, filters
+from docker_containers import SERVER, ContainerTest
+from nodes import NodeTest, eventually
+
+PROJECT = """
+name: shop
+services:
+  db:
+    image: box
+    command: sh -c 'cp /greeting /data/index.html; exec httpd -f -p 80 -h /data'
+    configs: [greeting]
+    volumes: [db_data:/data]
+    networks: [back]
+    stop_signal: SIGKILL
+    healthcheck: {test: wget -qO- localhost, interval: 300ms, retries: 100}
+  migrate:
+    image: box
+    command: wget -qO- db
+    networks: [back]
+    profiles: [tools]
+  web:
+    image: box
+    command: sh -c 'echo $$(wget -qO- db) ${EDITION:-1} > /tmp/index.html; exec httpd -f -p 80 -h /tmp'
+    ports: ["8080:80"]
+    networks: [default, back]
+    restart: unless-stopped
+    stop_signal: SIGKILL
+    depends_on: {db: {condition: service_healthy}}
+configs: {greeting: {content: hello}}
+networks: {back: {internal: true}}
+volumes: {db_data: {}}
+"""
+TESTCONTAINERS = """
+import subprocess
+from testcontainers.postgres import PostgresContainer
+
+with PostgresContainer("postgres:local", driver=None) as postgres:
+    subprocess.run(["psql", postgres.get_connection_url(), "-Atc", "SELECT 6 * 7"], check=True)
+"""
+
+
+class Clients(ContainerTest):
+    def test_compose_up_changes_only_what_differs(self):
+        def started():
+            return {name: self.inspect(name)["State"]["StartedAt"] for name in self.engine.names("all=1")}
+
+        (self.host.directory / "compose.yaml").write_text(PROJECT)
+        self.assertNotIn("not supported", docker(self.host, "compose", "up", "-d", "--wait").stderr)
+        self.assertEqual(eventually(lambda: self.host.get("http://127.0.0.1:8080")), "hello 1\n")
+        before = started()
+        self.docker("compose", "up", "-d")
+        self.assertEqual(started(), before)
+        self.docker("compose", "up", "-d", env={"EDITION": "2"})
+        self.assertEqual(eventually(lambda: self.host.get("http://127.0.0.1:8080")), "hello 2\n")
+        self.assertEqual([name for name, at in started().items() if at != before[name]], ["shop-web-1"])
+        self.assertEqual(self.docker("compose", "run", "--rm", "migrate"), "hello")
+        self.assertIn("hello", self.docker("compose", "up", "--exit-code-from", "migrate", "migrate"))
+        self.docker("compose", "--profile", "tools", "down", "-v")
+        self.assertNotIn("shop", self.docker("ps", "-a") + self.docker("network", "ls") + self.docker("volume", "ls"))
+
+    def test_testcontainers_starts_postgres(self):
+        self.docker("load", "-i", postgres_image(self.host.directory / "postgres.tar", "postgres:local"))
+        # The image of the reaper exists only in a registry.
+        env = {"TESTCONTAINERS_RYUK_DISABLED": "true", "TESTCONTAINERS_HOST_OVERRIDE": "127.0.0.1"}
+        env["TESTCONTAINERS_CONNECTION_MODE"] = "docker_host"
+        done = self.host.run(CACHE / "docker-python-tools/bin/python", "-c", TESTCONTAINERS, env=env)
+        self.assertEqual(done.stdout, "42\n")
+        self.assertEqual((self.engine.names("all=1"), self.docker("volume", "ls", "-q")), ([], ""))
+
+    def test_a_short_run_has_all_its_events_and_leaves_nothing(self):
+        with self.engine.events(filters(container=["short"])) as seen:
+            self.assertEqual(
+                self.docker("run", "--rm", "-t", "--name", "short", "-v", "/v", "box", "tty"), "/dev/pts/0"
+            )
+            eventually(lambda: seen and seen[-1]["Action"] == "destroy")
+        self.assertEqual([event["Action"] for event in seen], ["create", "attach", "start", "die", "destroy"])
+        self.assertEqual(self.docker("volume", "ls", "-q"), "")
+        eventually(
+            lambda: not [path for name in ("tasks", "logs", "attached") for path in self.host.data.glob(f"{name}/*")]
+        )
+
+    def test_large_streams_arrive_whole(self):
+        text = "0123456789abcde\n" * 200_000
+        self.assertTrue(docker(self.host, "run", "--rm", "-i", "box", "cat", stdin=text).stdout == text)
+        self.docker("run", "-d", "--name", "idle", "box", "sleep", "600")
+        self.assertTrue(docker(self.host, "exec", "-i", "idle", "cat", stdin=text).stdout == text)
+
+    def test_a_stalled_or_lost_client_does_not_block_the_container(self):
+        self.docker("create", "--name", "loud", "box", "head", "-c", "6000000", "/dev/zero")
+        with self.engine.connect() as stalled:
+            with self.engine.connect() as lost:
+                for client in (stalled, lost):
+                    client.sendall(b"POST /containers/loud/attach?stream=1&stdout=1 HTTP/1.1\r\nUpgrade: tcp\r\n\r\n")
+                    self.assertIn(b" 101 ", client.recv(4096))
+            eventually(lambda: len(list(self.host.data.glob("attached/*/*.0"))) == 1, "the lost client's removal", 20)
+            self.assertEqual(len(self.docker("start", "-a", "loud", timeout=60)), 6_000_000)
+            self.assertIn(b"stopped reading", b"".join(iter(lambda: stalled.recv(1 << 20), b""))[-100:])
+
+    def test_only_members_of_a_network_reach_each_other(self):
+        self.docker("network", "create", "inner")
+        self.docker("run", "-d", "--name", "server", "-h", "inside", "--network", "inner", "box", *SERVER)
+        self.docker("run", "-d", "--name", "client", "box", "sleep", "600")
+        address = self.inspect("server")["NetworkSettings"]["Networks"]["inner"]["IPAddress"]
+        self.docker("network", "connect", "inner", "client")
+        self.assertEqual(eventually(lambda: self.docker("exec", "client", "wget", "-qO-", "server")), "inside")
+        self.docker("network", "disconnect", "inner", "client")
+        eventually(lambda: docker(self.host, "exec", "client", "nc", "-w", "1", address, "80", code=1), within=20)
+        shared = self.docker("run", "--rm", "--network", "container:server", "box", "wget", "-qO-", "localhost")
+        self.assertEqual(shared, "inside")
+
+    def test_a_port_is_taken_only_while_its_container_runs(self):
+        for name in ("first", "second"):
+            self.docker("create", "--name", name, "-h", name, "-p", "8081:80", "box", *SERVER)
+        self.docker("start", "first")
+        self.assertIn("port is already allocated", self.failure("start", "second"))
+        self.docker("stop", "-t", "0", "first")
+        self.docker("start", "second")
+        self.assertEqual(eventually(lambda: self.host.get("http://127.0.0.1:8081")), "second\n")
+
+    def test_restart_policies_health_and_limits(self):
+        self.docker("run", "-d", "--name", "failing", "--restart", "on-failure:2", "box", "sh", "-c", "echo x; exit 4")
+        check = ["--health-cmd", "test -e /ok", "--health-interval", "300ms", "--health-retries", "1"]
+        self.docker("run", "-d", "--name", "sick", "--restart", "always", *check, "box", "sleep", "600")
+        for command, status in [("touch", "healthy"), ("rm", "unhealthy")]:
+            self.docker("exec", "sick", command, "/ok")
+            eventually(lambda status=status: self.inspect("sick")["State"]["Health"]["Status"] == status)
+        self.assertEqual(self.inspect("sick")["RestartCount"], 0)
+        self.docker("update", "--memory", "64m", "sick")
+        self.assertEqual(self.engine.get("/containers/sick/stats?stream=0")["memory_stats"]["limit"], 64 << 20)
+        self.docker("pause", "sick")
+        self.docker("kill", "sick")
+        self.assertEqual(self.docker("wait", "sick"), "137")
+        eventually(lambda: self.inspect("failing")["State"]["Status"] == "exited")
+        self.assertEqual((self.docker("wait", "failing"), self.docker("logs", "failing")), ("4", "x\nx\nx"))
+
+    def test_containers_outlive_the_daemon(self):
+        self.docker("run", "-di", "--name", "reader", "box", "head", "-n", "1")
+        self.docker("run", "--name", "counter", "box", "sh", "-c", "echo x >> /n; wc -l < /n")
+        pid = self.inspect("reader")["State"]["Pid"]
+        self.host.kill()
+        self.host.start()
+        self.assertEqual(eventually(lambda: self.inspect("reader"))["State"]["Pid"], pid)
+        self.assertEqual(self.docker("start", "-a", "counter"), "2")
+        self.docker("attach", "reader", stdin="late\n")
+        self.assertEqual((self.docker("wait", "reader"), self.docker("logs", "reader")), ("0", "late"))
+
+
+class TwoNodes(NodeTest):
+    def test_a_container_runs_on_the_node_that_was_asked(self):
+        cluster = self.real_cluster(2)
+        for node in cluster.nodes:
+            docker_node(node).restart()
+            docker(node, "load", "-i", busybox_image(node.directory / "box.tar", "box:latest"))
+        cluster.wait_healthy()
+        first, second = cluster.nodes
+        docker(second, "network", "create", "wide")
+        docker(second, "run", "-d", "--name", "far", "-h", "far", "--network", "wide", "box", *SERVER)
+        self.assertEqual([(task["app"], task["node"]) for task in first.json("ps")["items"]], [("far", "node2")])
+        fetch = ["run", "--rm", "--network", "wide", "box", "wget", "-qO-", "far"]
+        self.assertEqual(eventually(lambda: docker(first, *fetch)).stdout, "far\n")
+        docker(first, "cp", "daemon.yaml", "far:/tmp")
+        docker(first, "restart", "-t", "0", "far")
+        self.assertEqual(json.loads(docker(first, "exec", "far", "cat", "/tmp/daemon.yaml").stdout), {})
+        docker(first, "kill", "far")
+        first.cli("app", "start", "far")
+        eventually(lambda: docker(first, "exec", "far", "true"))
+        docker(first, "rm", "-f", "far")
+        self.assertEqual(first.json("app", "ls")["items"], [])

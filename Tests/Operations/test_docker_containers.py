@@ -1,0 +1,81 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Containers that are created through the Docker API. slow_docker_containers.py has the longer cases."""
+
+import tarfile
+
+from assembled_images import tar
+from docker_clients import Engine, docker
+from docker_containers import SERVER, ContainerTest
+from nodes import eventually
+
+
+class Containers(ContainerTest):
+    def test_run_passes_input_output_and_the_exit_code(self):
+        done = docker(self.host, "run", "--rm", "-i", "box", "sh", "-c", "cat; echo e >&2; exit 3", stdin="in", code=3)
+        self.assertEqual((done.stdout, done.stderr), ("in", "e\n"))
+        self.assertIn("executable file not found", self.failure("run", "--rm", "box", "missing", code=127))
+        self.assertEqual(self.engine.names("all=1"), [])
+
+    def test_files_and_logs_stay_between_runs(self):
+        self.docker(
+            "create", "--name", "Kept_1", "-v", "/data", "box", "sh", "-c", "echo x >> /n; cat /data/a /n | xargs"
+        )
+        (self.host.directory / "a").write_text("a\n")
+        self.docker("cp", "a", "Kept_1:/data/a")
+        self.assertEqual([self.docker("start", "-a", "Kept_1") for _ in range(2)], ["a x", "a x x"])
+        self.docker("rename", "Kept_1", "kept")
+        self.docker("cp", "kept:/n", "n")
+        self.assertEqual((self.host.directory / "n").read_text(), "x\nx\n")
+        self.assertEqual(self.docker("logs", "kept"), "a x\na x x")
+        self.assertEqual(self.docker("diff", "kept"), "A /n")
+        self.assertIn("kept", self.host.cli("ps", "--all").stdout)
+
+    def test_each_network_has_its_own_names(self):
+        for name in ("one", "two"):
+            self.docker("network", "create", name)
+            flags = ["--name", name, "-h", name, "--network", name, "--network-alias", "db", "-p", "80"]
+            self.docker("run", "-d", *flags, "box", *SERVER)
+        for name in ("one", "two"):
+            port = self.inspect(name)["NetworkSettings"]["Ports"]["80/tcp"][0]["HostPort"]
+            self.assertEqual(eventually(lambda port=port: self.host.get(f"http://127.0.0.1:{port}")), f"{name}\n")
+            self.assertEqual(eventually(lambda name=name: self.docker("exec", name, "wget", "-qO-", "db")), name)
+        self.assertIn("active endpoints", self.failure("network", "rm", "one"))
+
+    def test_an_archive_cannot_write_outside_the_container(self):
+        self.docker("create", "--name", "target", "box")
+        outside, path = self.host.directory, "/containers/target/archive?path=/tmp"
+        for members in ({"first": b"x", "../../up": b"x"}, {"hard": (tarfile.LNKTYPE, "../../etc/passwd")}):
+            status, body = self.engine.http("PUT", path, tar(members))
+            self.assertEqual(status, 400)
+            self.assertIn("outside the target directory", body["message"])
+        self.assertEqual(self.docker("diff", "target"), "")
+        linked = tar({"link": (tarfile.SYMTYPE, str(outside)), "link/escaped": b"x"})
+        self.assertEqual(self.engine.http("PUT", path, linked)[0], 400)
+        self.assertFalse((outside / "escaped").exists())
+
+    def test_an_option_is_honoured_rejected_or_named_in_a_warning(self):
+        for fields, expected in [
+            ({"Cmd": 7}, 400),
+            ({"HostConfig": {"Memory": 1, "Binds": ["unused:/v"]}}, 400),
+            ({"HostConfig": {"Runtime": "runsc"}}, 400),
+            ({"HostConfig": {"PortBindings": {"80/tcp": [{"HostPort": "70000"}]}}}, 400),
+            ({"HostConfig": {"NetworkMode": "missing"}}, 404),
+        ]:
+            status, body = self.engine.http("POST", "/containers/create", {"Image": "box", **fields})
+            self.assertEqual(status, expected, body)
+        self.assertEqual((self.engine.names("all=1"), self.engine.http("GET", "/volumes/unused")[0]), ([], 404))
+        _, body = self.engine.http("POST", "/containers/create", {"Image": "box", "HostConfig": {"BlkioWeight": 50}})
+        self.assertEqual([text.split()[0] for text in body["Warnings"]], ["HostConfig.BlkioWeight"])
+
+    def test_a_limited_socket_gives_no_access_to_the_node(self):
+        mount = f"{self.host.docker_socket}:/var/run/docker.sock"
+        self.docker("run", "-d", "--name", "runner", "-v", mount, "box", "sleep", "600")
+        self.docker("create", "--name", "trusted", "--privileged", "box")
+        limited, path = Engine.inside(self.inspect("runner")["State"]["Pid"]), self.host.directory / "never"
+        for host in ({"Privileged": True}, {"Binds": [f"{path}:/h"]}, {"PidMode": "host"}, {"NetworkMode": "host"}):
+            status, body = limited.http("POST", "/containers/create", {"Image": "box", "HostConfig": host})
+            self.assertEqual(status, 403, body)
+        self.assertEqual(limited.http("PUT", "/containers/trusted/archive?path=/", tar({"a": b"x"}))[0], 403)
+        self.assertFalse(path.exists())
+        self.assertEqual(limited.http("POST", "/containers/create?name=plain", {"Image": "box"})[0], 201)
+        self.assertEqual(self.engine.names("all=1"), ["plain", "runner", "trusted"])
