@@ -126,6 +126,7 @@ let targets: [Target] = [
     module("ScanAPI", "Sources/CLI/ScanAPI", uses: ["APIModel", "Model"]),
     module("Admission", "Sources/Admission", uses: ["APIModel", "Model", "ScanAPI"]),
     module("SecretSourceAPI", "Sources/CLI/SecretSourceAPI", uses: ["APIModel", "Model"]),
+    module("AutomationAPI", "Sources/CLI/AutomationAPI", uses: ["APIModel", "Model"]),
     module("ProfileAPI", "Sources/CLI/ProfileAPI", uses: ["APIModel", "Model"]),
     module("SizingAPI", "Sources/CLI/SizingAPI", uses: ["APIModel", "Model"]),
     module("StandbyAPI", "Sources/CLI/StandbyAPI", uses: ["APIModel", "Model"]),
@@ -144,6 +145,7 @@ let targets: [Target] = [
     module("FleetProtocol", "Sources/Fleet/Protocol", uses: ["JSONTree", "Model"]),
     module("FleetLinkAPI", "Sources/Fleet/LinkAPI", uses: ["APIModel", "Model"]),
     module("FleetLinkPlan", "Sources/Fleet/LinkPlan", uses: ["FleetProtocol", "JSONTree", "Model"]),
+    module("AutomationPlan", "Sources/Daemon/AutomationPlan", uses: ["APIModel", "AutomationAPI", "Model", "StandbyAPI"]),
     module("SizingPlan", "Sources/Daemon/SizingPlan", uses: ["Model", "SizingAPI"]),
     module("SourcePlan", "Sources/Daemon/SourcePlan", uses: ["ByteText", "Model", "SourceAPI"]),
     module("Raft", "Sources/Raft/Consensus", optimized: true),
@@ -436,10 +438,18 @@ let targets: [Target] = [
         "GraphQL", "Sources/Daemon/GraphQL", imports: .loose,
         uses: ["APIModel", "HTTPAPI", "JSONTree", "Model", "HTTPTypes", "NIOCore"]),
     module(
+        "Automation", "Sources/Daemon/Automation", imports: .loose,
+        uses: [
+            "APIModel", "AutomationAPI", "AutomationPlan", "Backend", "DaemonSupport", "HTTPAPI", "Model",
+            "Replication", "Standby", "StandbyAPI", "Store", "Logging", "ServiceLifecycle",
+        ]),
+    module(
         "Daemon", "Sources/Daemon/Wiring", imports: .loose,
         uses: [
             "GitSources",
             "DockerHTTP", "DockerReading", "DockerSockets", "DockerStorage", "DockerWriting",
+            "DockerHTTP", "DockerReading", "DockerSockets", "DockerStorage",
+            "Automation",
             "NodeDiscovery",
             "Compliance",
             "APIModel", "Alerts", "Backend", "CLinux", "ClusterMembership", "ContainerNetwork", "ContainerRuntime",
@@ -474,7 +484,7 @@ let targets: [Target] = [
         uses: ["APIClient", "APIModel", "ByteText", "Compose", "Console", "Model", "ArgumentParser"]),
     module(
         "Projects", "Sources/CLI/Projects",
-        uses: ["APIClient", "APIModel", "ByteText", "Compose", "Console", "JSONTree", "Model", "Parse"]),
+        uses: ["APIClient", "APIModel", "ByteText", "Compose", "Console", "JSONTree", "Model", "Parse", "Spelling", "StandbyAPI"]),
     module(
         "ModelFiles", "Sources/CLI/ModelFiles",
         uses: ["APIClient", "APIModel", "Admission", "Compose", "Model", "Parse", "Projects", "Spelling", "ScanAPI"]),
@@ -496,6 +506,7 @@ let targets: [Target] = [
     module(
         "CommandSupport", "Sources/CLI/CommandSupport",
         uses: [
+            "AutomationAPI",
             "APIClient", "APIModel", "Admission", "ByteText", "Compose", "Console", "JSONTree", "Model", "Parse",
             "Projects",
             "ArgumentParser",
@@ -558,6 +569,7 @@ let targets: [Target] = [
         "AppCommands", "Sources/CLI/AppCommands",
         uses: [
             "SourceCommands",
+            "AutomationAPI", "StandbyAPI",
             "ResourceAPI", "ResourceCommands",
             "APIClient", "APIModel", "CommandSupport", "Compose", "Console", "JSONTree", "Kubernetes", "Model",
             "SizingAPI",
@@ -885,6 +897,7 @@ let targets: [Target] = [
         uses: [
             "StandbyAPI", "StandbyPlan", "VolumeDelta",
             "SourceAPI", "SourcePlan",
+            "AutomationAPI", "AutomationPlan",
             "APIClient", "APIModel", "Admission", "Backend", "Compliance", "ComplianceAPI", "Controllers",
             "DaemonSupport", "Discovery", "FleetLinkAPI", "FleetLinkPlan", "FleetProtocol", "HTTPAPI", "HelmAPI",
             "HelmCharts", "JSONTree", "Model", "ModelFiles", "ModelWeights", "NodeDiscovery", "NodeDiscoveryAPI",

@@ -13,7 +13,7 @@ import Testing
         # Compose file reference
 
         This table, generated from the code, shows how Hivemind supports each key of a service in a Docker Compose file. `hivemind app check`
-        reports the same for your file, with line numbers. `version` and keys that start with `x-` have no effect, except `x-hivemind`.
+        reports the same for your file, with line numbers. `version` and keys that start with `x-` have no effect, except [`x-hivemind`](compose-extensions.md).
 
         - *honoured*: supported.
         - *changed*: accepted, but behaves differently than in Docker Compose.

@@ -17,6 +17,8 @@ package struct RolloutOutcome: Sendable {
     /// Paths of services at which what was asked for mounts something itself.
     package var namedMounts: [String: Set<String>]
     package var steps: (any DeploySteps)?
+    /// The previous release may have declared objects that this change removes.
+    package var hadDeclarations: Bool = false
 
     package init(
         client: Client, output: Output, app: String, verb: String, isWayBack: Bool = false,
@@ -96,6 +98,10 @@ package struct RolloutOutcome: Sendable {
             return output.next("app start \(app)")
         }
         if tellRest(view.value) { return }
+        if hadDeclarations || view.value.services.contains(where: { $0.spec.automation != nil }) {
+            let key: ObjectKey = ObjectKey(namespace: view.value.namespace, name: app)
+            try await DeclarationWatch.wait(for: key, isStrict: verb == "deploy", client, output)
+        }
         output.next("logs \(app) -f", "ps \(app)")
     }
 

@@ -52,20 +52,20 @@ package struct ComposeExport: Sendable {
             }
             if spec.health?.separate != nil { losses.append("`\(spec.name)`: separate liveness and startup probes") }
             if spec.discovery != nil { losses.append("`\(spec.name)`: headless names and forwarded ports") }
-            if spec.options?.postStart ?? spec.options?.preStop != nil {
-                losses.append("`\(spec.name)`: lifecycle commands")
-            }
             if spec.options?.ordinals != nil { losses.append("`\(spec.name)`: numbered host names") }
             for name in spec.options?.expand ?? [] { losses.append("`\(spec.name)`: the expansion of $(\(name))") }
             if let role = spec.identity { losses.append("`\(spec.name)`: API access with the role \(role.rawValue)") }
             if spec.placement?.tolerations.isEmpty == false { losses.append("`\(spec.name)`: tolerations") }
             var entry = Self.service(spec, names).compactMapValues(\.self)
+            entry["post_start"] = AutomationExport.hooks(spec.options?.postStartHooks, command: spec.options?.postStart)
+            entry["pre_stop"] = AutomationExport.hooks(spec.options?.preStopHooks, command: spec.options?.preStop)
             let mine = routes.filter { route in
                 route.spec.service.map { $0 == spec.name } ?? (services.count == 1 || spec.name == app)
             }
             var own = ReleaseMapping.entries(of: spec)
             if spec.options?.dockerSocket?.access == .write { own[DockerSocketMapping.key] = "write" }
             if !mine.isEmpty { own["routes"] = .array(mine.map(\.entry)) }
+            own.merge(AutomationExport.entries(of: spec, app: app)) { $1 }
             if !own.isEmpty { entry[RouteMapping.key] = .object(own) }
             entries[names.services[spec.name] ?? spec.name] = .object(entry)
         }

@@ -5,6 +5,7 @@ enum ExtensionKeys {
     static let service: [String] = [
         ["routes"],
         [DockerSocketMapping.key],
+        AutomationMapping.keys,
         ReleaseMapping.keys,
         ["database"],
     ].flatMap { (keys: [String]) -> [String] in keys }

@@ -106,6 +106,9 @@ package struct ProjectPlan: Sendable {
             takeRoutes(RouteMapping(service, app: app, name: name, others: names), of: service)
         }
         takeLinks(of: project.services, names)
+        let automation: AutomationMapping = AutomationMapping(project, app: app, services: services, sources: sources)
+        services = automation.services
+        findings += automation.findings
         files += sources.used(by: services)
         unreadFiles = sources.unread
         var seen: Set<GivenFile> = []

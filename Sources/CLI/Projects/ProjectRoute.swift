@@ -56,8 +56,8 @@ package struct RouteMapping: Sendable {
         for (key, value) in map.entries {
             if key != "routes", ExtensionKeys.service.contains(key) { continue }
             guard key == "routes" else {
-                let known = ExtensionKeys.service.map { "`\($0)`" }.joined(separator: ", ")
-                say(.refused, "\(Self.key).\(key)", "unknown key; valid keys are \(known)", at: value.place)
+                let advice: String = ExtensionEntry.advice(for: key, ExtensionKeys.service)
+                say(.refused, "\(Self.key).\(key)", "unknown key; \(advice)", at: value.place)
                 continue
             }
             // One alone needs no list.

@@ -75,7 +75,9 @@ struct ServiceMapping: Sendable {
         mount(&spec)
         pace(&spec)
         secure(&spec)
-        let options = options()
+        var options = options()
+        options.postStartHooks = HookMapping.hooks("post_start", of: service, &findings)
+        options.preStopHooks = HookMapping.hooks("pre_stop", of: service, &findings)
         spec.options = options.isEmpty ? nil : options
         if service.isTerminal || service.keepsInputOpen {
             // As `run -dit` has it; what is logged has an input by a terminal alone.

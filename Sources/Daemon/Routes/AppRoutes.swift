@@ -3,10 +3,13 @@ internal import APIModel
 package import Backend
 package import HTTPAPI
 internal import HTTPTypes
-internal import Model
+package import Model
 
 package enum AppRoutes {
-    package static func routes(_ backend: NodeBackend) -> [Route] {
+    /// - Parameter admit: lets other features reject or adjust an authorized spec before it is planned or deployed.
+    package static func routes(
+        _ backend: NodeBackend, admit: @escaping @Sendable (AppSpec) async throws -> AppSpec
+    ) -> [Route] {
         [
             Route(AppAPI.list, reads: .local) { request in
                 let list = try await backend.apps(namespace: try request.namespaceFilter())
@@ -26,10 +29,11 @@ package enum AppRoutes {
                 request in
                 let condition = try request.condition()
                 let body = try request.json(for: AppAPI.put)
-                let spec = try Validation.app(AppSpec(key: try request.key("app"), services: body.services))
+                var spec = try Validation.app(AppSpec(key: try request.key("app"), services: body.services))
                 try Authorization.judge(request.caller, spec)
                 let canary = try body.canary.map { try CanaryShare($0) }
                 try request.judgeFiles(of: body, spec)
+                spec = try await admit(spec)
                 let files = try await backend.deployFiles(of: body, app: spec.key, isPlan: false)
                 let written: Written<AppView>
                 if let plan = request.query["plan"] {
@@ -49,9 +53,10 @@ package enum AppRoutes {
             },
             Route(AppAPI.plan, reads: .linearizable, isAudited: false) { request in
                 let body = try request.json(for: AppAPI.plan)
-                let spec = try Validation.app(AppSpec(key: try request.key("app"), services: body.services))
+                var spec = try Validation.app(AppSpec(key: try request.key("app"), services: body.services))
                 try Authorization.judge(request.caller, spec)
                 try request.judgeFiles(of: body, spec)
+                spec = try await admit(spec)
                 for (_, route) in body.routes {
                     try request.permit(.write, .route)
                     // The plan reads these secrets to check them.

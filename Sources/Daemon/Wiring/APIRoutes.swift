@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+internal import Automation
 internal import Backend
 internal import Compliance
 internal import CustomResources
@@ -25,7 +26,7 @@ extension RouteTable {
     /// All routes of a node. Each feature has one line here.
     static func all(_ backend: NodeBackend, version: VersionView) -> RouteTable {
         let features: [[Route]] = [
-            SourceReports.extending(AppRoutes.routes(backend), backend),
+            SourceReports.extending(AppRoutes.routes(backend) { try await DeclarationCheck.admit($0, backend) }, backend),
             SourceRoutes.routes(backend),
             SizingRoutes.routes(backend),
             TaskRoutes.routes(backend),
@@ -76,7 +77,7 @@ extension RouteTable {
             GraphQLRoutes.routes(),
             SystemRoutes.routes(backend, version: version),
         ]
-        return RouteTable(routes: features.flatMap { $0 }, errorFormats: [OpenAIRoutes.errorFormat])
+        return RouteTable(routes: DeclarationRoutes.extending(features.flatMap { $0 }, backend), errorFormats: [OpenAIRoutes.errorFormat])
             .addingOpenAPI(version: version)
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import Alerts
+internal import Automation
 internal import Backend
 internal import BuildStamp
 internal import ClusterMembership
@@ -203,6 +204,7 @@ struct Services {
                 sources: [
                     { try await fleet.alerts(known: $0, now: $1) },
                     { _, _ in try await standbys.alerts() },
+                    { [state] _, now in try await DeclarationController.alerts(state, now: now) },
                     { [state] _, now in try await SecretRefresher.alerts(state, now: now) },
                     { [state] _, now in try await SourceReports.alerts(state, now: now) },
                     { _, now in try await ScanSchedule.alerts(backend, now: now) },
@@ -244,6 +246,7 @@ struct Services {
                     own: identity.id, state: state, core: core, runtime: runtime, networking: effects.networking,
                     names: effects.names, api: metrics, store: history))
         }
+        services.append(DeclarationController(backend: backend))
         services.append(VerticalAutoscaler(backend: backend))
         if let keeper = LimitKeeper(backend: backend) { services.append(keeper) }
         services.append(standbys)

@@ -16,7 +16,7 @@ extension Validation {
                 all.schedules?[index] = try schedule(item, of: spec)
             }
             for (index, item) in (all.backups ?? []).enumerated() { all.backups?[index] = try backup(item, of: spec) }
-            for item in all.standbys ?? [] { try requireVolume(at: item.mount, of: spec) }
+            for item in all.standbys ?? [] { try standby(item, of: spec) }
             if let rule = all.autoscale { all.autoscale = try autoscale(rule, of: spec) }
         } catch { faults.add(field, error.detail, hint: error.hint) }
         return all.normalised
@@ -76,6 +76,16 @@ extension Validation {
                 hint: "set `credentials` to the name of a secret with the access keys or the repository password")
         }
         return DeclaredBackup(mount: given.mount, rule: rule)
+    }
+
+    public static func standby(_ item: DeclaredStandby, of spec: ServiceSpec) throws(Problem) {
+        try requireVolume(at: item.mount, of: spec)
+        for mount in spec.mounts where item.failover == .auto && !mount.readOnly {
+            guard case .bind(let path) = mount.source else { continue }
+            throw Problem(
+                .invalidSpec, "the service writes to the host path \(shown(path)), which cannot fail over",
+                hint: "mount it read-only, move its data into a volume, or use manual failover")
+        }
     }
 
     public static func autoscale(_ rule: AutoscaleRequest, of spec: ServiceSpec) throws(Problem) -> AutoscaleRequest {

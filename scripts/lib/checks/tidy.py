@@ -12,6 +12,7 @@ PURE = (
     "Sources/CLI/JSONSchema/",
     "Sources/Daemon/Orchestrator/",
     "Sources/Daemon/ResourcePlan/",
+    "Sources/Daemon/AutomationPlan/",
     "Sources/Daemon/SizingPlan/",
     "Sources/Daemon/StandbyPlan/",
     "Sources/Fleet/LinkPlan/",

@@ -59,7 +59,8 @@ package struct AppRollback: AsyncParsableCommand {
         for service in answer.value.services {
             try terminal.warn(of: SharedWrites(from: nil, to: service.spec), before: "", yes: true)
         }
-        let outcome = RolloutOutcome(client: client, output: output, app: name, verb: "rollback")
+        var outcome = RolloutOutcome(client: client, output: output, app: name, verb: "rollback")
+        outcome.hadDeclarations = true
         try await outcome.finish(answer, wait: wait, started: started)
     }
 

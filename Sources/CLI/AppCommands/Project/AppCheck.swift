@@ -51,7 +51,7 @@ struct AppCheck: AsyncParsableCommand {
     /// - Throws: the exit code where something is refused.
     private func show(_ findings: [Finding], services: [String], _ output: Output) throws {
         let shown = findings.filter { finding in
-            all || [.changed, .refused].contains(finding.verdict) || finding.key.hasPrefix(RouteMapping.key)
+            all || [.changed, .refused].contains(finding.verdict) || finding.key.contains(RouteMapping.key)
         }
         let rows = shown.map { finding in
             [

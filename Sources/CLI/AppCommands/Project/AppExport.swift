@@ -57,8 +57,9 @@ struct AppExport: AsyncParsableCommand {
             let client = global.client(namespace: scope.namespace)
             let routes = try await Self.routes(of: view.value, client)
             let configs = try await Self.configs(of: services, client)
-            let export = ComposeExport(app: name, services, routes: routes, configs: configs)
-            for loss in export.losses {
+            let manual: ManualAutomation = try await ManualAutomation(of: view.value, services: services, client)
+            let export = ComposeExport(app: name, manual.services, routes: routes, configs: configs)
+            for loss in export.losses + manual.losses {
                 output.terminal.note("note: not exported (no Compose equivalent): \(loss)")
             }
             if !export.secretFiles.isEmpty {

@@ -49,6 +49,12 @@ package struct DownCommand: AsyncParsableCommand {
         // Also those that its images ask for.
         let made = current?.imageVolumes ?? []
         let runs = try await Self.runs(beside: plan.app, client)
+        // A token may be limited to a namespace that no flag names.
+        let namespace: String = current?.namespace ?? client.namespace ?? ObjectKey.defaultNamespace
+        let key: ObjectKey = ObjectKey(namespace: namespace, name: plan.app)
+        let hasDeclarations: Bool = current?.services.contains { $0.automation != nil } ?? false
+        // The runs of declared schedules are deleted with the app, and hold its volumes until they are gone.
+        let jobs: [String] = hasDeclarations ? try await Self.scheduledRuns(of: key, client) : []
         var reply: APIReply?
         do { reply = try await client.send(AppAPI.delete, plan.app) } catch let error
             as CLIError where error.exit == .notFound
@@ -65,10 +71,13 @@ package struct DownCommand: AsyncParsableCommand {
         }
         if !wait.isNotWaiting || volumes || !plan.files.isEmpty {
             let isGone: Bool? = try await terminal.untilInterrupted {
-                for name in [plan.app] + runs {
+                for name in [plan.app] + runs + jobs {
                     let watch = RolloutWatch(
                         client: client, app: name, terminal: terminal, timeout: timeout, started: started)
                     try await watch.gone()
+                }
+                if hasDeclarations, DryRun.current == nil {
+                    try await DeclarationWatch.wait(for: key, isStrict: false, client, output)
                 }
                 return true
             }
@@ -82,7 +91,6 @@ package struct DownCommand: AsyncParsableCommand {
         // Names that are made of paths may meet those of volumes that are somebody else's.
         let others = plan.externalVolumes + Self.paths(plan, of: current)
         let names = Set(plan.volumes + made).subtracting(others)
-        let namespace = client.namespace ?? ObjectKey.defaultNamespace
         let declared = there.value.items.filter { volume in
             let isNamed = names.contains { ReplicaVolumes.stands($0, for: volume.name) }
             let isAnonymous = plan.isAnonymous(volume.name) && !others.contains(volume.name)
@@ -145,6 +153,11 @@ package struct DownCommand: AsyncParsableCommand {
             }
         }
         return names
+    }
+
+    private static func scheduledRuns(of app: ObjectKey, _ client: Client) async throws -> [String] {
+        try await client.call(JobAPI.list).value.items
+            .filter { $0.namespace == app.namespace && $0.cron != nil && $0.spec.declaringService?.app == app.name }.map(\.id)
     }
 
     /// Containers of `hivemind app run` that are still listed, by the names of their apps.

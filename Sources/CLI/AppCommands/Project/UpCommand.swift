@@ -147,6 +147,7 @@ package struct UpCommand: AsyncParsableCommand {
         outcome.steps = RouteSteps(
             DeployedRoutes(made), client, output, changesFiles: checked?.changedFiles?.isEmpty == false,
             restartsServices: !same.isEmpty)
+        outcome.hadDeclarations = deploy.current?.services.contains { $0.automation != nil } ?? false
         outcome.namedMounts = Dictionary(
             services.map { ($0.name, Set($0.mounts.map(\.target))) }, uniquingKeysWith: { $1 })
         do { try await outcome.finish(answer, wait: wait, started: started) } catch let error as CLIError {
@@ -183,7 +184,7 @@ package struct UpCommand: AsyncParsableCommand {
 
     /// Services that are there and that nothing would change.
     private func unchanged(_ deploy: ProjectDeploy, _ client: Client) async throws -> [String] {
-        let changed = Set(try await changes(deploy, client).map(\.service))
+        let changed = Set(try await changes(deploy, client).filter { !$0.isOfAutomation }.map(\.service))
         let there = Set((deploy.current?.services ?? []).map(\.name))
         return deploy.plan.services.map(\.name).filter { there.contains($0) && !changed.contains($0) }
     }
@@ -282,7 +283,7 @@ package struct UpCommand: AsyncParsableCommand {
                 planned = try await deploy.check(request, holding: nil, client, login: nil, timeout: timeout)
             }
         } catch let error as CLIError { refusal = error }
-        let real: [SpecChange] = written.filter { !Self.isAutomaticSize($0, planned) }
+        let real: [SpecChange] = written.filter { !Self.isKeptByDaemon($0, planned) }
         let changes = real + self.changes(in: planned, deploy, besides: written)
         let report = Report(app: plan.app, findings: plan.findings, changes: changes)
         try output.show(json: Array(try JSON.encode(report)), names: [plan.app]) { style in
@@ -302,9 +303,9 @@ package struct UpCommand: AsyncParsableCommand {
         if let refusal { throw refusal }
     }
 
-    /// The daemon keeps a size from vertical autoscaling when the file repeats the limits of the last deploy.
-    private static func isAutomaticSize(_ change: SpecChange, _ planned: AppPlanView?) -> Bool {
-        guard change.field.hasPrefix("resources."),
+    /// The daemon keeps an autoscaled size or replica count, and skips a declaration that repeats a manual object.
+    private static func isKeptByDaemon(_ change: SpecChange, _ planned: AppPlanView?) -> Bool {
+        guard change.field.hasPrefix("resources.") || change.field == "replicas" || change.isOfAutomation,
             let service = planned?.services.first(where: { $0.name == change.service })
         else { return false }
         return !service.changes.contains { $0.field == change.field }

@@ -8,6 +8,7 @@ package import Model
 /// An app as it is, to be changed and written back whole.
 package struct CurrentApp: Sendable {
     package let name: String
+    package let namespace: String
     /// For `If-Match`.
     package let version: UInt64
     /// With the replicas of the last scaling.
@@ -37,6 +38,7 @@ package struct CurrentApp: Sendable {
 
     package init(name: String, _ answer: Answer<AppView>) {
         self.name = name
+        namespace = answer.value.namespace
         version = answer.value.version
         services = Self.specs(of: answer.value)
         formerNames = answer.value.formerNames ?? []

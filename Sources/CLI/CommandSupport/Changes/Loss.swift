@@ -79,6 +79,7 @@ package struct Loss: Hashable, Sendable {
         "stopTimeoutMilliseconds": "--stop-timeout", "cpuMillis": "--cpu", "memoryBytes": "--memory",
         "pidsMax": "--pids", "reservedCpuMillis": "--reserve-cpu", "reservedMemoryBytes": "--reserve-memory",
         "reloadSignal": "--reload-signal",
+        "automation": "declared schedules, backups, standbys and autoscaling",
         "reservedDevices": "--gpus or --reserve-device",
         "constraints": "--constraint", "spread": "--spread", "tolerations": "--toleration",
         "maxReplicasPerNode": "--max-per-node", "health": "health check", "update": "rollout settings",

@@ -60,6 +60,7 @@ extension Project {
                 service[key: "build"] = build
             }
         }
+        top["volumes"]?.changeValues { if $0["x-hivemind"] != nil { $0[key: "x-hivemind"] = nil } }
         top["networks"]?.changeValues { $0.add(["ipam"], empty, Schema.network) }
         return top
     }

@@ -202,6 +202,14 @@ package enum AppText {
         for other in spec.otherContainers {
             block.add("container", "\(other.spec.name) (\(other.role.rawValue)): \(other.spec.image)")
         }
+        for hook in spec.options?.postStartHooks ?? [] { block.add("post start", hook.command.joined(separator: " ")) }
+        for hook in spec.options?.preStopHooks ?? [] { block.add("pre stop", hook.command.joined(separator: " ")) }
+        for item in spec.automation?.schedules ?? [] { block.add("schedule", "\(item.name) (\(item.schedule))") }
+        for item in spec.automation?.backups ?? [] {
+            block.add("backup", "\(item.mount) to \(item.rule.directory) (\(item.rule.schedule))")
+        }
+        for item in spec.automation?.standbys ?? [] { block.add("standby", "\(item.mount) every \(item.everySeconds)s") }
+        block.add("autoscale", spec.automation?.autoscale.map { "\($0.min) to \($0.max) replicas" })
         for mount in spec.mounts { block.add("mount", Format.mount(mount)) }
         for kind in FileKind.allCases {
             for file in spec[kind] {

@@ -1,0 +1,160 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Declarations and hooks under faults, with a real S3 server, and the migration from a real Docker."""
+
+import json
+import os
+import re
+import signal
+import subprocess
+import time
+from pathlib import Path
+
+from nodes import CHECKOUT, PROGRAMS, NodeTest, eventually, image_archive, run
+from projects import RARELY, Project
+
+CACHE = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / "hivemind"
+IMAGE = "hivemind/hello:1.0"
+
+
+def shell(script, **settings):
+    return {"command": ["sh", "-c", script.replace("$", "$$")], **settings}
+
+
+class Projects(NodeTest):
+    def real_node(self):
+        node = self.network().node("--min-healthy", "200ms").start()
+        node.cli("image", "import", image_archive())
+        return node
+
+    def serve(self, node, *words, stop=signal.SIGKILL):
+        with (node.directory / "server.log").open("w") as log:
+            process = subprocess.Popen([*node.enter, *map(str, words)], stdout=log, stderr=log, cwd=node.directory)
+        self.addCleanup(process.wait, 60)
+        self.addCleanup(process.send_signal, stop)
+
+    def test_hook_failures(self):
+        node = self.real_node()
+        shop = Project(node, "shop", IMAGE, stop_grace_period="2s", pre_stop=[shell("sleep 1000")])
+        shop.extra["schedules"] = {"old": {"schedule": RARELY, "command": "true"}}
+        shop.web["post_start"] = [shell("ip link set lo mtu 9000", privileged=True)]
+        shop.up()
+        crons, tasks = shop.crons(), shop.tasks()
+        shop.extra["schedules"] = {"new": {"schedule": RARELY, "command": "true"}}
+        for hook, restart, text in [
+            (shell("echo no luck; exit 3"), "no", "exit code 3: no luck"),
+            (shell("ip link set lo mtu 9000"), "always", "not permitted"),
+            (shell("true", user="ghost"), "no", "ghost"),
+            ({"command": "missing"}, "no", "missing"),
+        ]:
+            shop.web |= {"post_start": [hook], "restart": restart}
+            self.assertRegex(shop.up(code=8).stderr, f"post_start hook 1 .*{text}")
+            self.assertEqual(shop.crons(), crons)
+            self.assertIn(tasks[0], shop.tasks())
+        begun = time.monotonic()
+        shop.cli("down")
+        self.assertLess(time.monotonic() - begun, 30)
+        self.assertIn("pre_stop hook failed", node.log)
+        Project(node, "once", IMAGE, entrypoint="sleep 1", post_start=[shell("sleep 100")]).up()
+
+    def test_hooks_run_once_across_daemon_restarts(self):
+        node = self.real_node()
+        shop = Project(node, "shop", IMAGE, volumes=["./:/out"], pre_stop=[shell("echo stop >>/out/log")])
+        log = shop.path.parent / "log"
+        wait = "echo {0} >>/out/log; until test -e /out/{0}; do echo waiting; sleep 0.2; done"
+        shop.web["post_start"] = [shell(wait.format(name)) for name in ("kill", "stop")]
+        shop.up("--no-wait")
+        for name in ("kill", "stop"):
+            eventually(lambda name=name: name in log.read_text())
+            getattr(node, name)()
+            node.start()
+            self.assertEqual(shop.get()["replicas"]["ready"], 0)
+            (log.parent / name).touch()
+        eventually(lambda: shop.get()["replicas"]["ready"] == 1)
+        node.restart()
+        shop.cli("down")
+        self.assertEqual(log.read_text().split(), ["kill", "stop", "stop"])
+
+    def test_backup_to_s3_and_a_schedule_run_on_time(self):
+        node = self.real_node()
+        keys = [{"accessKey": "id", "secretKey": "key"}]
+        users = {"identities": [{"name": "a", "actions": ["Admin", "Read", "List", "Write"], "credentials": keys}]}
+        (node.directory / "users.json").write_text(json.dumps(users))
+        flags = "-ip=127.0.0.1 -dir=. -s3 -s3.config=users.json -master.telemetry=false -master.volumeSizeLimitMB=64"
+        sockets = [f"-{part}.localSocket={node.directory}/{part}.sock" for part in ("s3", "filer")]
+        self.serve(node, CACHE / "backup-tools/bin/weed", "server", *flags.split(), "-volume.max=64", *sockets)
+        eventually(lambda: node.run("curl", "-sf", "-T", "users.json", "127.0.0.1:8888/buckets/backups/first"))
+        eventually(lambda: node.run("curl", "-s", "127.0.0.1:8333"))
+        node.cli("secret", "set", "s3", stdin="aws_access_key_id = id\naws_secret_access_key = key\n")
+        node.cli("secret", "set", "word", stdin="one")
+
+        shop = Project(node, "shop", IMAGE, volumes=["data:/data"], restart="always", secrets=["word"])
+        shop.file["secrets"] = {"word": {"external": True}}
+        shop.extra["schedules"] = {"tick": {"schedule": "* * * * *", "entrypoint": "cat /run/secrets/word"}}
+        target = {"to": "s3://backups/shop", "credentials": "s3", "endpoint": "http://127.0.0.1:8333"}
+        shop.extra["backups"] = [{"schedule": "* * * * *", "before": "echo dumped >/data/dump", **target}]
+        shop.up()
+        eventually(lambda: node.api("GET", "/v1/volumes/shop-data/backups")["files"])
+        eventually(lambda: shop.crons()["shop-tick"].get("last_state") == "completed")
+        node.cli("secret", "set", "word", stdin="two")
+        self.assertIn("two", node.cli("job", "logs", shop.run_schedule("shop-tick")["id"]).stdout)
+        node.cli("volume", "restore", "shop-data", "--from", "latest", "--stop", "--yes")
+
+        shop.cli("down", "--volumes")
+        eventually(lambda: node.http("GET", "/v1/volumes/shop-data")[0] == 404)
+        node.cli("volume", "restore", "shop-data", "--from", "latest", "--yes")
+        del shop.extra["backups"][0]["before"]
+        shop.up()
+        self.assertEqual(node.cli("exec", "shop/web", "--", "cat", "/data/dump").stdout, "dumped\n")
+
+    def test_a_declared_standby_and_a_new_leader_take_over(self):
+        cluster = self.real_cluster(3, "--min-healthy", "200ms")
+        lost, other = cluster.leader(), cluster.followers()[0]
+        shop = Project(other, "shop", cluster.import_image(), volumes=["data:/data"], restart="always")
+        (Path(seed := shop.directory("seed")) / "file").write_text("kept")
+        other.cli("volume", "import", "shop-data", seed, "--node", lost.name)
+        shop.extra["standbys"] = {"every": "2s", "failover": "auto", "node": other.name}
+        shop.extra["schedules"] = {"old": {"schedule": RARELY, "entrypoint": "grep kept /data/file"}}
+        shop.up()
+        self.assertEqual(shop.run_schedule("shop-old")["state"], "completed")
+        eventually(lambda: other.api("GET", "/v1/volumes/shop-data/standby").get("last_sync"))
+        lost.remove()
+        eventually(lambda: other.api("GET", "/v1/volumes/shop-data")["node"] == other.name)
+        eventually(lambda: other.cli("exec", "shop/web", "--", "cat", "/data/file").stdout == "kept")
+        shop.extra["schedules"]["new"] = shop.extra["schedules"].pop("old")
+        shop.up()
+        self.assertEqual(list(shop.crons()), ["shop-new"])
+        self.assertEqual(shop.run_schedule("shop-new")["state"], "completed")
+
+    def test_the_steps_of_the_migration_guide(self):
+        node = self.network().node("--min-healthy", "200ms").start()
+        home, clients = node.directory, CACHE / "docker-clients/bin"
+        (home / "docker.json").write_text("{}")
+        (home / ".docker/cli-plugins").mkdir(parents=True)
+        (home / ".docker/cli-plugins/docker-compose").symlink_to(clients / "docker-compose")
+        env = {"DOCKER_HOST": f"unix://{home}/docker.sock", "PATH": f"{PROGRAMS}:{clients}:{os.environ['PATH']}"}
+        flags = [f"--data-root={home}/docker", f"--exec-root={home}/exec", f"--pidfile={home}/docker.pid"]
+        flags += [f"--config-file={home}/docker.json", f"--host={env['DOCKER_HOST']}"]
+        self.serve(node, "dockerd", *flags, "--exec-opt=native.cgroupdriver=cgroupfs", stop=signal.SIGTERM)
+
+        shop = Project(node, "shop", IMAGE, volumes=["data:/data"], ports=["8080:8080"], restart="always")
+        shop.web["pull_policy"] = "never"
+        shop.path.write_text(json.dumps(shop.file))
+
+        def script(text):
+            return node.run("bash", "-ec", f"cd shop\n{text}", env=env).stdout
+
+        eventually(lambda: script("docker info"))
+        run(CHECKOUT / "scripts/demo-image", "--tag", "1.0", "--format", "docker", "--output", home / "hello.tar")
+        script("docker load -i ../hello.tar; docker compose up -d")
+        script("docker compose exec web sh -c 'cd /data; echo kept >a; ln -s a b; chown 70:71 . a; chmod 700 .'")
+        look = "sh -c 'cd /data; stat -c \"%n %u %g %a %F\" . a b; cat b'"
+        before = script(f"docker compose exec web {look}")
+        page = (CHECKOUT / "docs/how-to/migrate-from-docker-compose.md").read_text()
+        *steps, back = re.findall(r"```console\n(.*?)```", page, re.S)
+        self.assertIn("volume shop_data", script("".join(steps)))
+        self.assertEqual(script(f"hivemind exec shop/web -- {look}"), before)
+        self.assertIn("from web-", node.get("http://127.0.0.1:8080"))
+        script(back)
+        eventually(lambda: "from web-" not in node.get("http://127.0.0.1:8080"))
+        self.assertEqual(script(f"docker compose exec web {look}"), before)
+        script("docker compose down --volumes")

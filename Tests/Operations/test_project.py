@@ -1,0 +1,209 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Schedules, backups, standbys, autoscaling and hooks in a Compose file."""
+
+import json
+
+from nodes import CHECKOUT, Node, NodeTest, eventually, image_archive
+from projects import RARELY, Project
+
+
+class Declarations(NodeTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.one = cls.enterClassContext(Node("--min-healthy", "0s", tls=True))
+        eventually(lambda: cls.one.api("GET", "/v1/cluster")["feature_level"] >= 6)
+
+    def project(self, name):
+        project = Project(self.one, name, volumes=["data:/data"], environment={"A": "1"}, restart="always")
+        project.extra["schedules"] = {"tidy": {"schedule": RARELY, "command": "tidy --all"}}
+        return project
+
+    def assert_export_changes_nothing(self, project):
+        version, exported = project.get()["version"], self.one.json("app", "export", project.name)
+        project.path.write_text(self.one.cli("app", "export", project.name).stdout)
+        self.assertEqual(json.loads(project.cli("up", "--dry-run", "-o", "json").stdout)["changes"], [])
+        project.cli("up")
+        self.assertEqual(project.get()["version"], version)
+        return exported["services"]["web"]["x-hivemind"]
+
+    def test_objects_follow_the_release(self):
+        shop = self.project("shop")
+        target, tidy = shop.directory("backups"), shop.extra["schedules"]["tidy"]
+        shop.extra["autoscale"] = {"max": 3, "cpu": "60%"}
+        shop.web["pre_stop"] = [{"command": "echo $$HOME", "user": "1", "environment": ["B=2"]}]
+        shop.file["volumes"]["data"]["x-hivemind"] = {
+            "backup": {"schedule": RARELY, "to": target, "keep": 3},
+            "standby": {"every": "2m", "failover": "auto"},
+        }
+        shop.up()
+        tasks, job = shop.tasks(), shop.crons()["shop-tidy"]["spec"]["service"]
+        self.assertEqual((job["command"], job["environment"]), (["tidy", "--all"], {"A": "1"}))
+        self.assertEqual((shop.backups()[target]["keep"], shop.standby()["every_seconds"]), (3, 120))
+        self.assertEqual(shop.get("/autoscale")["items"][0]["cpu_percent"], 60)
+        self.assertEqual(len(self.assert_export_changes_nothing(shop)), 4)
+        for path in ("crons/shop-tidy", "apps/shop/autoscale", "volumes/shop-data/standby"):
+            self.assertEqual(self.one.http("DELETE", f"/v1/{path}")[0], 409)
+        self.one.cli("volume", "backup", "shop-data", "--schedule", "off", code=7)
+
+        tidy["environment"] = {"TOKEN": "sesame"}
+        del shop.extra["autoscale"], shop.file["volumes"]["data"]["x-hivemind"]
+        preview = shop.up("--dry-run").stdout
+        self.assertIn(target, shop.backups())
+        shop.up()
+        for text in (preview, self.one.cli("app", "diff", "shop").stdout):
+            self.assertIn("env TOKEN of schedule shop-tidy", text)
+            self.assertNotIn("sesame", text)
+        self.assertEqual((shop.backups(), shop.standby(), shop.get("/autoscale")["items"]), ({}, None, []))
+
+        self.one.cli("rollback", "shop")
+        self.assertEqual(shop.crons()["shop-tidy"]["spec"]["service"], job)
+        self.assertEqual((list(shop.backups()), shop.tasks()), ([target], tasks))
+        shop.cli("down")
+        self.assertEqual((shop.crons(), shop.backups(), shop.standby()), ({}, {}, None))
+
+    def test_manual_objects_are_exported_and_never_removed(self):
+        blog = self.project("blog")
+        blog.up()
+        target = blog.directory("backups")
+        self.one.cli("cron", "create", "blog-mail", "--schedule", RARELY, "--image", "web:1", "--", "mail")
+        self.one.cli("volume", "backup", "blog-data", "--schedule", RARELY, "--to", target)
+        self.one.cli("app", "autoscale", "blog", "--max", "1")
+        self.one.api("PUT", "/v1/volumes/blog-data/standby", {"every_seconds": 30})
+        exported = self.assert_export_changes_nothing(blog)
+        self.assertEqual(sorted(exported), ["autoscale", "backups", "schedules", "standbys"])
+        self.assertEqual(exported["schedules"]["mail"]["command"], ["mail"])
+
+        blog.extra["schedules"] = {"mail": {"schedule": RARELY, "command": "other"}}
+        self.assertIn("created manually", blog.up(code=7).stderr)
+        blog.extra.clear()
+        blog.up()
+        self.assertEqual(len(blog.get("/autoscale")["items"]), 1)
+        blog.cli("down")
+        self.assertEqual((list(blog.crons()), list(blog.backups())), (["blog-mail"], [target]))
+        self.assertEqual(blog.standby()["every_seconds"], 30)
+
+    def test_schedules_from_the_web_ui_follow_stop_and_rename(self):
+        wiki = self.project("wiki")
+        plan = self.one.api("POST", "/v1/compose/check", {"text": json.dumps(wiki.file)})
+        self.one.api("PUT", "/v1/apps/wiki", {"services": plan["services"]})
+        eventually(wiki.crons)
+        self.one.cli("stop", "wiki")
+        eventually(lambda: wiki.crons()["wiki-tidy"]["paused"])
+        self.one.cli("start", "wiki")
+        eventually(lambda: not wiki.crons()["wiki-tidy"]["paused"])
+        self.one.api("POST", "/v1/apps/wiki/rename", {"name": "notes"})
+        eventually(lambda: "notes/web" in wiki.crons()["wiki-tidy"]["spec"]["service"]["labels"].values())
+        self.assertIn("already declared by app `notes`", wiki.up(code=7).stderr)
+        self.one.api("DELETE", "/v1/apps/notes")
+        self.assertEqual(wiki.crons(), {})
+
+    def test_a_missing_backup_target_is_reported_until_it_exists(self):
+        mail = self.project("mail")
+        mail.extra["backups"] = {"schedule": RARELY, "to": str(mail.path.parent / "later")}
+        self.assertIn("cannot set up the backup", mail.up(code=9).stderr)
+        self.assertIn("cannot set up the backup", self.one.cli("why", "app", "mail").stdout)
+        target = mail.directory("later")
+        mail.up()
+        self.assertIn(target, mail.backups())
+
+    def test_a_rejected_declaration_deploys_nothing(self):
+        def token(*flags):
+            made = self.one.json("auth", "token", "create", "--role", "operator", *flags)
+            server = f"https://127.0.0.1:{self.one.api_port}"
+            return ["--server", server, "--token", made["token"], "--ca-digest", made["authority_digest"]]
+
+        team, no_exec = token("--namespace", "team"), token("--without", "exec")
+        self.one.cli("quota", "set", "small", "--schedules", "1")
+        job, backup = {"schedule": RARELY, "command": "a"}, {"schedule": RARELY, "to": str(self.one.directory)}
+        bucket = {"to": "s3://b", "endpoint": "http://127.0.0.1:1", "credentials": "none"}
+        for extra, flags, code, text in [
+            ({"schedules": {"a": job | {"zone": "Mars/Base"}}}, [], 2, "time zone"),
+            ({"schedules": {"a": job, "b": job}}, ["--namespace", "small"], 7, "quota"),
+            ({"backups": backup | bucket}, [], 6, "no secret"),
+            ({"standbys": {"node": "none"}}, [], 6, "no node"),
+            ({"backups": backup}, team, 5, "on the node"),
+            ({"backups": backup | {"before": "sync"}}, no_exec, 5, "`exec`"),
+            ({"autoscale": {"max": 2, "command": "echo 1", "per_replica": 1}}, no_exec, 5, "`exec`"),
+        ]:
+            project = Project(self.one, "rejected", volumes=["data:/data"], **{"x-hivemind": extra})
+            self.assertIn(text, project.up(*flags, code=code).stderr)
+        hooked = Project(self.one, "rejected", post_start=[{"command": "id", "privileged": True}])
+        self.assertIn("privileged hook", hooked.up(*team, code=5).stderr)
+        self.assertNotIn("rejected", self.one.cli("app", "ls").stdout)
+        tenant = self.project("tenant")
+        self.assertIn("schedule `tenant-tidy` is active", tenant.up(*team).stderr)
+        self.assertIn("deleted with all their data: tenant-data", tenant.cli("down", "--volumes", *team).stderr)
+
+    def test_check_names_the_line_of_each_error(self):
+        text = """
+        services:
+          web:
+            image: web:1
+            volumes: [data:/data]
+            post_start:
+              - {command: id, working_dir: tmp}       # not absolute
+            x-hivemind:
+              autoscal: {max: 2}                      # did you mean `autoscale`?
+              autoscale: {min: 3, max: 2}             # not between 3
+              schedules:
+                a:
+                  schedule: "@daily"
+                  comand: tidy                        # did you mean `command`?
+                b:
+                  schedule: "61 * * * *"              # not between 0 and 59
+                c: {schedule: "@daily"}               # `command` is missing
+                d: {schedule: 0 0 30 2 *, command: a} # never matches
+                e: {schedule: "@daily", command: a|b} # needs a shell
+              backups:
+                - {schedule: "@daily", to: /a, volume: logs} # not a volume
+                - {schedule: "@daily", to: "s3://a"}  # needs credentials
+              standbys: {every: 1m}
+        volumes:
+          data:
+            x-hivemind:
+              standby: {every: 2m}                    # declared twice
+        x-hivemind:
+          schedules: {}                               # move the key
+        """
+        project = Project(self.one, "typos")
+        project.path.write_text(text)
+        findings = json.loads(project.cli("app", "check", "-o", "json", code=2).stdout)["findings"]
+        found = {item["line"]: item["message"] for item in findings if item["verdict"] == "refused"}
+        wanted = {number: line.split("# ")[1] for number, line in enumerate(text.splitlines(), 1) if "#" in line}
+        self.assertEqual(sorted(found), sorted(wanted), found)
+        for number, message in wanted.items():
+            self.assertIn(message, found[number])
+
+        page = (CHECKOUT / "docs/how-to/project-in-one-file.md").read_text()
+        project.path.write_text(page.split("```yaml\n")[1].split("```")[0])
+        self.assertEqual(project.cli("app", "check").stdout.count("honoured"), 4)
+
+
+class RealContainers(NodeTest):
+    def test_hooks_and_a_schedule_run_with_the_settings_of_their_service(self):
+        node = self.network().node("--min-healthy", "0s").start()
+        node.cli("image", "import", image_archive())
+        shop = Project(node, "shop", "hivemind/hello:1.0", environment={"A": "1"}, secrets=["key"])
+        out = shop.path.parent / "out"
+        out.mkdir()
+        out.chmod(0o777)
+        (out / "key").write_text("sesame")
+        shop.file["secrets"] = {"key": {"file": "out/key"}}
+        shop.web |= {"volumes": ["data:/data", "./out:/out"], "stop_grace_period": "100s"}
+        settings = {"user": "1234", "working_dir": "/www", "environment": {"B": "2"}}
+        shop.web["post_start"] = [
+            {"command": ["sh", "-c", "echo $$(id -u) $$PWD $$A $$B >>/out/log"], **settings},
+            {"command": "sh -c 'id -u >>/out/log; echo kept >/data/file'"},
+        ]
+        shop.web["pre_stop"] = [{"command": "sh -c 'echo stop $$B >>/out/log'", **settings}]
+        script = "until wget -qO /dev/null web:8080; do sleep 1; done; echo $$A $$(cat /data/file /run/secrets/key)"
+        shop.extra["schedules"] = [
+            {"name": "read", "schedule": RARELY, "entrypoint": ["sh", "-c", f"({script}) >>/out/log"]}
+        ]
+        shop.up()
+        self.assertEqual(shop.run_schedule("shop-read")["state"], "completed")
+        shop.cli("down", "--volumes", "--dry-run")
+        shop.cli("down", "--volumes")
+        self.assertEqual((out / "log").read_text().splitlines(), ["1234 /www 1 2", "0", "1 kept sesame", "stop 2"])
+        for kind in ("crons", "jobs", "secrets"):
+            self.assertEqual(node.api("GET", f"/v1/{kind}")["items"], [])
