@@ -145,7 +145,8 @@ let targets: [Target] = [
     module("FleetProtocol", "Sources/Fleet/Protocol", uses: ["JSONTree", "Model"]),
     module("FleetLinkAPI", "Sources/Fleet/LinkAPI", uses: ["APIModel", "Model"]),
     module("FleetLinkPlan", "Sources/Fleet/LinkPlan", uses: ["FleetProtocol", "JSONTree", "Model"]),
-    module("AutomationPlan", "Sources/Daemon/AutomationPlan", uses: ["APIModel", "AutomationAPI", "Model", "StandbyAPI"]),
+    module(
+        "AutomationPlan", "Sources/Daemon/AutomationPlan", uses: ["APIModel", "AutomationAPI", "Model", "StandbyAPI"]),
     module("SizingPlan", "Sources/Daemon/SizingPlan", uses: ["Model", "SizingAPI"]),
     module("SourcePlan", "Sources/Daemon/SourcePlan", uses: ["ByteText", "Model", "SourceAPI"]),
     module("Raft", "Sources/Raft/Consensus", optimized: true),
@@ -484,7 +485,10 @@ let targets: [Target] = [
         uses: ["APIClient", "APIModel", "ByteText", "Compose", "Console", "Model", "ArgumentParser"]),
     module(
         "Projects", "Sources/CLI/Projects",
-        uses: ["APIClient", "APIModel", "ByteText", "Compose", "Console", "JSONTree", "Model", "Parse", "Spelling", "StandbyAPI"]),
+        uses: [
+            "APIClient", "APIModel", "ByteText", "Compose", "Console", "JSONTree", "Model", "Parse", "Spelling",
+            "StandbyAPI",
+        ]),
     module(
         "ModelFiles", "Sources/CLI/ModelFiles",
         uses: ["APIClient", "APIModel", "Admission", "Compose", "Model", "Parse", "Projects", "Spelling", "ScanAPI"]),

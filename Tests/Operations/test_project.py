@@ -97,6 +97,21 @@ class Declarations(NodeTest):
         self.one.api("DELETE", "/v1/apps/notes")
         self.assertEqual(wiki.crons(), {})
 
+    def test_the_runs_of_a_schedule_do_not_hold_up_a_new_secret_or_a_rollback(self):
+        bank = self.project("bank")
+        bank.file |= {"secrets": {"pin": {"external": True}}, "configs": {"motd": {"content": "old"}}}
+        bank.web |= {"secrets": ["pin"], "configs": ["motd"]}
+        self.one.cli("secret", "set", "pin", stdin="1")
+        bank.up()
+        job = self.one.api("POST", "/v1/crons/bank-tidy/trigger")["id"]
+        eventually(lambda: self.one.api("GET", f"/v1/jobs/{job}").get("started_at"))
+        self.one.api("POST", f"/v1/jobs/{job}/cancel")
+        self.assertNotIn(job, self.one.cli("secret", "set", "pin", stdin="2").stderr)
+        bank.file["configs"]["motd"]["content"] = "new"
+        bank.up()
+        self.one.cli("rollback", "bank")
+        self.assertEqual(self.one.api("GET", "/v1/configs/bank.motd")["data"], "old")
+
     def test_a_missing_backup_target_is_reported_until_it_exists(self):
         mail = self.project("mail")
         mail.extra["backups"] = {"schedule": RARELY, "to": str(mail.path.parent / "later")}

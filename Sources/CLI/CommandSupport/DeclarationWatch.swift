@@ -25,7 +25,8 @@ package enum DeclarationWatch {
             hint: (first.hint.map { "\($0); " } ?? "") + "the cluster retries every minute")
     }
 
-    private static func settled(_ app: ObjectKey, _ client: Client, _ terminal: Terminal) async throws -> [DeclarationView]
+    private static func settled(_ app: ObjectKey, _ client: Client, _ terminal: Terminal) async throws
+        -> [DeclarationView]
     {
         let end: Duration = terminal.elapsed() + limit
         while true {
@@ -36,7 +37,8 @@ package enum DeclarationWatch {
                 // An older daemon has no declarations.
                 return []
             }
-            guard let open = all.first(where: { $0.state == .removing || $0.app == app.name && $0.state == .pending }) else {
+            guard let open = all.first(where: { $0.state == .removing || $0.app == app.name && $0.state == .pending })
+            else {
                 return all.filter { $0.app == app.name }
             }
             guard terminal.elapsed() < end else {

@@ -74,7 +74,9 @@ enum AutomationExport {
         ])
     }
 
-    private static func object(_ members: [String: JSONValue?]) -> JSONValue { .object(members.compactMapValues { $0 }) }
+    private static func object(_ members: [String: JSONValue?]) -> JSONValue {
+        .object(members.compactMapValues { $0 })
+    }
 
     /// Compose would substitute a single `$`.
     private static func text(_ text: String?) -> JSONValue? { text.map { .text($0.replacingBytes("$", with: "$$")) } }

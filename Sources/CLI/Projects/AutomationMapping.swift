@@ -164,7 +164,8 @@ struct AutomationMapping {
         let path: String = try mount ?? mountPath(entry, of: index)
         let item: DeclaredBackup = try Validation.backup(DeclaredBackup(mount: path, rule: rule), of: services[index])
         all.backups = (all.backups ?? []) + [item]
-        return "backs up volume `\(services[index].volume(at: path) ?? "")` to `\(rule.directory)` at `\(rule.schedule)`"
+        return
+            "backs up volume `\(services[index].volume(at: path) ?? "")` to `\(rule.directory)` at `\(rule.schedule)`"
     }
 
     private func standby(_ value: Value, mount: String?, of index: Int, _ all: inout ServiceAutomation) throws -> String
@@ -220,6 +221,7 @@ struct AutomationMapping {
     private static func noVolume(_ name: String) -> CLIError {
         .usage(
             "\(Validation.shown(name)) is not a volume that the service mounts",
-            hint: "use a named volume; host paths, NFS exports and managed databases have no volume backups or standbys")
+            hint: "use a named volume; host paths, NFS exports and managed databases have no volume backups or standbys"
+        )
     }
 }

@@ -76,7 +76,9 @@ struct ExtensionEntry {
     }
 
     func flag(_ key: String) throws -> Bool? {
-        try word(key, expected: "true or false") { ["yes": true, "no": false][$0.lowercased()] ?? Bool($0.lowercased()) }
+        try word(key, expected: "true or false") {
+            ["yes": true, "no": false][$0.lowercased()] ?? Bool($0.lowercased())
+        }
     }
 
     func choice<Choice: CaseIterable & RawRepresentable<String>>(_ key: String) throws -> Choice? {
@@ -134,7 +136,8 @@ struct ExtensionEntry {
         case .integer(let number): return "\(number)"
         case .bool(let flag): return "\(flag)"
         // YAML has already turned 1.10 into 1.1.
-        case .number(let number): throw CLIError.usage("\(number) is not a whole number", hint: "put a string in quotes")
+        case .number(let number):
+            throw CLIError.usage("\(number) is not a whole number", hint: "put a string in quotes")
         case .null: throw CLIError.usage("a value is missing")
         case .list, .map: throw CLIError.usage("expected a single value, not a list or a map")
         }

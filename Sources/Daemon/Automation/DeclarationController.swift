@@ -100,7 +100,8 @@ package final class DeclarationController: Service {
             let problem: Problem? = error as? Problem
             let isRemoval: Bool = step == .remove
             if Task.isCancelled || problem?.code == .noLeader || isRemoval && problem?.code == .notFound { return }
-            let text: String = "cannot \(isRemoval ? "remove" : "set up") \(id): \(problem?.detail ?? failureText(error))"
+            let text: String =
+                "cannot \(isRemoval ? "remove" : "set up") \(id): \(problem?.detail ?? failureText(error))"
             await report(Reason(.waiting, String(text.prefix(2000)), hint: problem?.hint), as: record)
         }
     }

@@ -66,7 +66,8 @@ package enum DeclarationRoutes {
                 }
                 return try await next()
             }.wrapping(delete) { request, next in
-                try await rejectDeclared(kind, part: request.query[kind == .backup ? "to" : "service"], request, backend)
+                try await rejectDeclared(
+                    kind, part: request.query[kind == .backup ? "to" : "service"], request, backend)
                 return try await next()
             }
         }

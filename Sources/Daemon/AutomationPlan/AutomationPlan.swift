@@ -37,7 +37,8 @@ package struct AutomationPlan: Sendable {
         for wanted in declarations {
             if let problem = wanted.conflict(with: existing[wanted.id], owner: owners[wanted.id]) {
                 let reason: Reason = Reason(.waiting, problem.detail, hint: problem.hint)
-                items.append(Item(view: DeclarationView(wanted.id, app: wanted.app.name, state: .failed, reason: reason)))
+                items.append(
+                    Item(view: DeclarationView(wanted.id, app: wanted.app.name, state: .failed, reason: reason)))
                 continue
             }
             owners[wanted.id] = wanted.app

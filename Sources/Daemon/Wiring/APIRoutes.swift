@@ -26,7 +26,8 @@ extension RouteTable {
     /// All routes of a node. Each feature has one line here.
     static func all(_ backend: NodeBackend, version: VersionView) -> RouteTable {
         let features: [[Route]] = [
-            SourceReports.extending(AppRoutes.routes(backend) { try await DeclarationCheck.admit($0, backend) }, backend),
+            SourceReports.extending(
+                AppRoutes.routes(backend) { try await DeclarationCheck.admit($0, backend) }, backend),
             SourceRoutes.routes(backend),
             SizingRoutes.routes(backend),
             TaskRoutes.routes(backend),
@@ -77,7 +78,10 @@ extension RouteTable {
             GraphQLRoutes.routes(),
             SystemRoutes.routes(backend, version: version),
         ]
-        return RouteTable(routes: DeclarationRoutes.extending(features.flatMap { $0 }, backend), errorFormats: [OpenAIRoutes.errorFormat])
-            .addingOpenAPI(version: version)
+        return RouteTable(
+            routes: DeclarationRoutes.extending(features.flatMap { $0 }, backend),
+            errorFormats: [OpenAIRoutes.errorFormat]
+        )
+        .addingOpenAPI(version: version)
     }
 }

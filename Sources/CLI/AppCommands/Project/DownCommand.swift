@@ -157,7 +157,8 @@ package struct DownCommand: AsyncParsableCommand {
 
     private static func scheduledRuns(of app: ObjectKey, _ client: Client) async throws -> [String] {
         try await client.call(JobAPI.list).value.items
-            .filter { $0.namespace == app.namespace && $0.cron != nil && $0.spec.declaringService?.app == app.name }.map(\.id)
+            .filter { $0.namespace == app.namespace && $0.cron != nil && $0.spec.declaringService?.app == app.name }
+            .map(\.id)
     }
 
     /// Containers of `hivemind app run` that are still listed, by the names of their apps.

@@ -14,7 +14,9 @@ struct ManualAutomation {
 
     init(of app: AppView, services: [ServiceSpec], _ client: Client) async throws {
         self.services = services
-        let rules: [AutoscaleView]? = try await Self.found { try await client.call(AppAPI.getAutoscale, app.name).value.items }
+        let rules: [AutoscaleView]? = try await Self.found {
+            try await client.call(AppAPI.getAutoscale, app.name).value.items
+        }
         for view in rules ?? [] { add(view) }
         let crons: [CronView]? = try await Self.found { try await client.call(CronAPI.list).value.items }
         for view in crons ?? [] where view.namespace == app.namespace && view.spec.declaringService == nil {
@@ -59,7 +61,9 @@ struct ManualAutomation {
         guard !rules.isEmpty || standby != nil else { return }
         guard let path = services[index].mainContainer.mounts.first(where: { $0.source == .volume(name) })?.target
         else { return losses.append("the backups and standby of volume `\(name)`") }
-        for rule in rules { change(index) { $0.backups = ($0.backups ?? []) + [DeclaredBackup(mount: path, rule: rule)] } }
+        for rule in rules {
+            change(index) { $0.backups = ($0.backups ?? []) + [DeclaredBackup(mount: path, rule: rule)] }
+        }
         guard let standby else { return }
         let item: DeclaredStandby = DeclaredStandby(
             mount: path, everySeconds: standby.everySeconds, failover: standby.failover == .auto ? .auto : .manual,

@@ -208,7 +208,9 @@ package enum AppText {
         for item in spec.automation?.backups ?? [] {
             block.add("backup", "\(item.mount) to \(item.rule.directory) (\(item.rule.schedule))")
         }
-        for item in spec.automation?.standbys ?? [] { block.add("standby", "\(item.mount) every \(item.everySeconds)s") }
+        for item in spec.automation?.standbys ?? [] {
+            block.add("standby", "\(item.mount) every \(item.everySeconds)s")
+        }
         block.add("autoscale", spec.automation?.autoscale.map { "\($0.min) to \($0.max) replicas" })
         for mount in spec.mounts { block.add("mount", Format.mount(mount)) }
         for kind in FileKind.allCases {

@@ -115,7 +115,9 @@ extension Applier {
         guard !own.isEmpty else { return }
         let services = try serviceRows(app).filter { !$0.removed }.map(\.spec)
         for kind in FileKind.allCases {
-            let others = Set(try FileUse.all(kind, namespace: app.namespace, db).filter { $0.app != app }.map(\.name))
+            let uses: [FileUse] = try FileUse.all(kind, namespace: app.namespace, db)
+            // A job keeps its own version, and the next run of the app's schedule needs the restored content.
+            let others = Set(try uses.filter { try $0.app != app && jobRow($0.app) == nil }.map(\.name))
             for file in own.sorted() where file.kind == kind && !others.contains(file.name) {
                 guard let version = services.compactMap({ $0.version(of: file) }).max(),
                     try !isNewest(version, of: file, in: app.namespace),

@@ -228,6 +228,8 @@ extension Applier {
         }
         for app in users.sorted() {
             guard let row = try appRow(app), !row.deleting else { continue }
+            // A job keeps the versions that it started with: its rollout would never end.
+            if try StateMachine.level(db) >= .level6, try jobRow(app) != nil { continue }
             let specs = newest(files, in: try serviceRows(app).filter { !$0.removed }.map(\.spec))
             guard !specs.isEmpty else { continue }
             for spec in specs {
