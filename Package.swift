@@ -449,7 +449,6 @@ let targets: [Target] = [
         uses: [
             "GitSources",
             "DockerHTTP", "DockerReading", "DockerSockets", "DockerStorage", "DockerWriting",
-            "DockerHTTP", "DockerReading", "DockerSockets", "DockerStorage",
             "Automation",
             "NodeDiscovery",
             "Compliance",

@@ -56,6 +56,23 @@ class Projects(NodeTest):
         self.assertIn("pre_stop hook failed", node.log)
         Project(node, "once", IMAGE, entrypoint="sleep 1", post_start=[shell("sleep 100")]).up()
 
+    def test_a_stop_during_post_start_is_graceful(self):
+        shop = Project(self.real_node(), "shop", IMAGE, volumes=["./:/out"], pre_stop=[shell("touch /out/stopped")])
+        shop.web["post_start"] = [shell("touch /out/started; sleep 1000")]
+        shop.up("--no-wait")
+        eventually((shop.path.parent / "started").exists)
+        shop.cli("down")
+        self.assertTrue((shop.path.parent / "stopped").exists())
+
+    def test_a_failed_first_release_gets_backups_but_no_schedules(self):
+        shop = Project(self.real_node(), "shop", IMAGE, volumes=["data:/data"])
+        shop.file["services"]["broken"] = {"image": IMAGE, "entrypoint": "false"}
+        shop.extra["schedules"] = {"mail": {"schedule": RARELY, "command": "true"}}
+        shop.extra["backups"] = {"schedule": RARELY, "to": shop.directory("backups")}
+        shop.up(code=9)
+        eventually(shop.backups)
+        self.assertEqual(shop.crons(), {})
+
     def test_hooks_run_once_across_daemon_restarts(self):
         node = self.real_node()
         shop = Project(node, "shop", IMAGE, volumes=["./:/out"], pre_stop=[shell("echo stop >>/out/log")])
@@ -95,6 +112,7 @@ class Projects(NodeTest):
         shop.up()
         eventually(lambda: node.api("GET", "/v1/volumes/shop-data/backups")["files"])
         eventually(lambda: shop.crons()["shop-tick"].get("last_state") == "completed")
+        node.cli("cron", "pause", "shop-tick")
         node.cli("secret", "set", "word", stdin="two")
         self.assertIn("two", node.cli("job", "logs", shop.run_schedule("shop-tick")["id"]).stdout)
         node.cli("volume", "restore", "shop-data", "--from", "latest", "--stop", "--yes")
@@ -134,7 +152,15 @@ class Projects(NodeTest):
         env = {"DOCKER_HOST": f"unix://{home}/docker.sock", "PATH": f"{PROGRAMS}:{clients}:{os.environ['PATH']}"}
         flags = [f"--data-root={home}/docker", f"--exec-root={home}/exec", f"--pidfile={home}/docker.pid"]
         flags += [f"--config-file={home}/docker.json", f"--host={env['DOCKER_HOST']}"]
-        self.serve(node, "dockerd", *flags, "--exec-opt=native.cgroupdriver=cgroupfs", stop=signal.SIGTERM)
+        self.serve(
+            node,
+            "env",
+            f"PATH={CACHE}/docker-engine/usr/sbin:{os.environ['PATH']}",
+            "dockerd",
+            *flags,
+            "--exec-opt=native.cgroupdriver=cgroupfs",
+            stop=signal.SIGTERM,
+        )
 
         shop = Project(node, "shop", IMAGE, volumes=["data:/data"], ports=["8080:8080"], restart="always")
         shop.web["pull_policy"] = "never"

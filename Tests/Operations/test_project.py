@@ -72,6 +72,8 @@ class Declarations(NodeTest):
         exported = self.assert_export_changes_nothing(blog)
         self.assertEqual(sorted(exported), ["autoscale", "backups", "schedules", "standbys"])
         self.assertEqual(exported["schedules"]["mail"]["command"], ["mail"])
+        blog.path.write_text(blog.path.read_text().replace("web:1", "web:2"))
+        self.assertIn("`blog-mail` was created manually and is left", blog.cli("up").stderr)
 
         blog.extra["schedules"] = {"mail": {"schedule": RARELY, "command": "other"}}
         self.assertIn("created manually", blog.up(code=7).stderr)
@@ -120,6 +122,12 @@ class Declarations(NodeTest):
         target = mail.directory("later")
         mail.up()
         self.assertIn(target, mail.backups())
+        mail.extra["backups"]["to"] += "-typo"
+        mail.up(code=9)
+        self.assertEqual(list(mail.backups()), [target])
+        moved = mail.directory("later-typo")
+        mail.up()
+        self.assertEqual(list(mail.backups()), [moved])
 
     def test_a_rejected_declaration_deploys_nothing(self):
         def token(*flags):

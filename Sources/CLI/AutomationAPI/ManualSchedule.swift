@@ -32,7 +32,12 @@ extension CronRequest {
             FileKind.allCases.allSatisfy { Set(job[$0]).isSubset(of: base[$0]) },
             spec.priority == 0, spec.borrow == nil, spec.progressFile == nil,
         ]
-        guard !requirements.contains(false) else { return nil }
+        return requirements.contains(false) ? nil : settings(for: service)
+    }
+
+    /// The settings that a declaration has itself. They stay the same when the service gets another image.
+    package func settings(for service: ServiceSpec) -> DeclaredSchedule? {
+        let job: ServiceSpec = spec.service
         var item: DeclaredSchedule = DeclaredSchedule(name: job.name, schedule: schedule)
         (item.zone, item.overlap, item.windowMilliseconds) = (zone, overlap, windowMilliseconds)
         (item.retries, item.deadlineMilliseconds) = (spec.retries, spec.deadlineMilliseconds)

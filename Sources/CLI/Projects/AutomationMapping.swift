@@ -71,7 +71,9 @@ struct AutomationMapping {
         }
         do {
             _ = try ExtensionEntry(extra, keys: Self.volumeKeys)
-            guard let (_, index, mount) = users.min(by: <) else { throw Self.noVolume(volume.name) }
+            guard let (_, index, mount) = users.min(by: <) else {
+                throw CLIError.usage("host paths, NFS exports and the data of managed databases cannot have these keys")
+            }
             for value in Self.entries(extra["backup"]) {
                 declare(index, "\(root).backup", value) { try $0.backup(value, mount: mount, of: index, &$1) }
             }
@@ -92,10 +94,6 @@ struct AutomationMapping {
         var all: ServiceAutomation = services[index].automation ?? ServiceAutomation()
         do {
             let meaning: String = try add(self, &all)
-            guard services[index].operatorName == nil || key.contains(".schedules") else {
-                throw CLIError.usage(
-                    "a managed database has its own replicas and backups", hint: "see `hivemind database --help`")
-            }
             let counts: [Int?] = [all.schedules?.count, all.backups?.count, all.standbys?.count]
             guard counts.allSatisfy({ $0 ?? 0 <= ServiceAutomation.countMax }) else {
                 throw CLIError.usage("a service can have at most \(ServiceAutomation.countMax) of these")
@@ -221,7 +219,7 @@ struct AutomationMapping {
     private static func noVolume(_ name: String) -> CLIError {
         .usage(
             "\(Validation.shown(name)) is not a volume that the service mounts",
-            hint: "use a named volume; host paths, NFS exports and managed databases have no volume backups or standbys"
+            hint: "use a named volume; host paths and NFS exports cannot have backups or standbys"
         )
     }
 }

@@ -253,9 +253,14 @@ package final class Agent: Service {
         if request.service.mounts.contains(where: { $0.export != nil }) { return exportSlots }
         let options: ContainerOptions? = request.service.options
         guard options?.postStart != nil || options?.postStartHooks != nil else { return slots }
+        // A Compose hook often waits for another service, which must be able to start meanwhile.
+        let key: String =
+            request.app.namespace
+            + (options?.postStartHooks == nil ? "" : "/\(request.app.name)/\(request.service.name)")
         return hookSlots.withLock { all in
-            let own = all[request.app.namespace] ?? Slots(4)
-            all[request.app.namespace] = own
+            if all.count >= 1000 { all = [:] }
+            let own = all[key] ?? Slots(4)
+            all[key] = own
             return own
         }
     }

@@ -51,7 +51,8 @@ package enum DeclarationCheck {
                 owners[id] = owner
                 guard owner == app, !kept.contains(id), existing[id]?.settings.isDeclared == true else { continue }
                 if id.kind == .schedule { changes.append(.deleteCron(CronChange(cron: id.key))) }
-                if id.kind == .backup {
+                // A rule that another one replaces is removed last, so both count towards the quota.
+                if id.kind == .backup, !kept.contains(where: { $0.kind == .backup && $0.key == id.key }) {
                     changes.append(.putVolumeBackup(PutVolumeBackup(volume: id.key, rule: nil, place: id.part)))
                 }
             }

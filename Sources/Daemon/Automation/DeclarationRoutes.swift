@@ -24,7 +24,8 @@ package enum DeclarationRoutes {
                 let failures: [FeatureRecord] = try await backend.state.read {
                     try $0.records(DeclarationStatus.failureKind, prefix: prefix)
                 }
-                try await DeclarationController.forget(failures.map(\.name), backend)
+                // The release is written. If this fails, the retry only comes a minute later.
+                try? await DeclarationController.forget(failures.map(\.name), backend)
                 return reply
             }
             .wrapping(SystemAPI.why.description) { request, next in

@@ -47,7 +47,12 @@ package struct AutomationPlan: Sendable {
         }
         let orphans: [DeclarationID] = existing.filter { $0.value.settings.isDeclared && owners[$0.key] == nil }
             .keys.sorted { ($0.key, $0.description) < ($1.key, $1.description) }
-        return orphans.map { Item(view: DeclarationView($0, app: nil, state: .removing), step: .remove) } + items
+        // The old target keeps getting backups until the new one works.
+        let unprotected: Set<ObjectKey> = Set(
+            items.map(\.view).filter { $0.kind == .backup && $0.state != .active }.map(\.id.key))
+        let removals: [Item] = orphans.filter { $0.kind != .backup || !unprotected.contains($0.key) }
+            .map { Item(view: DeclarationView($0, app: nil, state: .removing), step: .remove) }
+        return removals + items
     }
 
     private func next(for wanted: Declaration, now: Timestamp) -> (DeclarationView.State, Step?) {

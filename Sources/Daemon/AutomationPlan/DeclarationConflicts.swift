@@ -39,7 +39,7 @@ extension ServiceSpec {
             let all: [Declaration] = Declaration.all(of: single, in: app)
             guard all.count == 1, let object = existing[all[0].id], !object.settings.isDeclared else { return false }
             guard case .schedule(let cron) = object.settings else { return all[0].isMet(by: object.settings) }
-            return cron.declaration(for: self) == only.schedules?.first
+            return cron.settings(for: self) == only.schedules?.first
         }
         kept.schedules?.removeAll { item in isRepeat { $0.schedules = [item] } }
         // A declaration for per-replica volumes also covers the replicas that come later.

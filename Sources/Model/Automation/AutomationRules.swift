@@ -80,6 +80,9 @@ extension Validation {
 
     public static func standby(_ item: DeclaredStandby, of spec: ServiceSpec) throws(Problem) {
         try requireVolume(at: item.mount, of: spec)
+        guard (1...7 * 86_400).contains(item.everySeconds) else {
+            throw Problem(.invalidSpec, "the interval of a standby must be between 1 second and 7 days")
+        }
         for mount in spec.mounts where item.failover == .auto && !mount.readOnly {
             guard case .bind(let path) = mount.source else { continue }
             throw Problem(
@@ -90,6 +93,7 @@ extension Validation {
 
     public static func autoscale(_ rule: AutoscaleRequest, of spec: ServiceSpec) throws(Problem) -> AutoscaleRequest {
         try rule.validate()
+        try requireNoOperator(of: spec)
         guard !spec.isGlobal else {
             throw Problem(.invalidSpec, "a global service cannot be autoscaled", hint: "use the mode `replicated`")
         }
@@ -100,10 +104,18 @@ extension Validation {
     }
 
     private static func requireVolume(at path: String, of spec: ServiceSpec) throws(Problem) {
+        try requireNoOperator(of: spec)
         guard spec.volume(at: path) == nil else { return }
         throw Problem(
             .invalidSpec, "a backup or standby is declared for \(shown(path)), but no volume is mounted there",
             hint: "mount a volume at that path, or remove the declaration")
+    }
+
+    private static func requireNoOperator(of spec: ServiceSpec) throws(Problem) {
+        guard spec.operatorName != nil else { return }
+        throw Problem(
+            .invalidSpec, "an operator manages the replicas and the data of service `\(spec.name)`",
+            hint: "remove the declaration; for a database, use `hivemind database backup`")
     }
 
     private static func cronExpression(_ text: String) throws(Problem) -> String {

@@ -36,6 +36,8 @@ public struct DeclaredSchedule: Hashable, Codable, Sendable {
         spec.labels = spec.labels.filter { $0.key.hasPrefix("hivemind.") }
         spec.labels[Self.label] = "true"
         spec.setVersions { _, _ in nil }
+        // The job would wait for devices that the replicas never release.
+        if service.replicas > 0 || service.automation?.autoscale != nil { spec.resources.reservedDevices = nil }
         if let entrypoint { (spec.entrypoint, spec.command) = (entrypoint, nil) }
         spec.command = command ?? spec.command
         spec.user = user ?? spec.user

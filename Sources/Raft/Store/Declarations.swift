@@ -5,20 +5,27 @@ public import Model
 // Queries for `ServiceAutomation`. They search the JSON text, so that apps without declarations are not decoded.
 extension StateView {
     /// The services with declarations in the last successful release of each app, oldest app first.
+    /// A failed first release keeps running and may store data, so its backups and standbys count.
     public func declaringServices(namespace: String? = nil) throws -> [(app: ObjectKey, service: ServiceSpec)] {
         let rows: [Row] = try db.rows(
             """
-            SELECT a.namespace, a.name, e.services FROM apps a CROSS JOIN releases e
+            SELECT a.namespace, a.name, e.services, r.state FROM apps a CROSS JOIN rollouts r CROSS JOIN releases e
             WHERE a.deleting = 0 AND a.namespace = coalesce(?, a.namespace)
-                AND e.namespace = a.namespace AND e.app = a.name AND instr(e.services, '"automation":{') > 0
-                AND e.release = (
-                    SELECT max(r.release) FROM rollouts r
-                    WHERE r.namespace = a.namespace AND r.app = a.name AND r.state IN ('succeeded', 'rolled_back'))
+                AND r.id = (
+                    SELECT o.id FROM rollouts o WHERE o.namespace = a.namespace AND o.app = a.name
+                        AND o.state IN ('succeeded', 'rolled_back', 'failed')
+                    ORDER BY o.state = 'failed', o.release DESC LIMIT 1)
+                AND e.namespace = a.namespace AND e.app = a.name AND e.release = r.release
+                AND instr(e.services, '"automation":{') > 0
             ORDER BY a.created_at, a.namespace, a.name
             """, [namespace])
         var found: [(app: ObjectKey, service: ServiceSpec)] = []
         for row in rows {
-            for service in try ReleaseService.all(row.text("services")) where service.spec.automation != nil {
+            for var service in try ReleaseService.all(row.text("services")) where service.spec.automation != nil {
+                if row.text("state") == "failed" {
+                    service.spec.automation?.schedules = nil
+                    service.spec.automation?.autoscale = nil
+                }
                 found.append((ObjectKey(namespace: row.text("namespace"), name: row.text("name")), service.spec))
             }
         }

@@ -43,7 +43,11 @@ extension ContainerdRuntime {
             started = try await startProcess(container)
         }
         started.hookFailure = try await explaining("run the post_start hooks of container `\(container.id)`") {
-            try await runPostStartHooks(hooks, of: container)
+            do { return try await runPostStartHooks(hooks, of: container) } catch {
+                guard Task.isCancelled else { throw error }
+                // The container runs, so it must be stopped gracefully. After a shutdown the next daemon resumes the hooks.
+                return nil
+            }
         }
         return started
     }
