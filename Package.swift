@@ -105,6 +105,7 @@ let targets: [Target] = [
     .target(name: "CProfiler", path: "Sources/Daemon/CProfiler", linkerSettings: [.linkedLibrary("dl")]),
     .target(
         name: "CUnpack", path: "Sources/Runtime/CUnpack", linkerSettings: [.linkedLibrary("z"), .linkedLibrary("dl")]),
+    .target(name: "CReplica", path: "Sources/Daemon/Databases/CReplica", exclude: ["replica"]),
     .target(name: "PageFiles", path: "Sources/Daemon/Page", exclude: ["Assets"]),
     systemLibrary(
         "CNetlink", "Sources/Network/CNetlink", pkgConfig: "libnl-route-3.0",
@@ -132,6 +133,7 @@ let targets: [Target] = [
     module("StandbyAPI", "Sources/CLI/StandbyAPI", uses: ["APIModel", "Model"]),
     module("JSONSchema", "Sources/CLI/JSONSchema", optimized: true, uses: ["JSONTree", "Model", "Spelling"]),
     module("ResourceAPI", "Sources/CLI/ResourceAPI", uses: ["APIModel", "JSONSchema", "JSONTree", "Model"]),
+    module("DatabaseAPI", "Sources/CLI/DatabaseAPI", uses: ["APIModel", "Model"]),
     module("ComplianceAPI", "Sources/CLI/ComplianceAPI", uses: ["APIModel", "Model"]),
     module("NodeDiscoveryAPI", "Sources/CLI/NodeDiscoveryAPI", uses: ["APIModel", "Model"]),
     module("BuildStamp", "Sources/CLI/BuildStamp", uses: ["APIModel", "CBuildStamp", "Model"]),
@@ -157,6 +159,7 @@ let targets: [Target] = [
     module(
         "ResourcePlan", "Sources/Daemon/ResourcePlan",
         uses: ["JSONSchema", "JSONTree", "Model", "ResourceAPI", "Store"]),
+    module("DatabasePlan", "Sources/Daemon/Databases/Plan", uses: ["DatabaseAPI", "Model", "Store"]),
     module("OIDCPlan", "Sources/Daemon/OIDC/Plan", uses: ["JSONTree", "Model", "OIDCAPI", "Store"]),
 
     // Effects.
@@ -400,6 +403,14 @@ let targets: [Target] = [
             "ResourcePlan", "Store", "HTTPTypes", "Logging", "NIOCore", "ServiceLifecycle",
         ]),
     module(
+        "Databases", "Sources/Daemon/Databases/Operator", imports: .loose,
+        uses: [
+            "APIModel", "Backend", "CReplica", "ContainerRuntime", "CustomResources", "DaemonSupport", "DatabaseAPI",
+            "DatabasePlan", "HTTPAPI", "JSONTree", "Model", "NodeAgent", "Orchestrator", "Programs", "Raft",
+            "Replication", "ResourceAPI", "ResourcePlan", "Secrets", "Store", "VolumeData", "HTTPTypes", "Logging",
+            "NIOCore", "ServiceLifecycle",
+        ]),
+    module(
         "OIDCLogin", "Sources/Daemon/OIDC/Login", imports: .loose,
         uses: [
             "APIModel", "Backend", "DaemonSupport", "HTTPAPI", "HTTPClient", "JSONTree", "Model", "OIDCAPI", "OIDCPlan",
@@ -454,7 +465,8 @@ let targets: [Target] = [
             "Compliance",
             "APIModel", "Alerts", "Backend", "CLinux", "ClusterMembership", "ContainerNetwork", "ContainerRuntime",
             "Sizing", "Standby",
-            "Controllers", "DaemonSupport", "Discovery", "HTTPAPI", "Images", "LogShipper", "Logs", "Model",
+            "Controllers", "DaemonSupport", "Databases", "Discovery", "HTTPAPI", "Images", "LogShipper", "Logs",
+            "Model",
             "ModelWeights", "NodeAgent", "NodeMetrics", "OfflineTools", "Orchestrator", "Programs", "Raft",
             "BuildStamp", "CustomResources", "HelmReleases", "KubernetesAPI", "OIDCLogin", "Profiler", "Realtime",
             "Replication", "Routes", "Secrets", "Sessions", "SimulatedEffects", "Store", "Threads", "VolumeData",
@@ -485,7 +497,7 @@ let targets: [Target] = [
     module(
         "Projects", "Sources/CLI/Projects",
         uses: [
-            "APIClient", "APIModel", "ByteText", "Compose", "Console", "JSONTree", "Model", "Parse", "Spelling",
+            "APIClient", "APIModel", "ByteText", "Compose", "Console", "DatabaseAPI", "JSONTree", "Model", "Parse", "Spelling",
             "StandbyAPI",
         ]),
     module(
@@ -510,7 +522,7 @@ let targets: [Target] = [
         "CommandSupport", "Sources/CLI/CommandSupport",
         uses: [
             "AutomationAPI",
-            "APIClient", "APIModel", "Admission", "ByteText", "Compose", "Console", "JSONTree", "Model", "Parse",
+            "APIClient", "APIModel", "Admission", "ByteText", "Compose", "Console", "DatabaseAPI", "JSONTree", "Model", "Parse",
             "Projects",
             "ArgumentParser",
         ]),
@@ -537,6 +549,12 @@ let targets: [Target] = [
             "ScanAPI",
         ]),
     module(
+        "DatabaseCommands", "Sources/CLI/DatabaseCommands",
+        uses: [
+            "APIClient", "APIModel", "CommandSupport", "Console", "DatabaseAPI", "Model", "Parse", "Transfers",
+            "ArgumentParser",
+        ]),
+    module(
         "NetworkCommands", "Sources/CLI/NetworkCommands",
         uses: [
             "ComplianceAPI",
@@ -547,7 +565,8 @@ let targets: [Target] = [
         "MonitoringCommands", "Sources/CLI/MonitoringCommands",
         uses: [
             "ComplianceAPI",
-            "SSHClient", "APIClient", "APIModel", "CommandSupport", "Console", "FleetLinkAPI", "JSONTree", "Model",
+            "SSHClient", "APIClient", "APIModel", "CommandSupport", "Console", "DatabaseAPI", "FleetLinkAPI",
+            "JSONTree", "Model",
             "Parse", "Spelling", "ArgumentParser",
         ]),
     module(
@@ -574,7 +593,8 @@ let targets: [Target] = [
             "SourceCommands",
             "AutomationAPI", "StandbyAPI",
             "ResourceAPI", "ResourceCommands",
-            "APIClient", "APIModel", "CommandSupport", "Compose", "Console", "JSONTree", "Kubernetes", "Model",
+            "APIClient", "APIModel", "CommandSupport", "Compose", "Console", "DatabaseAPI", "JSONTree", "Kubernetes",
+            "Model",
             "SizingAPI",
             "MonitoringCommands", "NetworkCommands", "Parse", "Projects", "StorageCommands", "Transfers",
             "ArgumentParser",
@@ -616,7 +636,8 @@ let targets: [Target] = [
         uses: [
             "CommitDeploy",
             "SSHClient", "BuildStamp", "FleetLinkCommands",
-            "APIClient", "APIModel", "AppCommands", "ClusterCommands", "CommandSupport", "Console", "ContainerCommands",
+            "APIClient", "APIModel", "AppCommands", "ClusterCommands", "CommandSupport", "Console", "DatabaseCommands",
+            "ContainerCommands",
             "HelmCommands",
             "DaemonVerbs", "HTTPClient", "ManagerCommands", "Model", "MonitoringCommands", "NetworkCommands", "Parse",
             "ResourceCommands", "StorageCommands",
@@ -902,7 +923,8 @@ let targets: [Target] = [
             "SourceAPI", "SourcePlan",
             "AutomationAPI", "AutomationPlan",
             "APIClient", "APIModel", "Admission", "Backend", "Compliance", "ComplianceAPI", "Controllers",
-            "DaemonSupport", "Discovery", "FleetLinkAPI", "FleetLinkPlan", "FleetProtocol", "HTTPAPI", "HelmAPI",
+            "DaemonSupport", "DatabaseAPI", "DatabasePlan", "Discovery", "FleetLinkAPI", "FleetLinkPlan",
+            "FleetProtocol", "HTTPAPI", "HelmAPI",
             "HelmCharts", "JSONTree", "Model", "ModelFiles", "ModelWeights", "NodeDiscovery", "NodeDiscoveryAPI",
             "OIDCAPI", "OIDCPlan", "Orchestrator", "Profiler", "Raft", "Replication", "ResourceAPI", "ResourcePlan",
             "SSHClient", "ScanAPI", "Scanning", "SecretSources", "SizingAPI", "SizingPlan", "Store", "TestSupport",

@@ -3,6 +3,7 @@ internal import APIClient
 package import APIModel
 internal import Admission
 internal import Console
+internal import DatabaseAPI
 internal import FoundationEssentials
 internal import Model
 
@@ -22,6 +23,7 @@ package enum NameCompletion {
         "cron": (CronAPI.list.description, .name), "log-target": (LogTargetAPI.list.description, .name),
         "notify": (NotifyAPI.list.description, .name),
         "model": (WeightsAPI.list.description, .name), "route": (RouteAPI.list.description, .address),
+        "database": (DatabaseAPI.list.description, .name),
         "quota": (QuotaAPI.list.description, .namespace),
         "alert": (AlertAPI.list.description, .id), "network": (NetworkAPI.list.description, .name),
         "network-policy": (NetworkPolicyAPI.list.description, .name),

@@ -4,6 +4,7 @@ internal import APIModel
 package import ArgumentParser
 internal import CommandSupport
 package import Console
+internal import DatabaseAPI
 internal import Model
 internal import Spelling
 
@@ -38,7 +39,7 @@ package struct WhyCommand: AsyncParsableCommand {
 
     package func run() async throws {
         let kinds = Self.kinds
-        guard self.name == nil ? !kinds.contains(self.kind) : kinds.contains(self.kind) else {
+        guard self.name == nil ? !kinds.contains(self.kind) : (kinds + ["database"]).contains(self.kind) else {
             throw CLIError.usage(
                 self.name == nil ? "missing \(self.kind) name" : "unknown kind `\(self.kind)`",
                 hint: "specify app, task, node or job and a name, as in `hivemind why app web`")
@@ -69,6 +70,7 @@ package struct WhyCommand: AsyncParsableCommand {
     private static func subject(
         _ kind: String, _ name: String, _ client: Client
     ) async throws -> (kind: String, name: String) {
+        if kind == "database" { return ("app", try await client.call(DatabaseAPI.get, name).value.app) }
         // What is no target is an app that is not there.
         guard kind == "app" || kind == "task", name.contains(where: { $0 == "/" || $0 == "." }),
             let target = try? TaskTarget(try await KindName.meant([name], client).first ?? name)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ByteText
+internal import DatabaseAPI
 package import JSONTree
 package import Model
 internal import Parse
@@ -22,7 +23,8 @@ package struct ComposeExport: Sendable {
 
     /// - Parameter configs: what they say, by name.
     package init(app: String, _ services: [ServiceSpec], routes: [ProjectRoute] = [], configs: [String: String] = [:]) {
-        for spec in services {
+        let deployed: [ServiceSpec] = services
+        for spec in deployed.map(DatabaseService.plain) {
             for other in spec.otherContainers {
                 losses.append("`\(spec.name)`: the additional container \(other.spec.name)")
             }
@@ -31,7 +33,7 @@ package struct ComposeExport: Sendable {
                 losses.append("`\(spec.name)`: the subpath of \(mount.target)")
             }
         }
-        let services = services.map(\.mainContainer)
+        let services = deployed.map { DatabaseService.plain($0).mainContainer }
         let project = services.compactMap { $0.labels[OriginLabel.compose] }.first { ObjectName.make($0) == app } ?? app
         let files = ExportedFiles(app: app, services, configs: configs)
         let names = Names(
@@ -64,6 +66,12 @@ package struct ComposeExport: Sendable {
             }
             var own = ReleaseMapping.entries(of: spec)
             if spec.options?.dockerSocket?.access == .write { own[DockerSocketMapping.key] = "write" }
+            if let database = deployed.first(where: { $0.name == spec.name }).flatMap(DatabaseMapping.entry) {
+                own["database"] = database
+                if case .object(let deploy)? = entry["deploy"] {
+                    entry["deploy"] = .object(deploy.filter { $0.key != "replicas" })
+                }
+            }
             if !mine.isEmpty { own["routes"] = .array(mine.map(\.entry)) }
             own.merge(AutomationExport.entries(of: spec, app: app)) { $1 }
             if !own.isEmpty { entry[RouteMapping.key] = .object(own) }

@@ -327,6 +327,7 @@ struct MountMapping: Sendable {
 extension Project.Service {
     /// Such a service could not run if a directory became a volume, which is on one node.
     var needsSeveralNodes: Bool {
-        deploy?.mode == "global" || deploy?.replicasPerNodeMax.map { $0 > 0 && $0 < replicas } == true
+        database != nil || deploy?.mode == "global"
+            || deploy?.replicasPerNodeMax.map { $0 > 0 && $0 < replicas } == true
     }
 }

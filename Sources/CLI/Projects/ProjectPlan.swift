@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
 package import Compose
+internal import DatabaseAPI
 package import Model
 
 /// What a Compose project becomes here: one app, what its services are given, and what was said of each key. Pure.
@@ -149,10 +150,16 @@ package struct ProjectPlan: Sendable {
         }
         let release = ReleaseMapping(service)
         release.apply(to: &spec)
+        let database: [KeyFinding] = DatabaseMapping.apply(service, to: &spec, app: app, mapping.mounts)
+        if let name = DatabaseService.volume(of: spec),
+            !externalVolumes.contains(DatabaseService.baseName(ofVolume: name))
+        {
+            volumes.append(name)
+        }
         services.append(spec)
         pull[spec.name] = service.pull
         if service.pullPolicy == "build", let build = mapping.build { rebuilt.insert(build.image) }
-        let found = mapping.findings + docker.findings + release.findings
+        let found = mapping.findings + docker.findings + database + release.findings
         findings += found
         if !found.contains(where: { $0.verdict == .refused }) {
             // What no key is to blame for alone: a name, a path, two things in one place.

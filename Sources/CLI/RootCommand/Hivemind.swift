@@ -7,6 +7,7 @@ internal import CommitDeploy
 internal import Console
 internal import ContainerCommands
 internal import DaemonVerbs
+internal import DatabaseCommands
 internal import FleetLinkCommands
 internal import Glibc
 internal import HTTPClient
@@ -51,7 +52,7 @@ struct Hivemind: AsyncParsableCommand {
                 name: "Data and images",
                 subcommands: [
                     VolumeCommand.self, ConfigCommand.self, SecretCommand.self, ImageCommand.self, BuildCommand.self,
-                    ResourceCommand.self,
+                    DatabaseCommand.self, ResourceCommand.self,
                 ]),
             CommandGroup(name: "Networking", subcommands: [RouteCommand.self, NetworkCommand.self]),
             CommandGroup(

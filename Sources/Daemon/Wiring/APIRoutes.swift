@@ -4,6 +4,7 @@ internal import Automation
 internal import Backend
 internal import Compliance
 internal import CustomResources
+internal import Databases
 internal import FleetLink
 internal import GitSources
 internal import GraphQL
@@ -45,6 +46,7 @@ extension RouteTable {
             PolicyRoutes.routes(backend),
             QuotaRoutes.routes(backend),
             ResourceRoutes.routes(backend),
+            DatabaseRoutes.routes(backend),
             AdmissionRoutes.routes(backend),
             LogTargetRoutes.routes(backend),
             WeightsRoutes.routes(backend),
@@ -52,7 +54,7 @@ extension RouteTable {
             ExternalServiceRoutes.routes(backend),
             PageRoutes.routes(backend),
             MetricsRoutes.routes(backend),
-            SourceReports.extending(NodeRoutes.routes(backend), backend),
+            SourceReports.extending(NodeRoutes.routes(backend).explainingDatabases(backend), backend),
             ProfileRoutes.routes(backend),
             ClusterRoutes.routes(backend),
             MembershipRoutes.routes(backend),

@@ -9,6 +9,7 @@ internal import Compliance
 internal import Controllers
 internal import CustomResources
 internal import DaemonSupport
+internal import Databases
 internal import FleetLink
 internal import GitSources
 internal import HTTPAPI
@@ -191,6 +192,7 @@ struct Services {
         standbys.register(sessions)
         let fleet = LinkService(backend: backend, routes: routes, metrics: metrics)
         fleet.register()
+        let databases = DatabaseOperator(backend: backend, dataDirectory: configuration.dataDirectory)
 
         var services: [any Service] = peers.map { [$0.transport] } ?? []
         services += [
@@ -202,6 +204,7 @@ struct Services {
                 node: identity.id, core: core, state: state, disk: disk, duties: peers?.duties, notifier: notifier,
                 calls: calls,
                 sources: [
+                    { _, _ in try await databases.alerts() },
                     { try await fleet.alerts(known: $0, now: $1) },
                     { _, _ in try await standbys.alerts() },
                     { [state] _, now in try await DeclarationController.alerts(state, now: now) },
@@ -211,7 +214,7 @@ struct Services {
                 ], log: log),
             SecretRefresher(backend: backend),
             ScanSchedule(backend: backend),
-            ResourceCollector(backend: backend),
+            ResourceCollector(backend: backend), databases,
             SessionKeeper(backend: backend),
             JobMessenger(core: core, state: state, notifier: notifier, log: log),
             LevelRaiser(core: core, state: state, log: log), upgrades,
@@ -250,7 +253,7 @@ struct Services {
         services.append(VerticalAutoscaler(backend: backend))
         if let keeper = LimitKeeper(backend: backend) { services.append(keeper) }
         services.append(standbys)
-        services += containerServices(routes, backend, metrics, identities)
+        services += try containerServices(routes, backend, metrics, identities)
         services += try docker.services(backend, routes, metrics)
         if let runtime = effects.runtime as? any DeviceFinding {
             services.append(DeviceWatcher(node: identity.id, core: core, state: state, runtime: runtime, log: log))
@@ -444,7 +447,7 @@ struct Services {
     /// The API for containers that may use it.
     private func containerServices(
         _ routes: RouteTable, _ backend: NodeBackend, _ metrics: APIMetrics, _ identities: TaskIdentities
-    ) -> [any Service] {
+    ) throws -> [any Service] {
         guard identities.socketPath.utf8.count <= SocketLock.pathBytesMax else {
             log.warning(
                 "containers cannot use the API: the data directory path is too long",
@@ -456,6 +459,7 @@ struct Services {
                 socketPath: identities.socketPath, dataDirectory: configuration.dataDirectory, routes: routes,
                 node: backend, logger: log, metrics: metrics,
                 authentication: .container(identities, RateLimitedLogger(log))),
+            try ReplicaSocket.server(backend, dataDirectory: configuration.dataDirectory),
             IdentityRenewer(
                 node: identity.id, state: state, runtime: effects.runtime, identities: identities, log: log),
         ]

@@ -13,6 +13,7 @@ PURE = (
     "Sources/Daemon/Orchestrator/",
     "Sources/Daemon/ResourcePlan/",
     "Sources/Daemon/AutomationPlan/",
+    "Sources/Daemon/Databases/Plan/",
     "Sources/Daemon/SizingPlan/",
     "Sources/Daemon/StandbyPlan/",
     "Sources/Fleet/LinkPlan/",

@@ -5,6 +5,7 @@ internal import ArgumentParser
 internal import CommandSupport
 internal import Compose
 internal import Console
+internal import DatabaseAPI
 internal import Model
 internal import Parse
 internal import Projects
@@ -183,7 +184,7 @@ struct AppRun: AsyncParsableCommand {
         from service: ServiceSpec, of app: String, command: [String], _ terminal: Terminal
     ) throws(CLIError) -> ServiceSpec {
         let name = name ?? SingleRun.name(like: "\(app)-\(service.name)", ending: "-run")
-        var spec = RunOf(app: app, service: service.name).spec(from: service, named: name)
+        var spec = RunOf(app: app, service: service.name).spec(from: DatabaseService.client(service), named: name)
         for text in env {
             let (name, value) = try EnvironmentParser.variable(
                 text, flag: "--env", environment: terminal.environment)

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+package import APIModel
+package import Model
+
+/// The endpoints for databases. A database is deleted, scaled and updated through its app.
+package enum DatabaseAPI {
+    package static let list = Endpoint<NoBody, ItemList<DatabaseView>>(
+        .get, "/v1/databases", access: .read(.app), group: .data, summary: "List databases")
+    package static let get = Endpoint<NoBody, DatabaseView>(
+        .get, "/v1/databases/{name}", access: .read(.app), group: .data, summary: "Get a database")
+    package static let create = Endpoint<DatabaseSpec, DatabaseView>(
+        .put, "/v1/databases/{name}", access: .write(.app), group: .data, summary: "Create a database", statuses: [201])
+    package static let switchover = Endpoint<SwitchoverRequest, DatabaseView>(
+        .post, "/v1/databases/{name}/switchover", access: .write(.app), group: .data,
+        summary: "Make another replica the primary", statuses: [202])
+    package static let backUp = Endpoint<DatabaseBackupRequest, DatabaseView>(
+        .post, "/v1/databases/{name}/backup", access: .write(.app), group: .data,
+        summary: "Start a backup of a database", statuses: [202])
+    package static let endBackups = Endpoint<NoBody, NoBody>(
+        .delete, "/v1/databases/{name}/backup", access: .write(.app), group: .data,
+        summary: "Turn off the backups of a database", statuses: [204])
+    package static let restore = Endpoint<DatabaseRestoreRequest, DatabaseView>(
+        .post, "/v1/databases/{name}/restore", access: .write(.app), group: .data,
+        summary: "Restore a database to a point in time", statuses: [202])
+}
+
+/// The settings of a new database. Nil selects the default.
+package struct DatabaseSpec: Hashable, Codable, Sendable {
+    package var engine: String?
+    package var image: String?
+    package var replicas: Int?
+    package var synchronous: Bool?
+    package var user: String?
+    package var database: String?
+    /// PostgreSQL parameters, each as `NAME=VALUE`.
+    package var settings: [String]?
+    package var ports: [PortSpec]?
+    package var resources: Resources?
+    package var constraints: [String]?
+
+    package init() {}
+
+    package func service(named name: String) throws(Problem) -> ServiceSpec {
+        try DatabaseService.check(engine: engine ?? DatabaseService.engine)
+        var spec: ServiceSpec = ServiceSpec(
+            name: name, image: image ?? DatabaseService.defaultImage,
+            replicas: replicas ?? DatabaseService.defaultReplicas,
+            ports: ports ?? [], resources: resources ?? Resources(),
+            placement: constraints.map { Placement(constraints: $0) })
+        try DatabaseService.check(replicas: spec.replicas, least: 1)
+        for case let word? in [user, database] where !(1...63).contains(word.utf8.count) {
+            throw Problem(
+                .invalidSpec, "invalid user or database name \(Validation.shown(word))", hint: "use 1 to 63 bytes")
+        }
+        for setting in settings ?? [] where !setting.dropFirst().contains("=") {
+            throw Problem(
+                .invalidSpec, "invalid setting \(Validation.shown(setting))",
+                hint: "use NAME=VALUE, such as max_connections=200")
+        }
+        (spec.environment["POSTGRES_USER"], spec.environment["POSTGRES_DB"]) = (user, database)
+        if let settings, !settings.isEmpty { spec.command = ["postgres"] + settings.flatMap { ["-c", $0] } }
+        return try DatabaseService.expanded(spec, app: name, isSynchronous: synchronous ?? true)
+    }
+}
+
+package struct SwitchoverRequest: Hashable, Codable, Sendable {
+    /// A replica's name or number, or its node; nil for the synchronous standby.
+    package var to: String?
+    /// Promotes the replica although it may lack commits. It has no effect while there is a primary.
+    package var force: Bool?
+
+    package init(to: String?, force: Bool?) { (self.to, self.force) = (to, force) }
+}

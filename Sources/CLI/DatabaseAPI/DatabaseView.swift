@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+package import Model
+
+package struct DatabaseView: Hashable, Codable, Sendable {
+    package enum Status: String, Codable, Sendable { case starting, healthy, degraded, unavailable, stopped, unknown }
+
+    package struct Member: Hashable, Codable, Sendable {
+        package enum Role: String, Codable, Sendable { case primary, sync, replica }
+
+        /// A target for `logs` and `exec`, such as `db.2`.
+        package var name: String
+        package var replica: Int
+        package var volume: String
+        package var node: String?
+        package var task: TaskID?
+        package var address: IPv4Address?
+        package var role: Role = .replica
+        package var state: String = "unknown"
+        package var timeline: Int?
+        package var lagBytes: Int64?
+
+        package init(name: String, replica: Int, volume: String) {
+            (self.name, self.replica, self.volume) = (name, replica, volume)
+        }
+    }
+
+    /// A requested backup or restore.
+    package struct Job: Hashable, Codable, Sendable {
+        package enum Kind: String, Codable, Sendable { case backup, restore }
+
+        package var id: Int
+        package var kind: Kind
+        package var running: Bool = true
+        package var error: String?
+
+        package init(id: Int, kind: Kind) { (self.id, self.kind) = (id, kind) }
+    }
+
+    package var name: String
+    package var namespace: String
+    package var app: String
+    package var service: String
+    package var engine: String = DatabaseService.engine
+    package var image: String
+    package var replicas: Int
+    package var synchronous: Bool
+    package var status: Status = .unknown
+    /// The name of the member that accepts writes.
+    package var primary: String?
+    package var primaryNode: String?
+    package var host: String
+    package var readerHost: String
+    package var port: UInt16 = DatabaseService.port
+    package var user: String
+    package var database: String
+    /// The name of the secret with the connection URL.
+    package var secret: String
+    /// Nil if the service sets its own password.
+    package var passwordSecret: String?
+    package var members: [Member] = []
+    package var problems: [Reason] = []
+    /// The member that is about to become the primary.
+    package var switchoverTo: String?
+    package var backup: DatabaseBackupRule?
+    /// Oldest first. A long list leaves out the backups after the first.
+    package var backups: [DatabaseBackupFile] = []
+    /// The latest one.
+    package var job: Job?
+
+    package init(_ spec: ServiceSpec, of key: ObjectKey) {
+        name = DatabaseService.name(app: key.name, service: spec.name)
+        (namespace, app, service) = (key.namespace, key.name, spec.name)
+        (image, replicas, synchronous) = (spec.image, spec.replicas, DatabaseService.isSynchronous(spec))
+        let domain: String = "\(key.name).\(key.namespace).hive.internal"
+        host = spec.name == key.name ? domain : "\(spec.name).\(domain)"
+        readerHost = "\(ServiceSpec.readerName(of: spec.name)).\(domain)"
+        func variable(_ name: String) -> String? { spec.environment[name].flatMap { $0.isEmpty ? nil : $0 } }
+        user = variable("POSTGRES_USER") ?? "postgres"
+        database = variable("POSTGRES_DB") ?? user
+        secret = "\(name).url"
+        let hasPassword: Bool =
+            variable("POSTGRES_PASSWORD") ?? variable("POSTGRES_PASSWORD_FILE") != nil
+            || spec[.secret].contains { $0.variable == "POSTGRES_PASSWORD" }
+        passwordSecret = hasPassword ? nil : "\(name).password"
+    }
+
+    package func memberName(_ replica: Int) -> String { (app == service ? app : "\(app)/\(service)") + ".\(replica)" }
+
+    /// - Parameter word: the name or number of a replica, its task or its node.
+    package func member(_ word: String) throws(Problem) -> Member {
+        let matching: [Member] = members.filter {
+            [$0.name, "\($0.replica)", "\(service).\($0.replica)", $0.node, $0.task?.raw].contains(word)
+        }
+        guard let found = matching.first(where: { $0.role != .primary }) ?? matching.first else {
+            throw Problem(
+                .notFound, "database `\(name)` has no replica \(Validation.shown(word))",
+                hint: "use one of \((members.map(\.name) + members.compactMap(\.node)).joined(separator: ", "))")
+        }
+        return found
+    }
+}

@@ -1,0 +1,36 @@
+# SPDX-License-Identifier: Apache-2.0
+"""One run of a replica: connect to the operator, prepare the data, then run Patroni and the backups."""
+
+import contextlib
+import sys
+import time
+import traceback
+from collections.abc import Sequence
+
+from . import data, failover
+from .backups import Backups
+from .link import Link, Unreachable
+from .settings import FATAL, Fault, is_disk_full, parameters
+
+
+def run(supervisor: int, command: Sequence[str]) -> int:
+    link = Link(supervisor)
+    link.start()
+    try:
+        given = parameters(command)
+        data.prepare(link, given)
+        Backups(link).start()
+        failover.run(link, given)
+    except SystemExit as end:
+        return 1 if end.code else 0
+    except Exception as error:
+        if not isinstance(error, Fault):
+            traceback.print_exc()
+        print(f"error: {error}", file=sys.stderr)
+        link.report.update(state="failed", fault=str(error)[:500])
+        with contextlib.suppress(Unreachable):
+            link.send()
+        # Until then, `why` and `database create` show the fault.
+        time.sleep(2)
+        return FATAL if isinstance(error, Fault) and not is_disk_full() else 1
+    return 0

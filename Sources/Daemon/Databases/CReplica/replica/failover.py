@@ -1,0 +1,275 @@
+# SPDX-License-Identifier: Apache-2.0
+# mypy: disable-error-code="import-not-found,import-untyped,misc"
+"""Runs Patroni 3.0 on the operator's store, with the adjustments that its configuration cannot express."""
+
+import contextlib
+import json
+import logging
+import os
+import socket
+import time
+import types
+from collections.abc import Callable
+from typing import Any
+
+import patroni.api
+import patroni.dcs
+import patroni.ha
+import patroni.postgresql
+import patroni.postgresql.config
+import patroni.utils
+from patroni.__main__ import Patroni
+from patroni.config import Config
+
+from . import data
+from .link import LEASE, Json, Link, Unreachable
+from .settings import DATA, ROLE, RUN, TOOLS, is_disk_full, now, wal_megabytes_max
+from .store import REPLY_AGE_MAX, Store, member_name
+
+log = logging.getLogger(__name__)
+
+
+def local_configuration(link: Link, custom_file: str | None) -> Json:
+    login = {"username": ROLE, "password": link.reply["secrets"]["replication"]}
+    address = link.peer(link.reply["replica"])["address"]
+    # `md5` uses SCRAM for every password that is stored that way, and still admits older data.
+    method = os.environ.get("POSTGRES_HOST_AUTH_METHOD") or "md5"
+    access = ["local all all trust", "local replication all trust", f"host all,replication {ROLE} all scram-sha-256"]
+    postgresql = {
+        "listen": "*:5432",
+        "connect_address": f"{address}:5432",
+        "data_dir": str(DATA),
+        "pgpass": str(RUN / "pgpass"),
+        "use_unix_socket": True,
+        "use_unix_socket_repl": True,
+        "authentication": {"superuser": login, "replication": login},
+        "pg_hba": [*access, f"host all all all {method}"],
+        "basebackup": {"checkpoint": "fast"},
+        "use_pg_rewind": True,
+        "remove_data_directory_on_diverged_timelines": True,
+    }
+    return {
+        "scope": link.reply["name"],
+        "name": member_name(link.reply["replica"]),
+        "restapi": {"listen": "0.0.0.0:8008", "connect_address": f"{address}:8008", "authentication": login},
+        "watchdog": {"mode": "off"},
+        "postgresql": postgresql | ({"custom_conf": custom_file} if custom_file else {}),
+    }
+
+
+def shared_configuration(link: Link, given: dict[str, str]) -> Json:
+    defaults = {
+        "archive_timeout": "60s" if "backup" in link.state else "0",
+        "max_slot_wal_keep_size": f"{wal_megabytes_max()}MB",
+        "wal_keep_size": f"{min(256, wal_megabytes_max() // 2)}MB",
+        "max_wal_senders": 24,
+        "max_replication_slots": 24,
+        "wal_receiver_timeout": "10s",
+        "wal_sender_timeout": "10s",
+        "wal_retrieve_retry_interval": "250ms",
+    }
+    sockets = [str(RUN), *(path for path in ("/var/run/postgresql", "/tmp") if os.access(path, os.W_OK))]
+    fixed = {"archive_mode": "on", "archive_command": f"{TOOLS}/bin/archive %p", "unix_socket_directories": ",".join(sockets)}
+    return {
+        "ttl": LEASE,
+        "loop_wait": 1,
+        "retry_timeout": 3,
+        "primary_start_timeout": 0,
+        "failsafe_mode": True,
+        "synchronous_mode": link.state["synchronous"],
+        # Patroni would drop the slots of logical subscribers.
+        "ignore_slots": [{"type": "logical"}],
+        "postgresql": {"parameters": defaults | given | fixed},
+    }
+
+
+def is_starting() -> bool:
+    """Spares the log a rejected connection for each poll during a recovery."""
+    with contextlib.suppress(OSError):
+        return (DATA / "postmaster.pid").read_text().split()[-1:] == ["starting"]
+    return False
+
+
+class Loop(patroni.ha.Ha):
+    def __init__(self, daemon: Any) -> None:
+        super().__init__(daemon)
+        self.link: Link = daemon.dcs.link
+        self.published: object = None
+        self.progress: int | None = None
+        self.progress_at = now()
+        self.has_streaming_partner = False
+        server = self.state_handler
+        set_names = server.config.set_synchronous_standby_names
+        server.config.set_synchronous_standby_names = lambda names: set_names(self.any_partner() if names is None else names)
+        server.config.set_synchronous_standby_names(None)
+        is_ready = server.pg_isready
+        server.pg_isready = lambda: patroni.postgresql.STATE_REJECT if server.is_running() and is_starting() else is_ready()
+        server.bootstrap.create_replica = data.rewriting(server.bootstrap.create_replica)
+        self._rewind.pg_rewind = data.rewriting(self._rewind.pg_rewind)
+        # An unreachable bucket must not delay a recovery. The next primary archives this WAL.
+        self._rewind._archive_ready_wals = self._rewind.cleanup_archive_status = lambda: None
+
+    def any_partner(self) -> str | None:
+        """Strict mode. Patroni's own `*` would also count pg_basebackup and a standby on the same node."""
+        if not (self.link.state["needs_standby"] or self.has_streaming_partner):
+            return None
+        names = [member_name(peer["replica"]) for peer in self.link.reply["peers"] if peer["partner"]]
+        return f"ANY 1 ({','.join(names or ['none'])})"
+
+    def process_sync_replication(self) -> None:
+        if not self.is_synchronous_mode():
+            return
+        server = self.state_handler
+        allowed = {member.name for member in self.cluster.members if not member.tags["nosync"]}
+        self.has_streaming_partner = any(row["application_name"] in allowed for row in server.pg_stat_replication())
+        super().process_sync_replication()
+        # Patroni changes the setting only when its choice changes, but strict mode comes and goes too.
+        has_none = not self.link.is_unsure and "standby" not in self.link.state and self.link.holds_lease
+        if has_none and not server.sync_handler.current_state(self.cluster)[0]:
+            server.sync_handler.set_synchronous_standby_names([])
+
+    def bootstrap(self) -> Any:
+        # A copy fails if its source is promoted meanwhile.
+        return super().bootstrap() if self.has_primary() else "waiting for a primary"
+
+    def while_not_sync_standby(self, action: Callable[[], Any]) -> Any:
+        # The operator hands this duty over before it stops a replica.
+        return action()
+
+    def fetch_node_status(self, member: Any) -> Any:
+        # Waiting for a lost primary would add two seconds to each failover.
+        if any(peer["silent"] and member_name(peer["replica"]) == member.name for peer in self.link.reply["peers"]):
+            return patroni.ha._MemberStatus.unknown(member)
+        return super().fetch_node_status(member)
+
+    def check_failsafe_topology(self) -> bool:
+        """Without the operator, the primary continues while its lease lasts or all replicas promise not to take over."""
+        asked = now()
+        if self.link.state["epoch"] != self.link.report["epoch"]:
+            return False
+        if super().check_failsafe_topology():
+            self.link.extend_lease(asked)
+        return self.link.holds_lease
+
+    def call_failsafe_member(self, body: Json, member: Any) -> bool:
+        try:
+            return bool(self.patroni.request(member, "post", "failsafe", body, timeout=0.7, retries=0).status == 200)
+        except Exception as error:
+            log.warning("%s does not confirm this primary: %s", member.name, error)
+            return False
+
+    def update_failsafe(self, body: Json) -> Any:
+        # If only the primary's node is cut off, a failover is better than a primary that the cluster cannot manage.
+        with_operator = now() - self.link.heard_at < REPLY_AGE_MAX / 2 or self.link.is_unsure
+        if with_operator or member_name(self.link.state.get("holder", 0)) != body["name"]:
+            return "This replica follows the operator"
+        return super().update_failsafe(body)
+
+    def run_cycle(self) -> Any:
+        self.link.cycle_at = now()
+        if self.link.state["epoch"] != self.link.report["epoch"]:
+            log.info("switching to the restored data")
+            raise SystemExit
+        message = super().run_cycle()
+        try:
+            self.link.report["state"] = self.observe()
+            self.repair()
+        except (patroni.psycopg.Error, patroni.exceptions.PatroniException):
+            self.link.report["state"] = "not responding"
+        news = (self.link.report["state"], self.link.report.get("patroni"))
+        if news != self.published and now() - self.link.heard_at < 2:
+            self.published = news
+            with contextlib.suppress(Unreachable):
+                self.link.send()
+        return message
+
+    def observe(self) -> str:
+        server = self.state_handler
+        if server.state == "creating replica":
+            return "copying"
+        if server.role == "uninitialized":
+            return "waiting for a primary"
+        if server.state != "running":
+            return "failing to start" if "failed" in server.state else "starting"
+        query = "SELECT pg_is_in_recovery(), (SELECT sender_host FROM pg_stat_wal_receiver WHERE status = 'streaming')"
+        with server.connection().cursor() as cursor:
+            cursor.execute(query)
+            is_standby, source = cursor.fetchone()
+        if not is_standby:
+            return "primary" if self.link.holds_lease and server.role == "master" else "starting"
+        return "streaming" if source and source == self.primary().get("address") else "not streaming"
+
+    def primary(self) -> Json:
+        return self.link.peer(self.link.state.get("holder"))
+
+    def has_primary(self) -> bool:
+        return self.primary().get("report", {}).get("state") == "primary" and now() - self.link.heard_at < 2
+
+    def repair(self) -> None:
+        """Copies the primary again if this standby cannot catch up. Patroni does that only after a failed pg_rewind."""
+        report, server = self.link.report, self.state_handler
+        if report["state"] == "primary" and not self._async_executor.busy:
+            lost = "wal_status = 'lost' AND slot_type = 'physical' AND NOT active"
+            if server.query(f"SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE {lost}").rowcount:
+                server.slots_handler.schedule()
+        is_needed = self.link.reply["replica"] in (self.link.state["last_primary"], self.link.state.get("standby"))
+        is_working = report["state"] in ("streaming", "copying") or report.get("position") != self.progress
+        if is_needed or is_working or not self.has_primary() or is_disk_full():
+            self.progress, self.progress_at = report.get("position"), now()
+        elif now() - self.progress_at > 15 and report["state"] in ("not streaming", "failing to start"):
+            if self.cannot_catch_up():
+                log.warning("this replica cannot catch up, so it copies the primary again")
+                self.reinitialize()
+
+    def cannot_catch_up(self) -> bool:
+        address, password = self.primary()["address"], self.link.reply["secrets"]["replication"]
+        try:
+            socket.create_connection((address, 5432), 1).close()
+        except OSError:
+            self.progress_at = now()
+            return False
+        with data.session(address, password) as cursor:
+            cursor.execute("SELECT min(substr(name, 9)) FROM pg_ls_waldir() WHERE name ~ '^[0-9A-F]{24}$'")
+            (oldest,) = cursor.fetchone()
+            high, low = divmod((self.progress or 0) + 1, 1 << 32)
+            cursor.execute("SELECT substr(pg_walfile_name(%s), 9)", [f"{high:X}/{low:X}"])
+            (needed,) = cursor.fetchone()
+        return bool(self.progress and needed < oldest) or now() - self.progress_at > 90
+
+
+class NoRepeats(logging.Filter):
+    """Patroni logs its state in every cycle."""
+
+    last = ""
+
+    def filter(self, record: logging.LogRecord) -> bool:
+        previous, self.last = self.last, record.getMessage()
+        return previous != self.last
+
+
+def run(link: Link, given: dict[str, str]) -> None:
+    def serving(handler: Any) -> None:
+        is_serving = link.report["state"] in ("primary", "streaming") and not link.is_hung
+        handler._write_response(200 if is_serving else 503, link.report["state"], "text/plain")
+
+    os.environ["PATRONI_CONFIGURATION"] = json.dumps(local_configuration(link, given.pop("config_file", None)))
+    # Patroni times its waits by the wall clock, and polls PostgreSQL once a second.
+    offset = time.time() - now()
+    clock = types.SimpleNamespace(time=lambda: now() + offset, sleep=lambda seconds: time.sleep(seconds / 10))
+    patroni.ha.time = patroni.dcs.time = patroni.postgresql.time = patroni.utils.time = clock
+    # It drops parameters of PostgreSQL versions that it does not know. `data.check` has validated them.
+    known = patroni.postgresql.config.transform_postgresql_parameter_value
+    patroni.postgresql.config.transform_postgresql_parameter_value = lambda version, name, value: value if name in given else known(version, name, value)
+    patroni.dcs.get_dcs = lambda _: Store(link, lambda: shared_configuration(link, given))
+    patroni.ha.Ha = Loop
+    patroni.api.RestApiHandler.do_GET_serving = serving
+    logging.getLogger("patroni.__main__").addFilter(NoRepeats())
+    logging.getLogger("patroni.ha").addFilter(lambda record: not str(record.msg).startswith(("Lock owner", "pg_controldata")))
+    link.insist("settle")
+    daemon = Patroni(Config("", validator=None))
+    try:
+        daemon.run()
+    finally:
+        link.is_stopping = True
+        link.report["state"] = "stopping"
+        daemon.shutdown()

@@ -1,0 +1,116 @@
+# SPDX-License-Identifier: Apache-2.0
+# mypy: disable-error-code="import-not-found,import-untyped,misc"
+"""Patroni's distributed configuration store (DCS). Reads use the last heartbeat's reply; writes are compare-and-set."""
+
+import contextlib
+import json
+from collections.abc import Callable
+from typing import Any
+
+from patroni.dcs import AbstractDCS, Cluster, ClusterConfig, Failover, Leader, Member, SyncState
+from patroni.exceptions import DCSError
+
+from .link import LEASE, Json, Link, Unreachable
+from .settings import now
+
+# A reply that is older than this many seconds counts as a lost connection.
+REPLY_AGE_MAX = 4
+
+
+def member_name(replica: int) -> str:
+    return f"replica{replica}"
+
+
+class Store(AbstractDCS):
+    def __init__(self, link: Link, configuration: Callable[[], Json]) -> None:
+        super().__init__({"name": member_name(link.reply["replica"]), "scope": link.reply["name"], "loop_wait": 1})
+        self.link, self.configuration = link, configuration
+        self.records: dict[int, Json] = {}
+        self.revision = 0
+        self.changed_at = now()
+        link.on_change = self.wake
+
+    def wake(self) -> None:
+        self.changed_at = now()
+        self.event.set()
+
+    def watch(self, leader_index: Any, timeout: float) -> bool:
+        # A handover takes several cycles, so they follow each other quickly after a change.
+        self.event.wait(0.15 if now() - self.changed_at < 2 else 1)
+        self.event.clear()
+        return True
+
+    @property
+    def ttl(self) -> int:
+        return LEASE
+
+    def _load_cluster(self, path: str, loader: Any) -> Any:
+        if self.link.is_unsure or now() - self.link.heard_at > REPLY_AGE_MAX:
+            raise DCSError("the operator is unreachable")
+        return loader(path)
+
+    def _cluster_loader(self, path: str) -> Any:
+        reply = self.link.reply
+        state = reply["state"]
+        if state["epoch"] != self.link.report["epoch"]:
+            raise DCSError("the database was restored")
+        self.revision = state["revision"]
+        members = {peer["replica"]: self.member(peer) for peer in reply["peers"]}
+        holder, standby, target = state.get("holder"), state.get("standby"), state.get("switchover_to")
+        leader = holder and Leader(self.revision, None, members.get(holder) or Member(0, member_name(holder), None, {}))
+        last = member_name(state["last_primary"])
+        sync, failover = SyncState.empty(), None
+        if state["synchronous"]:
+            sync = SyncState(self.revision, last, standby and member_name(standby))
+        # The target of a switchover first becomes the synchronous standby.
+        if target and (target == standby or not state["synchronous"]):
+            failover = Failover(self.revision, last, member_name(target), None)
+        config = ClusterConfig(reply["index"], self.configuration(), reply["index"])
+        failsafe = {member.name: member.api_url for member in members.values() if member.api_url}
+        return Cluster(state.get("system_id"), config, leader, 0, list(members.values()), failover, sync, None, None, failsafe)
+
+    def member(self, peer: Json) -> Any:
+        """A silent replica stays a member, so that its replication slot keeps the WAL that it will need."""
+        if peer["silent"] or "report" in peer:
+            self.records[peer["replica"]] = json.loads(peer.get("report", {}).get("patroni", "{}"))
+        data = self.records.get(peer["replica"], {}) | {"tags": {"nosync": not peer["may_sync"]}}
+        if address := peer.get("address"):
+            data |= {"conn_url": f"postgres://{address}:5432/postgres", "api_url": f"http://{address}:8008/patroni"}
+        return Member(0, member_name(peer["replica"]), None, data)
+
+    def act(self, kind: str, **fields: Any) -> bool:
+        with contextlib.suppress(Unreachable):
+            return self.link.send(kind, **fields)
+        return False
+
+    def touch_member(self, data: Json) -> bool:
+        record = {key: value for key, value in data.items() if key not in ("conn_url", "api_url", "xlog_location")}
+        self.link.report.update(patroni=json.dumps(record), timeline=data.get("timeline"), position=data.get("xlog_location"))
+        return True
+
+    def attempt_to_acquire_leader(self) -> bool:
+        return self.act("acquire", revision=self.revision)
+
+    take_leader = attempt_to_acquire_leader
+
+    def _update_leader(self) -> bool:
+        # The heartbeats renew the lease, but only once Patroni's loop runs.
+        if not self.link.holds_lease:
+            self.act("settle")
+        return self.link.holds_lease
+
+    def _delete_leader(self) -> bool:
+        self.link.report["state"] = "starting"
+        return self.act("release", revision=self.link.state["revision"])
+
+    def set_sync_state_value(self, value: str, index: int | None = None) -> bool:
+        name = json.loads(value)["sync_standby"]
+        return self.act("sync", revision=index, standby=name and int(name.removeprefix("replica")))
+
+    def ignore(self, *_: Any, **__: Any) -> bool:
+        return True
+
+    # The operator owns the configuration, the list of members and requests for a switchover.
+    initialize = cancel_initialization = delete_cluster = delete_sync_state = ignore
+    set_config_value = set_failover_value = set_history_value = set_retry_timeout = set_ttl = ignore
+    _write_failsafe = _write_leader_optime = _write_status = ignore

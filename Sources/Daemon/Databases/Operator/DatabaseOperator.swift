@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+internal import DaemonSupport
+internal import DatabaseAPI
+internal import DatabasePlan
+internal import Logging
+internal import Model
+internal import Orchestrator
+internal import Replication
+internal import ResourceAPI
+internal import ResourcePlan
+internal import ServiceLifecycle
+package import Store
+
+/// Looks after all databases while this node is the leader.
+package struct DatabaseOperator: Service {
+    private let backend: NodeBackend
+    private let keepers: Keepers
+
+    /// Also registers the operator's calls and checks with the node.
+    package init(backend: NodeBackend, dataDirectory: String) {
+        self.backend = backend
+        keepers = Keepers(backend)
+        backend.register(DatabaseAdmission(tools: ToolsImage(dataDirectory: dataDirectory)))
+        backend.calls.register(DatabaseCall.self) { [keepers] in try await keepers.answer($0, from: $1) }
+    }
+
+    package func run() async throws {
+        await cancelWhenGracefulShutdown {
+            // Heartbeats drive the keepers, so a slow pass here does not delay a failover.
+            var memory: Memory = Memory()
+            while (try? await Task.sleep(for: .seconds(1))) != nil {
+                await attempt("databases") { try await pass(&memory) }
+            }
+        }
+    }
+
+    package func alerts() async throws -> [Alert] {
+        var alerts: [Alert] = []
+        for database in try await backend.state.read({ try Database.all($0) }) {
+            // A database that was deleted meanwhile has no alert.
+            guard let view = try? await keepers.step(database.service.app, database.service.name).view,
+                view.status != .starting,
+                let problem = view.problems.first(where: { $0.code != .replicasPerNode })
+            else { continue }
+            alerts.append(
+                Alert(
+                    rule: AlertRule.databaseDegraded.rawValue, kind: "database", namespace: view.namespace,
+                    name: view.name,
+                    message: "database `\(view.name)`: \(problem.message)", hint: "hivemind why \(view.app)"))
+        }
+        return alerts
+    }
+
+    /// Monotonic times, by `DatabaseState.id`.
+    private struct Memory {
+        var abandonedAt: [String: Int64] = [:]
+        var movedAt: [String: Int64] = [:]
+    }
+
+    private func pass(_ memory: inout Memory) async throws {
+        guard backend.core.consensus.status.isReady else { return await keepers.keep(only: []) }
+        let (databases, abandoned, resources): ([Database], [StoredState], [Resource]) = try await backend.state.read {
+            view in
+            (
+                try Database.all(view), try StoredState.all(view).filter { try $0.isAbandoned(view) },
+                try view.resources(of: DatabaseResources.kind, namespace: nil).map(\.resource)
+            )
+        }
+        let now: Int64 = Clock.monotonic()
+        await keepers.keep(only: Set(databases.compactMap { $0.stored?.state.id }))
+        memory.movedAt = memory.movedAt.filter { now - $0.value < 600_000 }
+        for database in databases {
+            await attempt(database.view.name) { try await DatabaseSecrets(backend: backend).publishURL(of: database) }
+            await attempt(database.view.name) {
+                let outcome: Keepers.Outcome = try await keepers.step(database.service.app, database.service.name)
+                try await relocate(outcome, &memory.movedAt)
+                try await DatabaseResources(backend: backend).reconcile(outcome.view)
+            }
+        }
+        for resource in resources
+        where !databases.contains(where: { $0.view.name == resource.name && $0.view.namespace == resource.namespace }) {
+            await attempt(resource.name) {
+                try await DatabaseResources(backend: backend).reconcile(unmatched: resource)
+            }
+        }
+        memory.abandonedAt = Dictionary(
+            abandoned.map { ($0.state.id, memory.abandonedAt[$0.state.id] ?? now) }, uniquingKeysWith: min)
+        for stored in abandoned {
+            // A state that no keeper has seen may belong to a deploy in progress.
+            guard !stored.state.keeper.isEmpty || now - (memory.abandonedAt[stored.state.id] ?? now) > 60_000 else {
+                continue
+            }
+            await attempt(stored.databaseName) { try await remove(stored) }
+        }
+    }
+
+    private func relocate(_ outcome: Keepers.Outcome, _ movedAt: inout [String: Int64]) async throws {
+        let database: Database = outcome.database
+        // Paths of one node may not exist on another.
+        let hasPaths: Bool = database.service.spec.mounts.contains { if case .bind = $0.source { true } else { false } }
+        guard !hasPaths, let relocation = Relocation(outcome.plan) else { return }
+        let spare: NodeRow? = try await backend.state.read { view in
+            var service: ServiceRow = database.service
+            service.spec.mounts = []
+            return Scheduler(try ClusterPicture(view), now: Clock.now()).verdicts(on: service).first { node, refusal in
+                refusal == nil && node.liveness == .ready
+                    && !database.replicas.contains { $0.node == node.name && $0.nodeState != .removed }
+            }?.node
+        }
+        guard let spare else { return }
+        switch relocation {
+        case .replace(let replica):
+            for step in [RestoreVolume.Step.begin, .commit] {
+                try await backend.write(
+                    .restoreVolume(RestoreVolume(volume: database.volume(of: replica), node: spare.id, step: step)))
+            }
+        case .move(let replica):
+            // A move that fails is not repeated immediately.
+            let move: String = "\(outcome.state.id)/\(replica)/\(spare.id)"
+            guard movedAt[move] == nil else { return }
+            movedAt[move] = Clock.monotonic()
+            _ = try await backend.moveVolume(database.volume(of: replica), VolumeMoveRequest(to: spare.name))
+        }
+    }
+
+    private func remove(_ stored: StoredState) async throws {
+        let namespace: String = stored.volume.namespace
+        let isNameUsed: Bool = try await backend.state.read { view in
+            try StoredState.all(view, namespace: namespace).count { $0.databaseName == stored.databaseName } > 1
+        }
+        var items: [ChangeRecords.Item] = [
+            .delete(StoredState.kind, stored.record.name, if: .version(stored.record.version))
+        ]
+        if !isNameUsed {
+            items.append(.delete(ServiceRoles.kind, "\(namespace)/\(stored.state.app)/\(stored.state.service)"))
+        }
+        try await backend.write(.changeRecords(ChangeRecords(items)))
+        for ending in isNameUsed ? [] : ["password", "url"] {
+            do {
+                _ = try await backend.deleteSecret(
+                    ObjectKey(namespace: namespace, name: "\(stored.databaseName).\(ending)"))
+            } catch let problem as Problem
+                where [.notFound, .conflict].contains(problem.code)
+            {
+                // It never existed, or an app still uses it.
+                continue
+            }
+        }
+    }
+
+    private func attempt(_ name: String, _ work: () async throws -> Void) async {
+        do { try await work() } catch {
+            let isPassing: Bool =
+                Task.isCancelled
+                || [.noLeader, .timeout, .preconditionFailed, .notFound].contains((error as? Problem)?.code)
+            backend.log.log(
+                level: isPassing ? .debug : .warning, "cannot reconcile a database",
+                metadata: ["name": "\(name)", "error": "\(failureText(error))"])
+        }
+    }
+}

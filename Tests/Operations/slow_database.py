@@ -1,0 +1,270 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Real PostgreSQL, Patroni and pgBackRest on three nodes. ROUNDS and SEED set the random faults."""
+
+import json
+import os
+import random
+import shutil
+import signal
+import sys
+import time
+
+from databases import BIN, IMAGE, PASSWORD, PORT, DatabaseCluster, Writer, bucket_server
+from nodes import NodeTest, eventually, run
+
+SHIFTED_CLOCK = """
+#define _GNU_SOURCE
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+int clock_gettime(clockid_t id, struct timespec *now) {
+    int status = syscall(SYS_clock_gettime, id, now);
+    if (!status && (id == CLOCK_REALTIME || id == CLOCK_REALTIME_COARSE)) now->tv_sec += 600;
+    return status;
+}
+"""
+
+
+class DatabaseTest(NodeTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.nodes = cls.enterClassContext(DatabaseCluster(disks=True))
+        cls.nodes.create("--replicas", "3")
+
+    def setUp(self):
+        self.addCleanup(lambda: self.nodes.bring_back(*self.nodes.away))
+        self.roles = self.nodes.roles()
+
+    def cli(self, *words, **options):
+        return self.nodes.witness.cli(*words, timeout=320, **options)
+
+    def wait_for_failover(self, old):
+        eventually(lambda: self.nodes.info().get("primary_node", old.name) != old.name, "another primary")
+
+
+class Faults(DatabaseTest):
+    def test_every_acknowledged_row_survives_kills_partitions_and_power_cuts(self):
+        seed = int(os.environ.get("SEED", random.randrange(10**6)))
+        chance, nodes = random.Random(seed), self.nodes
+        faults = {
+            "power cut": nodes.cut_power,
+            "partition": nodes.isolate,
+            "PostgreSQL killed": lambda node: nodes.signal(node, "postgres -D"),
+            "container killed": lambda node: nodes.signal(node, None),
+            "Patroni killed": lambda node: nodes.signal(node, "agent"),
+        }
+        with Writer(nodes) as writer:
+            for number in range(int(os.environ.get("ROUNDS", 50))):
+                name = list(faults)[number % len(faults)]
+                role = chance.choice(["primary", "primary", "primary", "sync", "replica"])
+                node, start = nodes.roles()[role], time.monotonic()
+                faults[name](node)
+                time.sleep(2 + chance.random())
+                writer.progress()
+                nodes.bring_back(node)
+                nodes.wait_healthy()
+                nodes.wait()
+                writer.progress()
+                writer.verify()
+                times = f"writes paused {writer.longest_pause(start):.1f} s of {time.monotonic() - start:.0f} s"
+                print(f"SEED={seed} round {number + 1}, {role}, {name}: {times}", file=sys.stderr)
+        for replica in "123":
+            count = f"SELECT count(*) FROM {writer.table}"
+            eventually(lambda: nodes.sql(count, "--replica", replica) == nodes.sql(count), "equal copies")  # noqa: B023
+
+    def test_an_isolated_primary_acknowledges_nothing_even_if_patroni_is_frozen(self):
+        old = self.roles["primary"]
+        address = next(member["address"] for member in self.nodes.info()["members"] if member["role"] == "primary")
+        with Writer(self.nodes) as writer:
+            self.nodes.signal(old, "agent", signal.SIGSTOP)
+            self.nodes.isolate(old)
+            insert = f"INSERT INTO {writer.table} VALUES (-1)"
+            attempt = old.run(BIN / "psql", "-h", address, "-U", "postgres", "-c", insert, env={"PGPASSWORD": PASSWORD}, code=2)
+            self.assertIn("server closed the connection", attempt.stderr)
+            self.wait_for_failover(old)
+            self.nodes.why("isolated by a network partition; it was the primary")
+            self.assertIn("partition", old.cli("why", "database", "db").stdout)
+            self.nodes.bring_back(old)
+            self.nodes.wait()
+            self.assertEqual(self.nodes.sql(f"SELECT count(*) FROM {writer.table} WHERE n < 0", "--replica", old.name), "0")
+
+    def test_a_replica_that_may_lack_commits_is_not_promoted_after_two_failures(self):
+        tasks = {member["role"]: member["name"] for member in self.nodes.info()["members"]}
+        with Writer(self.nodes):
+            self.cli("pause", tasks["primary"], tasks["sync"])
+            self.nodes.why("is known to have every acknowledged commit")
+            time.sleep(3)
+            self.assertEqual(self.nodes.sql("SELECT pg_is_in_recovery()", "--replica", tasks["replica"]), "t")
+            self.cli("unpause", tasks["sync"])
+            self.wait_for_failover(self.roles["primary"])
+            self.cli("unpause", tasks["primary"])
+            self.nodes.wait()
+
+    def test_a_power_cut_of_two_nodes_loses_nothing(self):
+        with Writer(self.nodes):
+            for role in ("primary", "sync"):
+                self.nodes.cut_power(self.roles[role])
+            self.nodes.why("lost its quorum")
+            self.nodes.bring_back(*self.nodes.away)
+            self.nodes.wait()
+
+    def test_a_standby_with_a_full_disk_is_named_and_copies_the_primary_if_its_wal_is_gone(self):
+        filler = self.roles["sync"].data / "filler"
+        self.addCleanup(filler.unlink, missing_ok=True)
+        with Writer(self.nodes) as writer:
+            run("fallocate", "-l", shutil.disk_usage(filler.parent).free - (8 << 20), filler)
+            self.nodes.why(f"on node `{self.roles['sync'].name}` has a full disk")
+            self.nodes.sql("CREATE TABLE ballast AS SELECT repeat('x', 1000) FROM generate_series(1, 20000)")
+            for _ in range(40):
+                writer.query("SELECT txid_current(); SELECT pg_logical_emit_message(false, '', ''), pg_switch_wal()")
+            self.nodes.sql("DROP TABLE ballast; CHECKPOINT")
+            writer.progress()
+            filler.unlink()
+            self.nodes.wait()
+
+    def test_daemon_restarts_and_a_lost_quorum_cause_no_failover(self):
+        started = self.nodes.sql("SELECT pg_postmaster_start_time()")
+        with Writer(self.nodes) as writer:
+            self.roles["primary"].restart()
+            self.nodes.wait()
+            for node in self.nodes.nodes:
+                node.kill()
+            time.sleep(12)
+            writer.progress()
+            self.nodes.bring_back(*self.nodes.nodes)
+            self.nodes.wait()
+        self.assertEqual(self.nodes.sql("SELECT pg_postmaster_start_time()"), started)
+
+    def test_with_a_clock_ten_minutes_ahead_on_the_leader_the_lease_holds_and_expires(self):
+        node = self.roles["sync"]
+        node.run("clang", "-shared", "-fPIC", "-o", "clock.so", "-xc", "-", stdin=SHIFTED_CLOCK)
+        node.env["LD_PRELOAD"] = str(node.directory / "clock.so")
+        self.addCleanup(node.restart)
+        with Writer(self.nodes) as writer:
+            node.restart()
+            del node.env["LD_PRELOAD"]
+            self.nodes.why("clock")
+            eventually(lambda: self.nodes.leader() is node or self.cli("cluster", "transfer-leader", node.name))
+            self.assertIs(self.nodes.roles()["primary"], self.roles["primary"])
+            self.nodes.isolate(self.roles["primary"])
+            self.wait_for_failover(self.roles["primary"])
+            writer.progress()
+            self.nodes.bring_back(self.roles["primary"])
+
+
+class Operations(DatabaseTest):
+    def test_switchover_and_drain_hand_over_first(self):
+        target = self.roles["replica"]
+        with Writer(self.nodes) as writer:
+            start = time.monotonic()
+            self.cli("database", "switchover", "db", "--to", target.name)
+            self.assertIs(self.nodes.roles()["primary"], target)
+            self.cli("node", "drain", target.name)
+            second = self.nodes.info()["primary_node"]
+            self.assertNotEqual(second, target.name)
+            self.assertIn("could not accept writes", self.cli("node", "drain", second, code=7).stderr)
+            self.cli("node", "uncordon", target.name, second)
+            self.nodes.wait()
+            self.assertLess(writer.longest_pause(start), 8, "as long as a failover")
+
+    def test_updates_and_scaling_keep_the_rows_and_a_bad_update_is_rolled_back(self):
+        with Writer(self.nodes):
+            self.nodes[0].cli("image", "tag", IMAGE, f"{IMAGE}.1")
+            self.cli("app", "update", "db", "--image", f"{IMAGE}.1", "--", "postgres", "-c", "max_connections=120")
+            self.assertEqual(self.nodes.sql("SHOW max_connections"), "120")
+            primary = self.nodes.wait()["primary"]
+            self.cli("app", "update", "db", "--", "postgres", "-c", "work_mem=lots", code=8)
+            self.assertEqual(self.nodes.wait()["primary"], primary)
+            self.cli("database", "switchover", "db", "--to", "3")
+            self.cli("app", "scale", "db", "1")
+            eventually(lambda: len(self.nodes.wait()["members"]) == 1, "one replica")
+            self.cli("app", "scale", "db", "3")
+            self.nodes.wait()
+
+    def test_two_replicas_continue_alone_and_a_removed_node_is_replaced(self):
+        self.nodes.create("--replicas", "2", name="pair", port=PORT + 1)
+        self.addCleanup(self.cli, "database", "rm", "pair", "--volumes", "--yes")
+        lost = self.nodes.roles("pair")["primary"]
+        with Writer(self.nodes, PORT + 1) as writer:
+            self.nodes.cut_power(lost)
+            self.nodes.away.clear()
+            writer.progress()
+            self.nodes.why("stored only on the primary", "pair")
+            self.cli("node", "remove", lost.name, "--yes")
+            self.assertNotIn(lost, self.nodes.roles("pair").values())
+            self.nodes.why("was lost with its node")
+            self.nodes.join(self.nodes.new_node().start())
+            self.nodes.wait()
+
+    def test_a_compose_service_keeps_its_name_its_scripts_and_its_data(self):
+        node = self.nodes.witness
+        (node.directory / "init").mkdir(exist_ok=True)
+        (node.directory / "init/1.sql").write_text("CREATE TABLE notes (text text);")
+        (node.directory / "init/2.sh").write_text("psql -U $POSTGRES_USER -c \"INSERT INTO notes VALUES ('seed')\"")
+        store = {
+            "image": IMAGE,
+            "environment": {"POSTGRES_USER": "shop", "POSTGRES_PASSWORD": "p@ss", "POSTGRES_DB": "orders"},
+            "volumes": ["data:/var/lib/postgresql/data", "./init:/docker-entrypoint-initdb.d"],
+            "x-hivemind": {"database": "postgres"},
+        }
+        web = {"image": IMAGE, "command": "sleep 3600", "stop_signal": "SIGKILL", "depends_on": {"store": {"condition": "service_healthy"}}}
+        (node.directory / "compose.yaml").write_text(json.dumps({"name": "shop", "services": {"store": store, "web": web}, "volumes": {"data": {}}}))
+
+        def ask(host, text):
+            return self.cli("exec", "shop/web", "--", "psql", f"postgresql://shop:p%40ss@{host}/orders", "-Atqc", text).stdout.split()
+
+        self.cli("up")
+        ask("store", "INSERT INTO notes VALUES ('kept')")
+        self.assertEqual(ask("store-ro", "SELECT pg_is_in_recovery()"), ["t"])
+        self.cli("database", "switchover", "shop/store")
+        self.cli("down")
+        self.cli("up")
+        self.assertEqual(ask("store", "TABLE notes"), ["seed", "kept"])
+        self.cli("down", "--volumes")
+        self.assertNotIn("shop", self.cli("volume", "ls").stdout)
+
+    def test_another_app_connects_with_the_secret_after_a_new_password(self):
+        self.addCleanup(self.cli, "secret", "set", "db.password", stdin=PASSWORD)
+        self.cli("secret", "set", "db.password", stdin="n/e:w")
+        script = 'read -r url </run/secrets/db.url; psql "$url" -Atc "SELECT 1"; PGPASSWORD=n/e:w psql -h db-ro -U postgres -Atc "SELECT 2"'
+        words = ["run", "--rm", "--secret", "db.url", IMAGE, "--", "sh", "-c", script]
+        eventually(lambda: self.cli(*words).stdout.split() == ["1", "2"], "both names to accept the password")
+
+
+class Backups(DatabaseTest):
+    def test_restore_to_a_time_across_a_failover_and_back(self):
+        server, sql = self.enterContext(bucket_server(self.nodes.network)), self.nodes.sql
+        self.cli("secret", "set", "keys", stdin="test\nsesame\n")
+        self.cli("secret", "set", "wrong", stdin="test\nguess\n")
+        backup = ["database", "backup", "db", "--to", "s3://backups/shop", "--endpoint", f"http://{server.address}:8333"]
+        self.assertIn("403", self.cli(*backup, "--credentials", "wrong", code=1).stderr)
+        self.assertNotIn("backup", self.nodes.info())
+        sql("CREATE TABLE steps AS SELECT 1 AS n")
+        self.cli(*backup, "--credentials", "keys", "--keep", "1")
+        sql("INSERT INTO steps VALUES (2)")
+        second = sql("SELECT now()")
+        self.nodes.signal(self.roles["primary"], "postgres -D")
+        self.wait_for_failover(self.roles["primary"])
+        sql("INSERT INTO steps VALUES (3)")
+        third = sql("SELECT now()")
+        self.nodes.wait()
+
+        restore = ["database", "restore", "db", "--yes", "--to-time"]
+        self.assertIn("earliest time", self.cli(*restore, "2020-01-01T00:00:00Z", code=1).stderr)
+        self.assertIn("future", self.cli(*restore, "2200-01-01T00:00:00Z", code=1).stderr)
+        for moment, rows in [(second, "1\n2"), (third, "1\n2\n3")]:
+            self.cli(*restore, moment)
+            self.assertEqual([sql("TABLE steps", "--replica", replica) for replica in "123"], [rows] * 3)
+        self.cli("database", "backup", "db")
+        self.assertEqual(len(self.nodes.info()["backups"]), 1)
+
+        self.nodes.create("--replicas", "1", name="copy", port=PORT + 2)
+        secure = ["database", "restore", "copy", "--yes", "--source", "db", "--from", "s3://backups/shop", "--credentials", "keys"]
+        secure += ["--endpoint", f"https://{server.address}:8443"]
+        self.assertIn("certificate", self.cli(*secure, code=1).stderr)
+        self.cli(*secure, "--ca-file", server.directory / "ca")
+        self.assertEqual(Writer(self.nodes, PORT + 2).query("TABLE steps"), [1, 2, 3])
+
+        server.kill()
+        sql("INSERT INTO steps VALUES (4); SELECT pg_switch_wal()")
+        self.nodes.why("backups fail")
